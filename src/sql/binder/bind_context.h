@@ -39,6 +39,9 @@ struct BindNesting {
   const ParsedExpr* expr = nullptr;           // the innermost expression that is being bound
 };
 
+// Tables get their column xmin only in a second binding, after the first has failed for lack of it.
+enum class RowVersions : uint8_t { kOmitted, kWanted, kIncluded };
+
 class BindContext {
  public:
   // `parameter_types` are those that the client declared; the others start as `unknown`.
@@ -79,6 +82,7 @@ class BindContext {
   void MarkNamesTypes() { names_types_ = true; }
   ResolvedNames& resolved() { return resolved_; }
 
+  RowVersions& row_versions() { return row_versions_; }
   BindMode& mode() { return mode_; }
   // Null outside of routines.
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
@@ -107,6 +111,7 @@ class BindContext {
   bool cacheable_ = true;
   bool names_types_ = false;
   ResolvedNames resolved_;
+  RowVersions row_versions_ = RowVersions::kOmitted;
   BindMode mode_;
   BindNesting nesting_;
 };

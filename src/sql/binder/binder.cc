@@ -22,6 +22,7 @@
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/statement_binder.h"
+#include "sql/binder/expr/row_addresses.h"
 
 namespace orrery::sql {
 
@@ -114,6 +115,7 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
   if (const auto* select = std::get_if<ParsedSelectPtr>(&node)) {
     ASSIGN_OR_RETURN(Output output, queries_.Select(**select, nullptr, Unknowns::kToText));
     PlanModifiers(*output.root, context_.options().format, output.result);
+    if (statement.source) NarrowAddresses(context_, *statement.source, output);
     return BoundNode(BoundQuery{std::move(output.root), std::move(output.result)});
   }
   if (const auto* explain = std::get_if<ParsedExplain>(&node)) return Explain(*explain);
@@ -172,16 +174,28 @@ StatusOr<ExprPtr> StatementBinder::AssignedExpression(const ParsedExpr& expr, Ty
 StatusOr<BoundStatement> Binder::Bind(const runtime::Context& context, const ParsedStatement& statement,
                                       std::span<const Oid> parameter_types) {
   const std::string_view source = statement.source ? std::string_view(*statement.source) : std::string_view();
-  StatementBinder binder(options_, context, source, parameter_types, statement.parameter_count);
-  return binder.Statement(statement);
+  const RoutineUses uses = options_.routine_uses != nullptr ? *options_.routine_uses : RoutineUses();
+  for (auto versions = RowVersions::kOmitted;; versions = RowVersions::kIncluded) {
+    StatementBinder binder(options_, context, source, parameter_types, statement.parameter_count);
+    binder.context().row_versions() = versions;
+    StatusOr<BoundStatement> bound = binder.Statement(statement);
+    if (bound.ok() || binder.context().row_versions() != RowVersions::kWanted) return bound;
+    if (options_.routine_uses != nullptr) *options_.routine_uses = uses;
+  }
 }
 
 StatusOr<std::optional<BoundDdl>> Binder::BindNextStep(const runtime::Context& context,
                                                        const ParsedStatement& statement, SchemaSteps& steps) {
   if (size_t(statement.parameter_count) > steps.parameter_types.size())
     return Status(Code::kNotFound, "42P02", "there is no parameter $1");
-  StatementBinder binder(options_, context, *statement.source, steps.parameter_types, statement.parameter_count);
-  return binder.NextStep(statement, steps);
+  const SchemaSteps before = steps;
+  for (auto versions = RowVersions::kOmitted;; versions = RowVersions::kIncluded) {
+    StatementBinder binder(options_, context, *statement.source, steps.parameter_types, statement.parameter_count);
+    binder.context().row_versions() = versions;
+    auto step = binder.NextStep(statement, steps);
+    if (step.ok() || binder.context().row_versions() != RowVersions::kWanted) return step;
+    steps = before;
+  }
 }
 
 StatusOr<ExprPtr> Binder::BindExpression(const runtime::Context& context, const ParsedExpr& expr, Type target) {

@@ -22,6 +22,8 @@ class CatalogResolver {
   StatusOr<TablePtr> UseTable(DescriptorId id);
   // The family table (table_family.h), or `table` itself if it has no descendants and is not partitioned.
   StatusOr<TablePtr> WithDescendants(const TablePtr& table, TableLockMode mode);
+  // The table with xmin, if the statement reads that column.
+  TablePtr WithSystemColumns(const TablePtr& table);
   // Whether a relation has this name. Returns 3F000 if the schema does not exist.
   StatusOr<bool> IsTaken(const ParsedTableName& name);
   // Whether the text is the name of a sequence, on which the statement then depends.

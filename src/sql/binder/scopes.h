@@ -45,7 +45,8 @@ struct ScopeTable {
   std::string_view unlockable = {};  // "a function": what no lock clause may name
   ColumnId writer = 0;      // ON CONFLICT DO UPDATE: xmax of the rows that RETURNING is over; 0: nobody changes them
   bool is_deleted = false;  // by the statement itself: RETURNING is over what was there
-  RelationColumn only_key = {};  // identifies a row in the table or partition that stores it; id 0: no one column does
+  std::vector<RelationColumn> key = {};  // identifies a row in the table or partition that stores it
+  ColumnId version = 0;                  // xmin; 0: the table was bound without it
 };
 
 // Aggregates and window functions met while binding a query's expressions. Windows are bound behind all other clauses:

@@ -4,6 +4,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/sql/catalog/entry_columns.h"
+#include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
@@ -154,12 +155,16 @@ void AppendKeyOfRow(const Table& table, std::span<const Datum> row, std::string&
 
 void RowWriter::AppendKey(std::span<const Datum> row, std::string& key) const { AppendKeyOfRow(*table_, row, key); }
 
-void RowWriter::AppendValue(std::span<const Datum> row, std::string& value) const {
+void RowWriter::AppendValue(std::span<const Datum> row, std::string& value, uint32_t version) const {
   absl::InlinedVector<Datum, 16> values;
+  const auto append = [&](std::span<const TupleColumn> columns) {
+    AppendTuple(value, columns, std::span<const Datum>(values.data(), values.size()));
+    const uint32_t last = columns.empty() ? 0 : columns.back().id;
+    if (version != 0 && last < kRowVersionColumn) ExtendTuple(value, last, {kRowVersionColumn}, Datum::Int(version));
+  };
   if (!may_be_inexact_) {
     for (uint32_t ordinal : table_->value_ordinals) values.push_back(row[ordinal]);
-    AppendTuple(value, value_columns_, std::span<const Datum>(values.data(), values.size()));
-    return;
+    return append(value_columns_);
   }
   absl::InlinedVector<TupleColumn, 16> columns;
   for (const Column& column : columns_) {
@@ -168,8 +173,7 @@ void RowWriter::AppendValue(std::span<const Datum> row, std::string& value) cons
     columns.push_back(column.tuple);
     values.push_back(datum);
   }
-  AppendTuple(value, std::span<const TupleColumn>(columns.data(), columns.size()),
-              std::span<const Datum>(values.data(), values.size()));
+  append({columns.data(), columns.size()});
 }
 
 bool AppendRowKey(const Table& table, std::span<const Datum> key_values, std::string& key) {

@@ -66,7 +66,7 @@ class RowWriter {
   explicit RowWriter(const Table& table);
   // Appends to `key` and `value`. `row` is a full row; key columns are not NULL.
   void AppendKey(std::span<const Datum> row, std::string& key) const;
-  void AppendValue(std::span<const Datum> row, std::string& value) const;
+  void AppendValue(std::span<const Datum> row, std::string& value, uint32_t version = 0) const;
 
  private:
   struct Column {

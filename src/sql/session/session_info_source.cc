@@ -30,6 +30,7 @@
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/current_transaction.h"
 #include "sql/session/transaction/stale_reads.h"
+#include "orrery/base/hash.h"
 
 namespace orrery::sql {
 
@@ -164,6 +165,11 @@ StatusOr<std::string> SessionInfoSource::ShowValue(std::string_view name) const 
 
 ObjectNames SessionInfoSource::Names() const {
   return {state_.context, transaction_.catalog.get(), catalog_.Functions(), state_.database, roles_.acting()};
+}
+
+RowHandles* SessionInfoSource::row_handles() const {
+  state_.row_handles.Seed(Hash64(std::to_string(backend_pid())));
+  return &state_.row_handles;
 }
 
 }  // namespace orrery::sql

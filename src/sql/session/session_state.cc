@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/hash.h"
 #include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/session/client_session.h"
@@ -95,6 +96,18 @@ void SessionState::NoteIfIgnored(std::string_view name, std::string_view value) 
 void SessionState::SendNotes(ResultSink& sink) {
   for (const ClientNotice& note : frames.top().notes()) sink.SendNotice(note);
   frames.top().notes().clear();
+}
+
+bool SessionState::IsActive(kv::Feature feature) const {
+  return shared.services.version == nullptr || shared.services.version->IsActive(feature);
+}
+
+uint32_t SessionState::RowVersion() const {
+  constexpr uint32_t kFirstNormalXid = 3;
+  if (!IsActive(kv::Feature::kRowVersions)) return 0;
+  const int64_t parts[] = {eval.format.transaction_time, slot ? slot->pid() : 0, int64_t(commits)};
+  // Some drivers read an xid as a signed integer.
+  return std::max(kFirstNormalXid, uint32_t(Hash64({reinterpret_cast<const char*>(parts), sizeof parts}) >> 33));
 }
 
 }  // namespace orrery::sql

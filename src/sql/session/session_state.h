@@ -3,15 +3,18 @@
 // session owns it, and it outlives them. Not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "orrery/kv/api/cluster_version.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/eval_context.h"
+#include "orrery/sql/types/row_handles.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/shared_sessions.h"
@@ -63,6 +66,13 @@ struct SessionState {
   Workspace workspace;
   EvalCache eval_cache;
   EvalContext eval;
+  uint64_t commits = 0;
+  RowHandles row_handles;
+
+  bool IsActive(kv::Feature feature) const;
+  // Of the current transaction. It is the same when the transaction is replayed.
+  uint32_t RowVersion() const;
+
   StatementFrames frames;
   StatementRecorder recorder;
   StaleReadState stale_reads;

@@ -626,6 +626,11 @@ void AppendTuple(std::string& out, std::span<const TupleColumn> columns,
   }
 }
 
+void ExtendTuple(std::string& tuple, uint32_t last, TupleColumn column, const Datum& value) {
+  ORRERY_ASSERT(column.id > last, "ExtendTuple: column ids ascend");
+  AppendWire(tuple, column.id - last, value);
+}
+
 TupleReader::TupleReader(std::vector<Column> columns, Absent absent)
     : columns_(std::move(columns)), absent_(absent) {
   std::ranges::sort(columns_, {}, &Column::id);

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "orrery/sql/types/numeric.h"
+#include "orrery/sql/types/row_handles.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -54,7 +55,7 @@ std::optional<uint64_t> WholeNumber(std::string_view text, uint64_t most) {
 // (block,offset). A row's key may need more than PostgreSQL's 48 bits (ctid): the block takes the rest.
 constexpr uint64_t kBlocksEnd = uint64_t(1) << 48;
 
-StatusOr<Datum> ParseTid(std::string_view text, const FormatContext&) {
+StatusOr<Datum> ParseTid(std::string_view text, const FormatContext& format) {
   const size_t open = text.find('(');
   const size_t comma = text.find(',', open);
   const size_t close = text.find(')', comma);
@@ -66,7 +67,11 @@ StatusOr<Datum> ParseTid(std::string_view text, const FormatContext&) {
   const auto block = part(open + 1, comma, kBlocksEnd - 1);
   const auto offset = part(comma + 1, close, UINT16_MAX);
   if (!block || !offset) return BadSyntax("tid", text);
-  return Datum::Int(int64_t(*block << 16 | *offset));
+  const auto number = int64_t(*block << 16 | *offset);
+  if (const RowHandles* const handles = format.session != nullptr ? format.session->row_handles() : nullptr) {
+    if (auto wide = handles->Column(number, 0, oid::kTid); wide.ok() && !wide->is_null()) return wide;
+  }
+  return Datum::Int(number);
 }
 void AppendTid(const Datum& value, std::string& out) {
   const uint64_t number = uint64_t(value.as_int());

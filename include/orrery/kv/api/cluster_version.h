@@ -50,11 +50,12 @@ enum class Feature : uint32_t {
   kCompositeKeys = 22,        // keys on composite types, and the definitions added with them (sql/types/version_22.h)
   kStagedFiles = 22,          // a received snapshot waits in files, which its installation ingests
   kDatabaseCatalogs = 23,     // each database has its own catalog records (sql/catalog/catalog_set.h)
+  kRowVersions = 24,          // every write of a row stores its xmin (sql/catalog/row_versions.h)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 23;
+inline constexpr uint32_t kNewestClusterVersion = 24;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }

@@ -40,6 +40,7 @@ struct BinderOptions {
   RoutineUses* routine_uses = nullptr;        // receives what the statement has to do with routines
   // Of the session, for what is evaluated while it is bound, such as a partition bound. Null: routines cannot be called.
   EvalContext* eval = nullptr;
+  bool has_row_versions = true;  // false until the upgrade is finalized
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

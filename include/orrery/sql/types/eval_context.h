@@ -32,6 +32,7 @@ class CatalogInfo;  // catalog_info.h
 class SessionInfo;
 class SequenceSource;  // sequence_source.h
 class AdvisoryLocks;   // advisory_locks.h
+class RowHandles;      // row_handles.h
 class Datum;
 struct UserType;       // user_types.h
 struct SearchMapping;  // text_search.h
@@ -69,6 +70,7 @@ class SessionInfo {
   virtual StatusOr<Oid> RegLookup(Oid reg_type, std::string_view name) const;
   // Answers about catalog objects, for the statement that runs; null: such functions fail with 0A000.
   virtual CatalogInfo* catalog_info() const { return nullptr; }
+  virtual RowHandles* row_handles() const { return nullptr; }
   // Schemas that names are looked for in, as they exist: current_schemas().
   virtual std::vector<std::string> SearchPath() const { return {"public"}; }
   // A type as this transaction sees it, its own changes included; null: as everybody does.
@@ -117,6 +119,7 @@ class RoutineCaller;  // routine_caller.h
 struct EvalContext {
   FormatContext format;
   TimestampUs statement_time = 0;  // statement_timestamp()
+  uint32_t row_version = 0;        // the xmin of rows that are written; 0: they get none
   VolatileSource* volatile_source =
       nullptr;                 // null: volatile functions fail with an internal error
   EvalCache* cache = nullptr;  // null: nothing is remembered between calls

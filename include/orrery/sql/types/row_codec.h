@@ -51,6 +51,8 @@ struct TupleColumn {
 // NULLs too, so that a reader tells NULL from "added later".
 void AppendTuple(std::string& out, std::span<const TupleColumn> columns,
                  std::span<const Datum> values);
+// Appends a column to a tuple whose last column has the id `last`, or 0 if it has none.
+void ExtendTuple(std::string& tuple, uint32_t last, TupleColumn column, const Datum& value);
 // An empty tuple (a row whose columns are all in the key) is the version byte alone.
 
 // Reads chosen columns out of tuples. Immutable after construction; share it between threads.

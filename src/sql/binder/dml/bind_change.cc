@@ -320,7 +320,8 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
   ASSIGN_OR_RETURN(Scope after, target_.TargetRow(table, alias, out.new_row));
   if (table->family) scope.tables[0].present = after.tables[0].present;  // the row may change partitions
-  scope.tables[0].only_key = after.tables[0].only_key;
+  scope.tables[0].key = after.tables[0].key;
+  scope.tables[0].version = after.tables[0].version;
   after.tables = scope.tables;
   after.columns.insert(after.columns.end(), scope.columns.begin() + ptrdiff_t(own_columns), scope.columns.end());
   RETURN_IF_ERROR(queries_.Returning(update.returning, after, out.returning, out.result));

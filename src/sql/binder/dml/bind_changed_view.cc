@@ -257,7 +257,7 @@ StatusOr<TablePtr> TargetResolver::FindTarget(const ParsedTableName& name, Privi
 StatusOr<TablePtr> TargetResolver::ChangedTables(const TablePtr& table, const ParsedTableName& name,
                                                  Privileges needed) {
   const bool is_routed = (needed & privilege::kInsert) != 0 && table->descriptor.is_partitioned();
-  if (!is_routed && (name.only || needed == privilege::kInsert)) return table;
+  if (!is_routed && (name.only || needed == privilege::kInsert)) return catalog_.WithSystemColumns(table);
   return catalog_.WithDescendants(table, TableLockMode::kRowExclusive);
 }
 

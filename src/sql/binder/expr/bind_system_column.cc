@@ -2,15 +2,15 @@
 // docs/guide/postgresql.md says what clients may do with each.
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/transaction_ids.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/column_resolver.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/row_addresses.h"
 
 namespace orrery::sql {
 namespace {
-
-bool IsInteger(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8; }
 
 // Changes a call of pg_current_xact_id() so that it assigns no ID: reading a catalog must not cost a write.
 ExprPtr WithoutAssigningId(const Expr& call) {
@@ -56,11 +56,13 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
     ASSIGN_OR_RETURN(value, functions_.CallFunction("xid", {WithoutAssigningId(*number)}, position));
   } else if ((name == "cmin" || name == "cmax") && of.table->virtual_table) {
     value = MakeConstant({oid::kCid}, Datum::Int(0));
-  } else if (name == "ctid" && of.only_key.id != 0 && IsInteger(of.only_key.type.oid)) {
-    // A number that is the row's key says which row it is; other keys do not fit into one.
-    auto address = std::make_shared<Expr>(*Represented(MakeColumn(of.only_key.id, of.only_key.type, full), oid::kTid));
-    address->name = full;
-    value = std::move(address);
+  } else if (name == "xmin" && !of.table->is_view()) {
+    if (!context_.options().has_row_versions) return AwaitsUpgrade("the system column xmin");
+    if (of.version != 0 || context_.mode().keeps)
+      value = MakeColumn(of.version != 0 ? of.version : context_.NewColumn(), {oid::kXid}, full);
+    else if (context_.row_versions() == RowVersions::kOmitted) context_.row_versions() = RowVersions::kWanted;
+  } else if (name == "ctid" && !of.key.empty()) {
+    value = AddressOfRow(of);
   }
   if (!value) return context_.At(UnsupportedError("system column " + name), position);
   if (of.nullable && value->kind == Expr::Kind::kConstant) {

@@ -11,10 +11,12 @@
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/system_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/domain_rules.h"
+#include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/routines/routine_resolver.h"
 
@@ -32,6 +34,9 @@ StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr
   }
   ASSIGN_OR_RETURN(right, coercer_.Coerce(right, {resolved->right}, CastContext::kImplicit));
   out->args.push_back(std::move(right));
+  if (resolved->left == oid::kTid && name == "=" && context_.mode().folds) {
+    if (auto by_key = KeyAtAddress(*this, *out->args[0], out->args[1]); !by_key.ok() || *by_key) return by_key;
+  }
   if (BuildsUncheckedValues(*out->function)) return coercer_.Ruled(std::move(out));
   return coercer_.Fold(std::move(out));
 }

@@ -1,6 +1,7 @@
 // Tables with partitions or inheritance children, as statements read them.
 #include <set>
 
+#include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -25,9 +26,14 @@ void GroupLeases(std::span<TableUse> uses) {
 
 }  // namespace
 
+TablePtr CatalogResolver::WithSystemColumns(const TablePtr& table) {
+  if (context_.row_versions() != RowVersions::kIncluded || table->is_view() || table->virtual_table) return table;
+  return table->OrdinalOfId(kRowVersionColumn) < 0 ? WithRowVersions(*table) : table;
+}
+
 StatusOr<TablePtr> CatalogResolver::WithDescendants(const TablePtr& table, TableLockMode mode) {
   const bool has_family = table->descriptor.is_partitioned() || !table->descriptor.children.empty();
-  if (!has_family || table->family || context_.mode().keeps) return table;
+  if (!has_family || table->family || context_.mode().keeps) return WithSystemColumns(table);
   TablePtr& family = families_[{table->id(), mode}];
   if (family) return family;
   const size_t first_use = context_.uses().size();
@@ -35,7 +41,7 @@ StatusOr<TablePtr> CatalogResolver::WithDescendants(const TablePtr& table, Table
   std::set<DescriptorId> seen;
   // As in PostgreSQL, partitions are read depth first and inheritance children breadth first.
   for (std::vector<TablePtr> pending{table}; !pending.empty();) {
-    const TablePtr next = members.emplace_back(pending.back());
+    const TablePtr next = members.emplace_back(WithSystemColumns(pending.back()));
     pending.pop_back();
     const auto place = ptrdiff_t(next->descriptor.is_partitioned() ? pending.size() : 0);
     for (const ChildTable& child : next->descriptor.children) {

@@ -93,7 +93,7 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
       LockOf(scope, item.alias.name.empty() ? item.table.name : item.alias.name).strength != RowLock::kNone;
   const TableLockMode mode = locks_rows ? TableLockMode::kRowShare : TableLockMode::kAccessShare;
   ASSIGN_OR_RETURN(const TablePtr named, catalog_.FindTable(item.table, mode));
-  ASSIGN_OR_RETURN(const TablePtr table, item.table.only ? named : catalog_.WithDescendants(named, mode));
+  ASSIGN_OR_RETURN(const TablePtr table, item.table.only ? catalog_.WithSystemColumns(named) : catalog_.WithDescendants(named, mode));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
   if (table->is_view()) return FromView(item, table, scope);

@@ -81,7 +81,9 @@ class Grouping {
   }
   bool IsInput(ColumnId id) const {
     for (const ScopeTable& table : scope_.tables)  // system columns
-      if (table.table && (id == table.only_key.id || (table.table->family && id == table.present.id))) return true;
+      if (table.table && (std::ranges::count(table.key, id, &RelationColumn::id) > 0 || id == table.version ||
+                          (table.table->family && id == table.present.id)))
+        return true;
     return std::any_of(scope_.columns.begin(), scope_.columns.end(),
                        [&](const ScopeColumn& column) { return column.id == id; });
   }

@@ -12,6 +12,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "orrery/sql/catalog/row_versions.h"
 
 namespace orrery::sql {
 namespace {
@@ -21,7 +22,10 @@ void SetIdentityColumns(ScopeTable& named, const ColumnAt& column_at) {
   if (named.table->key().empty()) return;
   const std::vector<uint32_t> identity = IdentityOf(*named.table);
   named.present = column_at(identity[0]);
-  if (identity.size() == (named.table->family ? 2 : 1)) named.only_key = column_at(identity.back());
+  named.key.clear();
+  for (size_t i = named.table->family ? 1 : 0; i < identity.size(); ++i) named.key.push_back(column_at(identity[i]));
+  if (const int ordinal = named.table->OrdinalOfId(kRowVersionColumn); ordinal >= 0)
+    named.version = column_at(uint32_t(ordinal)).id;
 }
 
 }  // namespace

@@ -278,7 +278,7 @@ Status ReplaceRows(const TableWriter& writer, const std::vector<std::vector<Datu
   std::set<std::string> touched;
   for (const std::vector<Datum>& row : rows) {
     if (rows.size() > 1 && !touched.insert(writer.Key(row)).second) return AffectedTwice();
-    writer.Replace(row, batch);
+    writer.Replace(row, expr.eval.row_version, batch);
   }
   return OkStatus();
 }

@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/row_hooks.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
+#include "orrery/sql/catalog/row_versions.h"
 
 namespace orrery::sql {
 
@@ -129,6 +130,8 @@ Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, 
     if (row[part.ordinal].is_null() && table_.columns()[part.ordinal].hidden)
       row[part.ordinal] = Datum::Int(env.next_row_id());
   }
+  if (const auto& columns = table_.columns(); !columns.empty() && columns.back().id == kRowVersionColumn)
+    row[columns.size() - 1] = Datum::Int(expr.eval.row_version);
   return CompleteExisting(expr, row, made);
 }
 
@@ -169,7 +172,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
   if (family_) return family_->Write(expr, "", {}, row, batch);
   RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
   // A hidden row id is nobody else's.
-  batch.Insert(Key(row), Value(row), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
+  batch.Insert(Key(row), Value(row, expr.eval.row_version), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
   for (const IndexEntries& entries : entries_) {
     if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
@@ -200,12 +203,12 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
   const std::string new_key = keeps_keys ? std::string() : Key(after);
   if (keeps_keys || new_key == key) {
-    batch.Put(key, Value(after), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
+    batch.Put(key, Value(after, expr.eval.row_version), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
     WriteChunks(before, after, batch);
   } else {
     if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, after));
     batch.DeleteMoved(key, new_key);
-    batch.Insert(new_key, Value(after));
+    batch.Insert(new_key, Value(after, expr.eval.row_version));
     WriteChunks(before, {}, batch);
     WriteChunks({}, after, batch);
   }
@@ -307,8 +310,9 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   key.clear();
   value.clear();
   rows_.AppendKey(row, key);
+  const uint32_t version = expr.eval.row_version;
   const bool has_chunks = apart_.Applies(row);
-  has_chunks ? apart_.AppendValue(rows_, row, value) : rows_.AppendValue(row, value);
+  has_chunks ? apart_.AppendValue(rows_, row, value, version) : rows_.AppendValue(row, value, version);
   rows.Append(key, value);
   if (has_chunks)
     apart_.WriteChunks(key, {}, row, [&](const std::string& at, auto chunk) { rows.AppendEntry(at, *chunk); });
@@ -331,8 +335,8 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   return OkStatus();
 }
 
-void TableWriter::Replace(std::span<const Datum> row, kv::Batch& batch) const {
-  batch.Put(Key(row), Value(row), kv::KeyColumns::kKept);
+void TableWriter::Replace(std::span<const Datum> row, uint32_t version, kv::Batch& batch) const {
+  batch.Put(Key(row), Value(row, version), kv::KeyColumns::kKept);
   if (table_.descriptor.values_apart) std::get<kv::PutRequest>(batch.requests.back()).unless_marked = kValuesApartMark;
   WriteChunks({}, row, batch);
 }
@@ -351,9 +355,9 @@ std::string TableWriter::Key(std::span<const Datum> row) const {
   rows_.AppendKey(row, key);
   return key;
 }
-std::string TableWriter::Value(std::span<const Datum> row) const {
+std::string TableWriter::Value(std::span<const Datum> row, uint32_t version) const {
   std::string value;
-  apart_.Applies(row) ? apart_.AppendValue(rows_, row, value) : rows_.AppendValue(row, value);
+  apart_.Applies(row) ? apart_.AppendValue(rows_, row, value, version) : rows_.AppendValue(row, value, version);
   return value;
 }
 

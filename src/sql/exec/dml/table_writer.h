@@ -75,13 +75,13 @@ class TableWriter {
               kv::LoadedRows& rows) const;
   // INSERT … ON CONFLICT that replaces the whole row (PhysicalOnConflict::replaces_row). Precondition: no entries.
   // The write fails with kRowHasValuesApart if the existing row has.
-  void Replace(std::span<const Datum> row, kv::Batch& batch) const;
+  void Replace(std::span<const Datum> row, uint32_t version, kv::Batch& batch) const;
 
   // Each row inserted has a key that nobody else can have, and no other key of it is unique.
   bool has_fresh_keys() const { return !table_.has_primary_key() && !has_unique_entries_; }
   bool has_entries() const { return !entries_.empty(); }
   std::string Key(std::span<const Datum> row) const;
-  std::string Value(std::span<const Datum> row) const;
+  std::string Value(std::span<const Datum> row, uint32_t version = 0) const;
   const ApartWriter& apart() const { return apart_; }
   // Of the index with this number in Table::indexes, from 1.
   const IndexEntries& entries(uint32_t index) const { return entries_[index - 1]; }

@@ -235,7 +235,8 @@ bool ApartWriter::Applies(std::span<const Datum> row) const {
   return std::ranges::any_of(ordinals_, [&](uint32_t ordinal) { return BytesApart(row, ordinal) > 0; });
 }
 
-void ApartWriter::AppendValue(const RowWriter& rows, std::span<const Datum> row, std::string& value) const {
+void ApartWriter::AppendValue(const RowWriter& rows, std::span<const Datum> row, std::string& value,
+                              uint32_t version) const {
   MarkedRow marked;
   std::vector<Datum> rest(row.begin(), row.end());
   for (const uint32_t ordinal : ordinals_) {
@@ -245,7 +246,7 @@ void ApartWriter::AppendValue(const RowWriter& rows, std::span<const Datum> row,
     const uint64_t hash = IsPlaceholder(large) ? PointerIn(large).hash : Hash64(large.as_bytes());
     marked.values.push_back({table_.columns()[ordinal].id, bytes, hash});
   }
-  rows.AppendValue(rest, marked.tuple);
+  rows.AppendValue(rest, marked.tuple, version);
   value.append(1, char(kValuesApartMark)).append(wire::Encode(marked));
 }
 

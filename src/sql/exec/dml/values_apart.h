@@ -22,7 +22,7 @@ class ApartWriter {
   // Whether the row has a value to store apart, or a placeholder for one. `row` may be empty.
   bool Applies(std::span<const Datum> row) const;
   // RowWriter::AppendValue for such a row.
-  void AppendValue(const RowWriter& rows, std::span<const Datum> row, std::string& value) const;
+  void AppendValue(const RowWriter& rows, std::span<const Datum> row, std::string& value, uint32_t version) const;
   // Calls `write` for each chunk that changes when the row at `key` does; without a value if it is deleted. `before` is
   // empty for a new row, and `after` for one that is deleted.
   using WriteChunk = absl::FunctionRef<void(const std::string& key, std::optional<std::string_view> value)>;

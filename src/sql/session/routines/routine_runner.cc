@@ -200,7 +200,7 @@ class RoutineRunner final : public RoutineHost {
     std::vector<Datum> visible;
     for (const std::vector<Datum>& row : which == TriggerRows::kNewTable ? rows->after : rows->before) {
       visible.clear();
-      for (size_t i = 0; i < row.size(); ++i)
+      for (size_t i = 0; i < std::min(row.size(), rows->table->columns().size()); ++i)  // either may have xmin
         if (!rows->table->columns()[i].hidden) visible.push_back(row[i]);
       RETURN_IF_ERROR(emit(visible));
     }

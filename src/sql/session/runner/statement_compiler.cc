@@ -399,7 +399,8 @@ BinderOptions StatementCompiler::OptionsFor(BindAs as) {
           .statistics = as == BindAs::kUserWithStatistics && !transaction_.is_cut_off()
                             ? state_.shared.services.statistics
                             : nullptr,
-          .eval = &state_.eval};
+          .eval = &state_.eval,
+.has_row_versions = state_.IsActive(kv::Feature::kRowVersions)};
 }
 
 Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }

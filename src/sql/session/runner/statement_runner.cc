@@ -151,6 +151,7 @@ ExecutablePlanPtr StatementRunner::PlanFor(const CompiledStatement& compiled, st
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
   state_.frames.top().catalog_info().reset();
   (void)catalog_.Get();  // functions may look up names even if the plan has no table
+  if (txn != nullptr) state_.eval.row_version = state_.RowVersion();
   return {.database = state_.shared.services.database,
           .txn = txn,
           .eval = state_.eval,

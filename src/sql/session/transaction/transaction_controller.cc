@@ -332,6 +332,8 @@ void TransactionController::EndTransaction(bool committed) {
   if (committed_at && transaction_.read_at.IsZero()) state_.stale_reads.last_commit.Forward(*committed_at);
   state_.shared.metrics.Ended(committed);
   if (committed) state_.replay.is_possible = false;
+  if (committed) ++state_.commits;
+  state_.row_handles.Trim();
   state_.settings.EndTransaction(committed);
   portal_set_.EndPortals(committed);  // their executions use the transaction
   transaction_.Clear();
