@@ -21,9 +21,9 @@ ARRAYS = (1000, 1001, 1002, 1003, 1016, 1005, 1007, 1008, 1009, 1028, 1021, 1022
 JSON = (114, 3802, 4072)  # json, jsonb, jsonpath: functions and operators over them have tables of their own
 JSON_ARRAYS = (199, 3807, 4073)
 # Types that stand apart, with tables of their own: bit strings, network addresses, money, timetz, and the system's
-# numbers (xid, xid8, cid, tid, pg_lsn) and aclitem.
-SCALARS = (27, 28, 29, 650, 774, 790, 829, 869, 1033, 1266, 1560, 1562, 3220, 5069)
-SCALAR_ARRAYS = (271, 651, 775, 791, 1010, 1011, 1012, 1034, 1040, 1041, 1270, 1561, 1563, 3221)
+# numbers (xid, xid8, cid, tid, pg_lsn), snapshots and aclitem.
+SCALARS = (27, 28, 29, 650, 774, 790, 829, 869, 1033, 1266, 1560, 1562, 2970, 3220, 5038, 5069)
+SCALAR_ARRAYS = (271, 651, 775, 791, 1010, 1011, 1012, 1034, 1040, 1041, 1270, 1561, 1563, 2949, 3221, 5039)
 RANGES = (3904, 3906, 3908, 3910, 3912, 3926, 4451, 4532, 4533, 4534, 4535, 4536)
 RANGE_ARRAYS = (3905, 3907, 3909, 3911, 3913, 3927, 6150, 6151, 6152, 6153, 6155, 6157)
 ANY_RANGE = (3831, 4537)  # anyrange, anymultirange
@@ -156,7 +156,7 @@ def functions(args):
 
 
 # txid_current() and its kin have PostgreSQL's evaluators for xid8, whose values are others than a bigint's here.
-SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ '^txid_(cur|sta)' then p.proname
+SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ '^txid_' then p.proname
                     when l.lanname = 'internal' then p.prosrc else 'sql_' || p.proname || '_' || p.oid end"""
 
 

@@ -10,6 +10,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/routine_caller.h"
+#include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "orrery/sql/types/version_22.h"
 
@@ -50,6 +51,8 @@ void BindContext::NoteCall(const Function& function) {
   if (options_.routine_uses == nullptr) return;
   if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
   if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
+  if (auto& needs = options_.routine_uses->needs_version_24; needs == false)
+    needs = IsSnapshotType(function.result) || std::ranges::any_of(function.arguments, IsSnapshotType);
   const bool runs_statements = IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function);
   if (function.oid < kFirstUserOid && !runs_statements) return;
   options_.routine_uses->calls = true;

@@ -15,10 +15,12 @@
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/unlocked_lookup.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collations.h"
@@ -132,6 +134,8 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
     info = nullptr;  // extension not installed
   if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_19 == false)
     uses->needs_version_19 = IsTypeOfVersion19(info->oid);
+  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_24 == false)
+    uses->needs_version_24 = IsSnapshotType(info->oid) || IsSnapshotType(ElementTypeOf(info->oid));
   if (!info) {
     ASSIGN_OR_RETURN(const Oid made, MadeType(name));
     info = FindType(made);

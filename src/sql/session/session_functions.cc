@@ -25,8 +25,15 @@
 #include "sql/session/settings/setting_commands.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/transaction/current_transaction.h"
+#include "orrery/sql/types/version_19.h"
 
 namespace orrery::sql {
+namespace {
+
+// Programs that read both match the snapshot with the transaction IDs of a replication stream, and would skip changes.
+Status SnapshotWithLsn() { return UnsupportedError("pg_current_snapshot() together with pg_current_wal_lsn()"); }
+
+}  // namespace
 
 StatusOr<uint64_t> SessionFunctions::AssignTransactionId() {
   if (!transaction_.id) {
@@ -35,6 +42,19 @@ StatusOr<uint64_t> SessionFunctions::AssignTransactionId() {
     ASSIGN_OR_RETURN(transaction_.id, state_.shared.outcomes.Assign(state_.context));
   }
   return transaction_.id->value();
+}
+
+StatusOr<TransactionSnapshot> SessionFunctions::CurrentSnapshot() {
+  if (!state_.IsActive(kv::Feature::kSnapshots)) return AwaitsUpgrade("pg_current_snapshot()");
+  const std::pair statement(state_.eval.statement_time, state_.eval.format.transaction_time);
+  if (lsn_statement_ == statement) return SnapshotWithLsn();
+  const bool is_repeated = std::exchange(snapshot_statement_, statement) == statement && !snapshot_at_.IsZero();
+  const Timestamp at = transaction_.txn ? transaction_.txn->read_timestamp() : is_repeated ? snapshot_at_ : state_.shared.services.database.Now();
+  if (at == snapshot_at_) return snapshot_;
+  ASSIGN_OR_RETURN(snapshot_, state_.shared.outcomes.SnapshotAt(state_.context, at));
+  std::erase(snapshot_.in_progress, assigned_transaction_id());
+  snapshot_at_ = at;
+  return snapshot_;
 }
 
 uint64_t SessionFunctions::assigned_transaction_id() const { return transaction_.id ? transaction_.id->value() : 0; }
@@ -146,6 +166,7 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
     if (command != "slots.current" || !arguments.ends_with("exact")) return call();
     // The call waits, and monitoring queries make it for each slot.
     const std::pair statement(state_.eval.statement_time, state_.eval.format.transaction_time);
+    if (snapshot_statement_ == statement) return SnapshotWithLsn();
     if (lsn_statement_ != statement) {
       ASSIGN_OR_RETURN(lsn_, call());
       lsn_statement_ = statement;

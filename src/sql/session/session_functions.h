@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/timestamp.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/transaction_ids.h"
 
@@ -41,6 +42,7 @@ class SessionFunctions final : public VolatileSource, public TransactionIds {
   uint64_t assigned_transaction_id() const override;
   bool TransactionHasWritten() const override;
   StatusOr<TransactionOutcome> FindOutcome(uint64_t id) override;
+  StatusOr<TransactionSnapshot> CurrentSnapshot() override;
 
   TimestampUs WallNow() override;
   uint64_t NextRandom() override;
@@ -65,6 +67,9 @@ class SessionFunctions final : public VolatileSource, public TransactionIds {
   SessionNotifications& notifications_;
   SessionAudit& audit_;
   SettingCommands& setting_commands_;
+  TransactionSnapshot snapshot_;
+  Timestamp snapshot_at_;
+  std::pair<TimestampUs, TimestampUs> snapshot_statement_;
   std::string lsn_;                                    // pg_current_wal_lsn()
   std::pair<TimestampUs, TimestampUs> lsn_statement_;  // the start of its statement and transaction
 };

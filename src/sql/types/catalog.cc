@@ -244,6 +244,8 @@ class FunctionCatalogBuilder {
                     "schema_name:25 object_name:25 object_identity:25 address_names:1009 address_args:1009"});
     AddSetFunction({1689, "aclexplode", "1034", 2249, 's', true, 0, true,
                     "grantor:26 grantee:26 privilege_type:25 is_grantable:16"});
+    AddSetFunction({2947, "txid_snapshot_xip", "2970", 20, 'i', true, 0, true, ""});
+    AddSetFunction({5064, "pg_snapshot_xip", "5038", 5069, 'i', true, 0, true, ""});
     AddSetFunction({3035, "pg_listening_channels", "", 25, 's', true, 0, true, ""});
     AddSetFunction({2599, "pg_timezone_abbrevs", "", 2249, 's', true, 0, true, "abbrev:25 utc_offset:1186 is_dst:16"});
     AddSetFunction({2856, "pg_timezone_names", "", 2249, 's', true, 0, true,

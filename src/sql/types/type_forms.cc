@@ -38,6 +38,8 @@ const TypeForms* FindForms(Oid type) {
     case oid::kCid: return &kXidForms;
     case oid::kXid8: return &kXid8Forms;
     case oid::kTid: return &kTidForms;
+    case oid::kTxidSnapshot:
+    case oid::kSnapshot: return &kSnapshotForms;
     case oid::kLsn: return &kLsnForms;
     case oid::kRefcursor: return &kRefcursorForms;
     case oid::kAclitem: return &kAclItemForms;

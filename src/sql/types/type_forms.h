@@ -52,6 +52,7 @@ extern const TypeForms kLtreeForms, kLqueryForms, kLtxtqueryForms;   // ltree.cc
 extern const TypeForms kIntegerQueryForms;                           // extension_intarray.cc
 extern const TypeForms kXmlForms;                                    // xml_type.cc
 extern const TypeForms kCollatedForms;                               // row_codec.cc
+extern const TypeForms kSnapshotForms;                               // snapshot_functions.cc
 extern const TypeForms kXidForms, kXid8Forms, kTidForms, kLsnForms;  // system_numbers.cc
 
 }  // namespace orrery::sql

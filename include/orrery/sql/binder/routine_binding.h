@@ -76,6 +76,7 @@ struct RoutineUses {
   // If the caller sets it to false, the binder sets it to true for a type or function of version_19.h.
   std::optional<bool> needs_version_19;
   std::optional<bool> needs_version_22;  // likewise for version_22.h
+  std::optional<bool> needs_version_24;  // and for the snapshot types
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

@@ -12,8 +12,12 @@ namespace oid {
 inline constexpr Oid kTid = 27;
 inline constexpr Oid kCid = 29;
 inline constexpr Oid kLsn = 3220;
+inline constexpr Oid kTxidSnapshot = 2970;
+inline constexpr Oid kSnapshot = 5038;
 inline constexpr Oid kXid8 = 5069;
 }  // namespace oid
+
+constexpr bool IsSnapshotType(Oid type) { return type == oid::kSnapshot || type == oid::kTxidSnapshot; }
 
 constexpr int64_t FromUnsigned(uint64_t value) { return int64_t(value ^ uint64_t{1} << 63); }
 constexpr uint64_t ToUnsigned(int64_t value) {

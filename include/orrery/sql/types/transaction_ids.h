@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/types/eval_context.h"
@@ -10,6 +11,13 @@
 namespace orrery::sql {
 
 enum class TransactionOutcome : uint8_t { kForgotten, kInProgress, kCommitted, kAborted };
+
+// IDs below xmin have ended, as have those below xmax that are not listed.
+struct TransactionSnapshot {
+  uint64_t xmin = 0;
+  uint64_t xmax = 0;
+  std::vector<uint64_t> in_progress;  // ascending
+};
 
 class TransactionIds {
  public:
@@ -21,6 +29,7 @@ class TransactionIds {
   virtual bool TransactionHasWritten() const = 0;
   // 22023 if the ID is in the future.
   virtual StatusOr<TransactionOutcome> FindOutcome(uint64_t id) = 0;
+  virtual StatusOr<TransactionSnapshot> CurrentSnapshot() = 0;
 };
 
 // Null outside a session.

@@ -22,13 +22,12 @@ Status OnlineParts::InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)
 
 StatusOr<std::optional<BoundDdl>> OnlineParts::BindStep(const BinderOptions& options, const ParsedStatement& statement,
                                                         SchemaSteps& steps) const {
-  const kv::ClusterVersion* const version = state.shared.services.version;
-  if (version != nullptr && !version->IsActive(kv::Feature::kPartitions))
-    options.routine_uses->needs_version_19 = false;
-  if (version != nullptr && !version->IsActive(kv::Feature::kCompositeKeys))
-    options.routine_uses->needs_version_22 = false;
+  RoutineUses* const uses = options.routine_uses;
+  if (!state.IsActive(kv::Feature::kPartitions)) uses->needs_version_19 = false;
+  if (!state.IsActive(kv::Feature::kCompositeKeys)) uses->needs_version_22 = false;
+  if (!state.IsActive(kv::Feature::kSnapshots)) uses->needs_version_24 = false;
   auto step = Binder(options).BindNextStep(state.context, statement, steps);
-  if (step.ok() && (options.routine_uses->needs_version_19 == true || options.routine_uses->needs_version_22 == true))
+  if (step.ok() && (uses->needs_version_19 == true || uses->needs_version_22 == true || uses->needs_version_24 == true))
     return AwaitsUpgrade("a definition with a new type or function");
   return step;
 }

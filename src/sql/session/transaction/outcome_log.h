@@ -3,12 +3,19 @@
 //
 // An ID has one record, and its first writer decides the outcome: the transaction inserts "committed" atomically with
 // its other writes, and a session that finds no record and no running transaction inserts "aborted".
+//
+// For snapshots (T44), each ID is first stored in one of its node's slots, at a timestamp before the ID's own time.
+// Invariant: a slot is overwritten only after its previous transaction has ended.
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <memory>
-#include <set>
+#include <optional>
+#include <vector>
 
+#include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/types/transaction_ids.h"
@@ -37,6 +44,7 @@ class AssignedId {
   OutcomeLog& log_;
   kv::Database& database_;
   const uint64_t value_;
+  mutable bool is_in_doubt_ = false;  // it may still commit
 };
 
 class OutcomeLog {
@@ -44,15 +52,21 @@ class OutcomeLog {
   explicit OutcomeLog(const SqlServices& services) : services_(services) {}
 
   StatusOr<std::unique_ptr<AssignedId>> Assign(const runtime::Context& context);
-  void Release(uint64_t id);
+  enum class Ending : uint8_t { kCertain, kInDoubt };
+  void Release(uint64_t id, Ending ending);
   bool IsRunningHere(uint64_t id);
   // For an ID of any node. kCommitted and kAborted are final.
-  StatusOr<TransactionOutcome> Find(const runtime::Context& context, uint64_t id);
+  StatusOr<TransactionOutcome> Find(const runtime::Context& context, uint64_t id, Duration lock_timeout = 1s);
+  // A read at `at` sees the writes of all committed IDs that the result counts as ended.
+  StatusOr<TransactionSnapshot> SnapshotAt(const runtime::Context& context, Timestamp at);
   // Erases the records that are older than a day, every hour until the context ends.
   Status Run(const runtime::Context& context);
 
  private:
-  bool IsEnabled() const;
+  bool IsActive(kv::Feature feature) const;
+  uint64_t NextId(uint64_t tick_min, bool is_recorded);
+  StatusOr<uint64_t> TakeSlot(const runtime::Context& context);
+  StatusOr<uint64_t> Announce(const runtime::Context& context, uint64_t slot);
   Status LoadHorizon(const runtime::Context& context);
   bool IsRunning(const runtime::Context& context, uint64_t id);
   Status EraseExpired(const runtime::Context& context);
@@ -61,7 +75,10 @@ class OutcomeLog {
   runtime::Mutex mutex_{"outcome_log"};
   bool knows_horizon_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t last_tick_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::set<uint64_t> running_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint64_t, std::optional<uint64_t>> running_ ABSL_GUARDED_BY(mutex_);  // IDs and their slots
+  std::vector<uint64_t> free_slots_ ABSL_GUARDED_BY(mutex_);
+  std::deque<uint64_t> slots_in_doubt_ ABSL_GUARDED_BY(mutex_);
+  uint64_t next_slot_ ABSL_GUARDED_BY(mutex_) = 0;  // an earlier incarnation may have used it
 };
 
 }  // namespace orrery::sql

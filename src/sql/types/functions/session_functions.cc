@@ -365,6 +365,7 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
     return OkStatus();
   });
   RegisterTransactionIdFunctions(table);
+  RegisterSnapshotFunctions(table);
   table.Add("pg_is_in_recovery", [](EvalContext&, Args, Datum* out) -> Status {
     *out = Datum::Bool(false);
     return OkStatus();

@@ -6,5 +6,6 @@
 namespace orrery::sql {
 
 void RegisterTransactionIdFunctions(EvaluatorTable& table);
+void RegisterSnapshotFunctions(EvaluatorTable& table);
 
 }  // namespace orrery::sql
