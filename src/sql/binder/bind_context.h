@@ -12,6 +12,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/routine_binding.h"
 #include "sql/binder/requirements.h"
+#include "sql/binder/rules/rule_state.h"
 #include "sql/binder/scopes.h"
 
 namespace orrery::sql {
@@ -37,6 +38,7 @@ struct BindNesting {
   const VariableSource* arguments = nullptr;  // of the innermost of them
   int inlined_count = 0;                      // in the whole statement
   const ParsedExpr* expr = nullptr;           // the innermost expression that is being bound
+  RuleState rule;
 };
 
 // Tables get their column xmin only in a second binding, after the first has failed for lack of it.

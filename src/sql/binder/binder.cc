@@ -19,10 +19,10 @@
 #include "sql/binder/expr/constant_parts.h"
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/statement_binder.h"
-#include "sql/binder/expr/row_addresses.h"
 
 namespace orrery::sql {
 
@@ -79,8 +79,10 @@ StatusOr<Output> StatementBinder::Select(const ParsedSelect& select, const Scope
   return queries_.Select(select, parent, unknowns);
 }
 
-StatusOr<BoundNode> StatementBinder::BindChange(const ParsedNode& node) {
-  StatusOr<BoundNode> change = dml_.Node(node);
+StatusOr<BoundNode> StatementBinder::Change(const ParsedNode& node, RuleRewriter::Place place) {
+  const bool fires_rules = ClausesOfChange(node).returning != nullptr;  // not so COPY and MERGE
+  StatusOr<BoundNode> change =
+      fires_rules ? RuleRewriter(context_, expressions_, queries_, dml_).Bind(node, place) : dml_.Node(node);
   if (change.ok()) NoteTriggers(context_, *change);
   return change;
 }
@@ -124,7 +126,7 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
     return BoundNode(BoundUtility{});
   }
   if (IsUtility(node)) return BoundNode(BoundUtility{});
-  return BindChange(node);
+  return Change(node, RuleRewriter::Place::kTop);
 }
 
 StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& statement) {
@@ -160,6 +162,10 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   };
   if (auto* copy = std::get_if<BoundCopy>(&out.node)) inherit(copy->statement);
   if (auto* explain = std::get_if<BoundExplain>(&out.node)) inherit(explain->statement);
+  if (const RoutineUses* const uses = context_.options().routine_uses) {
+    for (const auto* const commands : {&uses->rules.before, &uses->rules.after})
+      for (const BoundRules::Command& command : *commands) inherit(command.statement);
+  }
   return out;
 }
 

@@ -17,6 +17,7 @@
 #include "sql/binder/expr/subquery_binder.h"
 #include "sql/binder/query/data_change_binder.h"
 #include "sql/binder/query/query_binder.h"
+#include "sql/binder/rules/rule_rewriter.h"
 #include "sql/binder/scopes.h"
 
 namespace orrery::sql {
@@ -35,11 +36,13 @@ class StatementBinder final : private SubqueryBinder, private DataChangeBinder {
   // For binding a stored definition, which is not a statement.
   BindContext& context() { return context_; }
   ExpressionBinder& expressions() { return expressions_; }
+  DmlBinder& dml() { return dml_; }
   QueryBinder& queries() { return queries_; }
 
  private:
   StatusOr<Output> Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns) override;
-  StatusOr<BoundNode> BindChange(const ParsedNode& node) override;
+  StatusOr<BoundNode> BindChange(const ParsedNode& node) override { return Change(node, RuleRewriter::Place::kInWith); }
+  StatusOr<BoundNode> Change(const ParsedNode& node, RuleRewriter::Place place);
 
   StatusOr<BoundNode> Node(const ParsedStatement& statement);
   StatusOr<BoundNode> Explain(const ParsedExplain& explain);

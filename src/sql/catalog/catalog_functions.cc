@@ -184,7 +184,12 @@ class CatalogInfoImpl final : public CatalogInfo {
   Text RuleDefinition(Oid rule, Style style) override {
     RETURN_IF_ERROR(Find(0).status());
     const RelationEntry* const view = relations_->FindOwner(rule);
-    if (view == nullptr || RuleOid(*view->table) != rule) return std::optional<std::string>();
+    if (view == nullptr || RuleOid(*view->table) != rule) {
+      for (const TablePtr& table : relations_->tables())
+        for (const RuleDescriptor& own : table->descriptor.rules)
+          if (own.oid == rule) return std::optional(RuleText(own, *table, *names_, Of(style)));
+      return std::optional<std::string>();
+    }
     ASSIGN_OR_RETURN(const std::optional<std::string> query, ViewDefinition(TableOid(*view->table), style, 0));
     const std::string schema =
         style == Style::kPretty && IsShownPlain(*view) ? "" : QuoteIdentifier(view->table->schema_name) + ".";

@@ -50,17 +50,25 @@ int ChangesOf(const Table& relation, const FunctionCatalog& functions,
               const std::function<const Table*(DescriptorId)>& find) {
   constexpr int kAll = 1 << 2 | 1 << 3 | 1 << 4;  // 1 << CmdType
   constexpr int kLevelsMax = 100;
+  int by_rules = 0;
   const Table* at = &relation;
   for (int level = 0; at && at->is_view() && level < kLevelsMax; ++level) {
+    for (const RuleDescriptor& rule : at->descriptor.rules) {
+      if (rule.replaces_statement())
+        by_rules |= rule.event == TriggerEvent::kUpdate   ? 1 << 2
+                    : rule.event == TriggerEvent::kInsert ? 1 << 3
+                                                          : 1 << 4;
+    }
     const auto query = ParseQuery(at->descriptor.view.query_sql);
-    if (!query.ok() || !HindranceTo(**query, functions, [](const ParsedExpr&) { return false; }).empty()) return 0;
+    if (!query.ok() || !HindranceTo(**query, functions, [](const ParsedExpr&) { return false; }).empty())
+      return by_rules;
     const std::string& name = (*query)->from[0]->table.name;
     uint64_t id = 0;
     std::from_chars(name.data(), name.data() + name.size(), id);
     at = find(DescriptorId(id));
   }
   const bool is_table = at && !at->virtual_table && at->descriptor.kind == RelationKind::kTable;
-  return is_table ? kAll : 0;
+  return is_table ? kAll : by_rules;
 }
 
 }  // namespace orrery::sql

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/query_walker.h"
 
@@ -273,9 +274,10 @@ Status ReferByIds(ParsedSelect& query, const RelationLookup& lookup, QueryForm f
   return writer.status();
 }
 
-Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts) {
+Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts,
+                  DescriptorId rule_of) {
   IdWriter writer(lookup, QueryForm::kIds);
-  writer.Statement(statement);
+  writer.Statement(statement, rule_of);
   parts.assign(writer.parts().begin(), writer.parts().end());
   return writer.status();
 }

@@ -352,9 +352,10 @@ Status ReferByNames(ParsedSelect& query, const RelationLookup& lookup, QueryUse 
   return writer.status();
 }
 
-Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown) {
+Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown,
+                    DescriptorId rule_of) {
   NameWriter writer(lookup, shown != nullptr ? QueryUse::kShow : QueryUse::kBind, "", shown);
-  writer.Statement(statement);
+  writer.Statement(statement, rule_of);
   return writer.status();
 }
 

@@ -157,7 +157,20 @@ QueryWalker::RowTables QueryWalker::Targets(std::vector<ParsedTarget>& targets) 
   return rows;
 }
 
-QueryWalker::RowTables QueryWalker::Statement(const ParsedNode& statement) {
+QueryWalker::RowTables QueryWalker::Statement(const ParsedNode& statement, DescriptorId rule_of) {
+  if (rule_of) {
+    const ParsedTableName table{.schema = std::string(kRelationsById), .name = ToString(rule_of)};
+    ParsedFrom rows[] = {{.alias = {"old"}, .table = table}, {.alias = {"new"}, .table = table}};
+    Level level;
+    for (ParsedFrom& row : rows) level.visible.emplace_back(&AddItem(row, level))->is_target = true;
+    ParsedSelect no_clauses;
+    Begin(no_clauses, level);
+    levels_.push_back(&level);
+    Statement(statement);
+    End(no_clauses, level);
+    levels_.pop_back();
+    return {};
+  }
   const auto* const query = std::get_if<ParsedSelectPtr>(&statement);
   return query != nullptr ? Query(**query) : Change(ClausesOfChange(statement));
 }

@@ -22,7 +22,7 @@ class QueryWalker {
   // For each output column, the table whose whole row it is, or null.
   using RowTables = std::vector<const TableDescriptor*>;
   RowTables Query(ParsedSelect& query);
-  RowTables Statement(const ParsedNode& statement);
+  RowTables Statement(const ParsedNode& statement, DescriptorId rule_of = {});
   const Status& status() const { return status_; }
 
  protected:
@@ -126,8 +126,10 @@ Status ReferByIds(ParsedSelect& query, const RelationLookup& lookup, QueryForm f
 Status ReferByNames(ParsedSelect& query, const RelationLookup& lookup, QueryUse use, const std::string& first);
 
 // The same for a statement of a routine. With `shown`, the use is QueryUse::kShow, and parameters get their names.
-Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts);
-Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown);
+Status ReferByIds(ParsedNode& statement, const RelationLookup& lookup, std::vector<PartId>& parts,
+                  DescriptorId rule_of);
+Status ReferByNames(ParsedNode& statement, const RelationLookup& lookup, const RoutineDescriptor* shown,
+                    DescriptorId rule_of);
 std::string StoredQueryHeader(QueryForm form, const std::vector<PartId>& parts);
 
 }  // namespace orrery::sql

@@ -190,6 +190,10 @@ std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
   for (IndexPart& part : relation.partition_key) out.push_back(&part.expression_sql);
   for (PolicyDescriptor& policy : relation.policies) out.insert(out.end(), {&policy.using_sql, &policy.with_check_sql});
   for (TriggerDescriptor& trigger : relation.triggers) out.push_back(&trigger.when_sql);
+  for (RuleDescriptor& rule : relation.rules) {
+    out.push_back(&rule.condition_sql);
+    for (RuleCommand& command : rule.commands) out.push_back(&command.sql);
+  }
   for (StatisticsObject& object : relation.statistics)
     for (std::string& sql : object.expressions) out.push_back(&sql);
   std::erase_if(out, [](const std::string* sql) { return sql->empty(); });

@@ -41,7 +41,6 @@ constexpr StatementName kStatementNames[] = {
     {T_DropUserMappingStmt, "DROP USER MAPPING"},
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
     {T_LoadStmt, "LOAD"},
-    {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
 };
 
@@ -109,7 +108,6 @@ constexpr AbsentKind kAbsentKinds[] = {
     {OBJECT_FOREIGN_SERVER, "DROP SERVER", "server"},
     {OBJECT_FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table"},
     {OBJECT_LANGUAGE, "DROP LANGUAGE", "language"},
-    {OBJECT_RULE, "DROP RULE", "rule"},
     {OBJECT_TSDICTIONARY, "DROP TEXT SEARCH DICTIONARY", "text search dictionary"},
     {OBJECT_TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser"},
     {OBJECT_TSTEMPLATE, "DROP TEXT SEARCH TEMPLATE", "text search template"},

@@ -24,6 +24,7 @@ std::optional<RoutineKind> RoutineKindOf(::ObjectType type) {
     case OBJECT_OPERATOR: return RoutineKind::kOperator;
     case OBJECT_CAST: return RoutineKind::kCast;
     case OBJECT_TRIGGER: return RoutineKind::kTrigger;
+    case OBJECT_RULE: return RoutineKind::kRule;
     case OBJECT_EVENT_TRIGGER: return RoutineKind::kEventTrigger;
     case OBJECT_TSCONFIGURATION: return RoutineKind::kSearchConfiguration;
     default: return std::nullopt;
@@ -79,7 +80,7 @@ class RoutineConverter {
       out.names = {ValueText(node)};
       return out;
     }
-    if (kind == RoutineKind::kTrigger) {
+    if (kind == RoutineKind::kTrigger || kind == RoutineKind::kRule) {
       const std::vector<std::string> names = Strings(As<::List>(node));
       out.names = {names.back()};
       out.table.name = names[names.size() - 2];
@@ -310,8 +311,11 @@ class RoutineConverter {
     if (IsA(node, RenameStmt)) {
       const auto* const rename = As<::RenameStmt>(node);
       AlterRoutine out{.target = {}, .new_name = Text(rename->newname)};
-      if (rename->renameType == OBJECT_TRIGGER)
-        out.target = {RoutineKind::kTrigger, {Text(rename->subname)}, {}, queries_.TableName(rename->relation)};
+      if (rename->renameType == OBJECT_TRIGGER || rename->renameType == OBJECT_RULE)
+        out.target = {rename->renameType == OBJECT_RULE ? RoutineKind::kRule : RoutineKind::kTrigger,
+                      {Text(rename->subname)},
+                      {},
+                      queries_.TableName(rename->relation)};
       return Altered(rename->renameType, rename->object, std::move(out));
     }
     if (IsA(node, AlterOwnerStmt)) {
@@ -348,6 +352,22 @@ class RoutineConverter {
 std::optional<ParsedNode> ConvertRoutineStatement(const ::Node* node, ConversionState& state,
                                                   PostgresQueryTree& queries) {
   return RoutineConverter(state, queries).Convert(node);
+}
+
+ParsedNode PostgresTree::RuleToCreate(const ::RuleStmt* node) {
+  if (node->event == CMD_SELECT)
+    return ParsedUnsupported{
+        UnsupportedError("CREATE RULE … ON SELECT").WithHint("Use CREATE OR REPLACE VIEW instead.")};
+  CreateRule out{node->replace, Text(node->rulename), queries_.TableName(node->relation)};
+  if (node->event != CMD_INSERT) out.event = node->event == CMD_UPDATE ? TriggerEvent::kUpdate : TriggerEvent::kDelete;
+  out.is_instead = node->instead;
+  if (node->whereClause != nullptr) {
+    const ::SelectStmt query{.type = T_SelectStmt, .whereClause = node->whereClause};
+    out.condition = Nested(reinterpret_cast<const ::Node*>(&query));
+  }
+  for (int i = 0; i < list_length(node->actions); ++i)
+    out.commands.push_back(Nested(Element<::Node>(node->actions, i)));
+  return std::make_shared<const RoutineStatement>(RoutineStatement{"CREATE RULE", std::move(out)});
 }
 
 }  // namespace orrery::sql

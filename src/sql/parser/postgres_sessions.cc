@@ -37,12 +37,17 @@ std::optional<ParsedNode> PostgresTree::TriggerSwitch(const ::AlterTableStmt* no
     SwitchTriggers::Switch& next = out.switches.emplace_back();
     next.name = Text(command->name);
     next.all = command->subtype == AT_EnableTrigAll || command->subtype == AT_DisableTrigAll;
+    next.is_rule = command->subtype >= AT_EnableRule && command->subtype <= AT_DisableRule;
     switch (command->subtype) {
+      case AT_EnableRule:
       case AT_EnableTrig:
       case AT_EnableTrigAll:
       case AT_EnableTrigUser: break;
+      case AT_EnableAlwaysRule:
       case AT_EnableAlwaysTrig: next.firing = TriggerFiring::kAlways; break;
+      case AT_EnableReplicaRule:
       case AT_EnableReplicaTrig: next.firing = TriggerFiring::kReplica; break;
+      case AT_DisableRule:
       case AT_DisableTrig:
       case AT_DisableTrigAll:
       case AT_DisableTrigUser: next.firing = TriggerFiring::kNever; break;

@@ -99,6 +99,7 @@ ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
 }
 
 ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
+  if (IsA(node, RuleStmt)) return RuleToCreate(As<::RuleStmt>(node));
   if (auto routine = ConvertRoutineStatement(node, state_, queries_)) return std::move(*routine);
   if (StatisticsStatementPtr statistics = Statistics(node)) return statistics;
   if (ReplicationStatementPtr replication = Replication(node)) return replication;

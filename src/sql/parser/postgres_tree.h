@@ -35,6 +35,8 @@ class PostgresTree {
   ParsedColumnDefinition Column(const ::ColumnDef* node, std::string_view table);
   void ColumnConstraint(const ::Constraint* node, std::string_view table, ParsedColumnDefinition& out);
   std::optional<ParsedConstraint> TableConstraint(const ::Constraint* node);
+  // postgres_routines.cc
+  ParsedNode RuleToCreate(const ::RuleStmt* node);
   // postgres_foreign_keys.cc
   ParsedForeignKey ForeignKey(const ::Constraint* node);
   void ConstraintAttribute(const ::List* constraints, int position, ParsedColumnDefinition& out);

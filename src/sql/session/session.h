@@ -157,7 +157,7 @@ class Session final : public ClientSession {
   TableAnalyzer analyzer_{state_, transaction_, roles_, catalog_, compiler_, runner_};
   ExtensionCommands extensions_{state_, transaction_, roles_, names_, catalog_, info_, controller_};
   TriggerCommands triggers_{state_, roles_, catalog_};
-  AbsentObjects absent_objects_{state_, catalog_};
+  AbsentObjects absent_objects_{state_};
   SettingCommands setting_commands_{state_, transaction_, roles_, info_, controller_};
   UtilityRunner utility_{state_,      transaction_, roles_,          names_,           catalog_,
                          sequences_,  locks_,       notifications_,  portal_set_,      compiler_,

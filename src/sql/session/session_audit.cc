@@ -57,7 +57,7 @@ std::optional<AuditClass> ClassOf(const ParsedNode& node) {
 bool OnlyReads(const CompiledStatement& compiled) {
   const auto* const copy = compiled.parsed ? std::get_if<ParsedCopy>(&compiled.parsed->node) : nullptr;
   if (copy != nullptr) return !copy->from;
-  return compiled.plan == nullptr || PlanOf(*compiled.plan).read_only;
+  return compiled.plan == nullptr || (PlanOf(*compiled.plan).read_only && compiled.after.empty());
 }
 
 }  // namespace

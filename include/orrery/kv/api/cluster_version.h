@@ -52,6 +52,7 @@ enum class Feature : uint32_t {
   kDatabaseCatalogs = 23,     // each database has its own catalog records (sql/catalog/catalog_set.h)
   kRowVersions = 24,          // every write of a row stores its xmin (sql/catalog/row_versions.h)
   kSnapshots = 24,            // transaction IDs are announced (T44), and the type pg_snapshot exists
+  kRules = 24,                // TableDescriptor::rules
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

@@ -41,6 +41,7 @@ struct BinderOptions {
   // Of the session, for what is evaluated while it is bound, such as a partition bound. Null: routines cannot be called.
   EvalContext* eval = nullptr;
   bool has_row_versions = true;  // false until the upgrade is finalized
+  bool is_replica = false;       // session_replication_role, for rules
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

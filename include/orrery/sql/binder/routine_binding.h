@@ -66,6 +66,18 @@ struct BodyPiece {
 };
 using BodyPieces = std::map<int, BodyPiece>;  // by position
 
+// What rules have made of a data change (docs/design/sql.md, "Rules").
+struct BoundRules {
+  struct Command {
+    std::shared_ptr<BoundStatement> statement;
+    std::vector<TriggeredChange> changes;
+  };
+  std::vector<Command> before, after;  // the bound statement itself
+  std::optional<bool> is_replica;      // the setting that applied; absent if no target has rules
+  bool has_instead = false;
+  bool counts_rows = true;  // for the command tag
+};
+
 struct RoutineUses {
   std::shared_ptr<const RoutineSet> routines;  // keeps the RoutineCalls alive
   bool calls = false;                          // a routine that was not inlined
@@ -86,6 +98,7 @@ struct RoutineUses {
   // Unqualified names outside pg_catalog: their positions, and the schemas in which they were found.
   std::map<int, std::string> schemas;
   BodyPieces pieces;
+  BoundRules rules;
 
   bool runs_routines() const { return calls || !changes.empty(); }
 };

@@ -14,6 +14,7 @@
 #include "orrery/base/timestamp.h"
 #include "orrery/sql/catalog/partition_descriptor.h"
 #include "orrery/sql/catalog/privileges.h"
+#include "orrery/sql/catalog/rule_descriptor.h"
 #include "orrery/sql/catalog/schema_objects.h"
 #include "orrery/sql/catalog/statistics_object.h"
 #include "orrery/sql/catalog/trigger_descriptor.h"
@@ -140,6 +141,7 @@ struct TableDescriptor {
   uint64_t storage_changes = 0;
   uint64_t truncations = 0;
   uint32_t of_type = 0;  // of a typed table. Only from cluster version 22 on
+  std::vector<RuleDescriptor> rules;  // by name. Only from cluster version 24 on
   bool is_partitioned() const { return strategy != PartitionStrategy::kNone; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
@@ -158,6 +160,7 @@ struct TableDescriptor {
     v(59, storage_changes);
     v(60, truncations);
     v(61, of_type);
+    v(62, rules);
   }
 };
 

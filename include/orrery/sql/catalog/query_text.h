@@ -24,6 +24,8 @@ inline constexpr std::string_view kRelationsById = "#";
 
 // Among the columns that a view needs of a table: its primary key, by which it reads columns that it does not group by.
 inline constexpr uint32_t kPrimaryKeyPart = UINT32_MAX;
+// The only part in the dependency record of a relation that nothing but rules use.
+inline constexpr uint32_t kRulesPart = UINT32_MAX - 1;
 // Another constraint with an index is this plus the id of the index.
 inline constexpr uint32_t kConstraintParts = 0x8000'0000;
 

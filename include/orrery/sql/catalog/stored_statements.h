@@ -34,11 +34,18 @@ ChangeClauses ClausesOfChange(const ParsedNode& node);
 // Ends a stored SELECT that was written as RETURN.
 inline constexpr std::string_view kWrittenAsReturn = "/*return*/";
 
-// `statement` is as QueryNotes leaves it, and is consumed. 42703 if a name means nothing.
-StatusOr<std::string> WriteStoredStatement(ParsedNode& statement, const RelationLookup& lookup);
+// `statement` is as QueryNotes leaves it, and is consumed. 42703 if a name means nothing. `rule_of`: the
+// statement belongs to a rule of that relation, whose OLD and NEW form a query level around it.
+StatusOr<std::string> WriteStoredStatement(ParsedNode& statement, const RelationLookup& lookup,
+                                           DescriptorId rule_of = {});
 // For the binder.
-StatusOr<ParsedStatement> ReadStoredStatement(std::string_view sql, const RelationLookup& lookup);
+StatusOr<ParsedStatement> ReadStoredStatement(std::string_view sql, const RelationLookup& lookup,
+                                              DescriptorId rule_of = {});
 // As pg_get_function_sqlbody() shows it, but with types and routines still by id. Precondition: it has `statements`.
 StatusOr<std::string> StoredBodyText(const RoutineDescriptor& routine, const RelationLookup& lookup, QueryStyle style);
+
+// The same for a rule's definition from its WHERE on.
+StatusOr<std::string> StoredRuleText(const RuleDescriptor& rule, DescriptorId relation, const RelationLookup& lookup,
+                                     const QueryStyle& style);
 
 }  // namespace orrery::sql

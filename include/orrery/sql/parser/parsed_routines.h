@@ -24,7 +24,7 @@ struct ParsedRoutineName {
   RoutineKind kind = RoutineKind::kFunction;
   std::vector<std::string> names = {};
   std::optional<std::vector<ParsedRoutineType>> arguments = {};  // absent: the only one of that name
-  ParsedTableName table = {};                                    // of a trigger
+  ParsedTableName table = {};                                    // of a trigger or rule
 };
 
 struct ParsedRoutineOptions {
@@ -93,6 +93,16 @@ struct CreateTrigger {
   bool initially_deferred = false;
 };
 
+struct CreateRule {
+  bool replace = false;
+  std::string name;
+  ParsedTableName table;
+  TriggerEvent event = TriggerEvent::kInsert;
+  bool is_instead = false;
+  std::shared_ptr<const ParsedStatement> condition;  // as SELECT WHERE condition
+  std::vector<std::shared_ptr<const ParsedStatement>> commands;
+};
+
 // ALTER TEXT SEARCH CONFIGURATION … MAPPING.
 struct ParsedMappingChange {
   enum class Kind : uint8_t { kAdd, kAlter, kReplace, kDrop };
@@ -142,7 +152,7 @@ struct AlterLargeObjects {
 struct RoutineStatement {
   std::string command;  // its tag
   std::variant<CreateRoutine, CreateTrigger, AlterRoutine, DropRoutines, SwitchTriggers, DoBlock, CallProcedure,
-               AlterLargeObjects>
+               AlterLargeObjects, CreateRule>
       action;
 };
 

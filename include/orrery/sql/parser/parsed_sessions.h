@@ -51,6 +51,7 @@ struct SwitchTriggers {
     TriggerFiring firing = TriggerFiring::kOrigin;
     bool all = false;  // those of foreign keys, too
     std::string name;  // empty: ALL or USER
+    bool is_rule = false;
   };
   ParsedTableName table;
   bool if_exists = false;
@@ -60,7 +61,7 @@ struct SwitchTriggers {
 // DROP of kinds of objects that this server has none of.
 struct DropAbsent {
   struct Object {
-    std::vector<std::string> names;  // of a rule: the table's, then its own
+    std::vector<std::string> names;
   };
   std::string_view kind;  // "conversion"
   std::vector<Object> objects;

@@ -18,6 +18,7 @@ enum class RoutineKind : uint8_t {
   // Only in statements:
   kRoutine = 7,  // a function, procedure or aggregate
   kTrigger = 8,
+  kRule = 10,
 };
 enum class ParameterMode : uint8_t { kIn = 0, kOut = 1, kInOut = 2, kVariadic = 3, kTable = 4 };
 enum class TriggerTiming : uint8_t { kAfter = 0, kBefore = 1, kInsteadOf = 2 };

@@ -111,7 +111,9 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
   for (const TablePtr& relation : relations) {
     UpgradedRelation upgraded;
     TableDescriptor& descriptor = upgraded.view.descriptor = relation->descriptor;
+    descriptor.rules.clear();  // they have always been stored by id
     const std::vector<std::string*> definitions = DefinitionsOf(descriptor);
+    descriptor.rules = relation->descriptor.rules;
     for (std::string* const sql : definitions) {
       const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
       const bool is_by_names = is_query ? FormOfQuery(*sql) != QueryForm::kIds : MayNameAttributes(*sql);

@@ -14,6 +14,7 @@
 #include "sql/binder/query/policy_binder.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/table_binder.h"
+#include "sql/binder/rules/rule_rows.h"
 
 namespace orrery::sql {
 
@@ -56,6 +57,11 @@ StatusOr<std::vector<ExprPtr>> DmlBinder::InsertDefaults(const ParsedInsert& ins
   return row;
 }
 
+const Scope* DmlBinder::RuleScopeOfValues() const {
+  const RuleState& rule = context_.nesting().rule;
+  return rule.rows != nullptr && rule.from == nullptr ? &rule.rows->scope : nullptr;
+}
+
 // VALUES are bound cell by cell against the column they go to: DEFAULT has a meaning here, and literals take
 // the column's type.
 StatusOr<RelationPtr> DmlBinder::InsertValues(const ParsedInsert& insert, const Table& table,
@@ -71,6 +77,7 @@ StatusOr<RelationPtr> DmlBinder::InsertValues(const ParsedInsert& insert, const 
   }
   Scope scope;
   scope.clause = "VALUES";
+  scope.parent = RuleScopeOfValues();
   const auto& rows = insert.source->values;
   RETURN_IF_ERROR(NeedOfInsert(insert, table, rows[0].size()));
   if (rows.size() == 1) scope.allowed |= Scope::kSets;
@@ -119,7 +126,7 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
   for (const ParsedInsert::Column& column : insert.columns)
     if (!column.steps.empty())
       return context_.At(UnsupportedError("INSERT … SELECT into a part of a column"), column.position);
-  ASSIGN_OR_RETURN(Output output, queries_.Select(*insert.source, nullptr, Unknowns::kKeep));
+  ASSIGN_OR_RETURN(Output output, queries_.Select(*insert.source, RuleScopeOfValues(), Unknowns::kKeep));
   RETURN_IF_ERROR(NeedOfInsert(insert, table, output.result.size()));
   if (output.result.size() > columns.size())
     return context_.Error("42601", "INSERT has more expressions than target columns",
@@ -176,8 +183,13 @@ StatusOr<BoundNode> DmlBinder::Insert(const ParsedInsert& insert) {
       !insert.source || (std::ranges::none_of(insert.source->values, has_star) && !insert.source->values.empty() &&
                          insert.source->order_by.empty() && !insert.source->limit && !insert.source->offset);
   ASSIGN_OR_RETURN(out.input, values ? InsertValues(insert, *table, columns) : InsertSelect(insert, *table, columns));
+  if (RuleScopeOfValues() != nullptr) out.input = ValuesForRows(*context_.nesting().rule.rows, out.input);
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
+  if (insert.on_conflict && !(PendingRules(context_, *table, privilege::kInsert).empty() &&
+                              PendingRules(context_, *table, privilege::kUpdate).empty()))
+    return context_.Error("0A000",
+                          "INSERT with ON CONFLICT clause cannot be used with table that has INSERT or UPDATE rules");
   if (insert.on_conflict && table->is_view() && insert.on_conflict->has_target)
     return context_.Error("42P10", "there is no unique or exclusion constraint matching the ON CONFLICT specification");
   if (insert.on_conflict && !table->is_view()) {
@@ -298,7 +310,7 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
   const size_t own_columns = scope.columns.size();
-  if (!update.from.empty()) {
+  if (!update.from.empty() || context_.nesting().rule.rows != nullptr) {
     // FROM items do not see the target.
     Scope others;
     others.tables = scope.tables;
@@ -353,7 +365,7 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
   if (target_.through()) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
-  if (!statement.from.empty()) {
+  if (!statement.from.empty() || context_.nesting().rule.rows != nullptr) {
     Scope others;
     others.tables = scope.tables;
     ASSIGN_OR_RETURN(RelationPtr relation, queries_.From(statement.from, others));
@@ -380,7 +392,7 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
 StatusOr<RelationPtr> DmlBinder::TargetRows(const TablePtr& table, const std::string& alias, RowLock lock,
                                             Scope& scope) {
   ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, context_.required().target(), scope));
-  scan->lock = {lock, RowWait::kBlock};
+  if (!context_.nesting().rule.only_reads) scan->lock = {lock, RowWait::kBlock};
   if (!table->is_view()) return scan;
   ASSIGN_OR_RETURN(const Output rows, queries_.ViewOutput(*table, {}));
   const auto barrier = std::make_shared<Relation>();

@@ -19,6 +19,7 @@
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/query/table_binder.h"
 #include "sql/binder/routines/bind_routine_statements.h"
+#include "sql/binder/rules/rule_rows.h"
 
 namespace orrery::sql {
 
@@ -68,13 +69,17 @@ Status TargetResolver::NotChangeable(const Table& view, Privileges needed, std::
                 " DO INSTEAD rule.");
 }
 
+bool TargetResolver::PassesChangesOn(const Table& relation, Privileges needed) const {
+  return relation.is_view() && !HasInsteadTrigger(relation, needed) && PendingRules(context_, relation, needed).empty();
+}
+
 // The table behind the view. Each view's owner needs the privilege on its base relation; with security_invoker the
 // current user does, whichever views are above it.
 StatusOr<TablePtr> TargetResolver::TargetOfView(const TablePtr& view, Privileges needed) {
   auto through = std::make_shared<ChangedView>();
   through->mention = context_.required().Mention(*view, needed);
   TablePtr at = view;
-  while (at->is_view() && !HasInsteadTrigger(*at, needed)) {
+  while (PassesChangesOn(*at, needed)) {
     if (std::ranges::count(through->levels, at->id(), [](const auto& level) { return level.view->id(); }) > 0)
       return context_.Error("42P17", "infinite recursion detected in rules for relation \"" + at->name() + "\"");
     ASSIGN_OR_RETURN(ParsedSelectPtr query, catalog_.StoredQuery(at->descriptor.view.query_sql));
@@ -243,7 +248,7 @@ StatusOr<TablePtr> TargetResolver::FindTarget(const ParsedTableName& name, Privi
                             name.position);
   ASSIGN_OR_RETURN(TablePtr table, catalog_.FindTable(name, TableLockMode::kRowExclusive));
   through_.reset();
-  if (table->is_view() && !HasInsteadTrigger(*table, needed)) return TargetOfView(table, needed);
+  if (PassesChangesOn(*table, needed)) return TargetOfView(table, needed);
   if (table->is_sequence()) return context_.Error("42809", "cannot change sequence \"" + table->name() + "\"");
   if (table->virtual_table)
     return context_.Error("42501", "permission denied: \"" + table->name() + "\" is a system catalog");

@@ -174,6 +174,9 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
     return context_.Error("0A000", "cannot execute MERGE on relation \"" + (*named)->name() + "\"")
         .WithDetail(std::string("This operation is not supported for ") + (is_view ? "views." : "materialized views."));
   ASSIGN_OR_RETURN(const TablePtr found, target_.FindTarget(merge.table, NeededBy(merge)));
+  if (!found->descriptor.rules.empty())
+    return context_.Error("0A000", "cannot execute MERGE on relation \"" + found->name() + "\"")
+        .WithDetail("MERGE is not supported for relations with rules.");
   if (merge.table.only && found->family) return UnsupportedError("MERGE INTO ONLY a partitioned table");
   ASSIGN_OR_RETURN(const TablePtr table,
                    merge.table.only ? found : catalog_.WithDescendants(found, TableLockMode::kRowExclusive));

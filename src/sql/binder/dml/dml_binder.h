@@ -48,6 +48,7 @@ class DmlBinder {
   // `node` is one of these statements, or ParsedUnsupported, whose error is returned.
   StatusOr<BoundNode> Node(const ParsedNode& node);
 
+  const TargetResolver& target() const { return target_; }
   RowBinder& rows() { return rows_; }
 
  private:
@@ -57,6 +58,7 @@ class DmlBinder {
   StatusOr<BoundNode> Insert(const ParsedInsert& insert);
   StatusOr<BoundNode> Update(const ParsedUpdate& update);
   StatusOr<BoundNode> Delete(const ParsedDelete& statement);
+  const Scope* RuleScopeOfValues() const;  // null unless the INSERT is the command of a rule
   Status CheckGivenValues(const ParsedInsert& insert, const Table& table, std::span<const uint32_t> columns) const;
   Status NeedOfInsert(const ParsedInsert& insert, const Table& table, size_t values);
   StatusOr<std::vector<ExprPtr>> InsertDefaults(const ParsedInsert& insert, const Table& table);

@@ -47,6 +47,7 @@ class TargetResolver {
   StatusOr<int> TargetOrdinal(const Table& table, const std::string& name, Privileges change) const;
   StatusOr<std::vector<uint32_t>> InsertColumns(std::span<const ParsedInsert::Column> names, const Table& table) const;
 
+  Status NotChangeable(const Table& view, Privileges needed, std::string_view detail) const;
   // These record the required privileges.
   void NeedOfTarget(Privileges change, const Table& table, const std::string& name);
   Status NeedOfViews(ViewConditions conditions);
@@ -67,7 +68,7 @@ class TargetResolver {
 
  private:
   StatusOr<TablePtr> ChangedTables(const TablePtr& table, const ParsedTableName& name, Privileges needed);
-  Status NotChangeable(const Table& view, Privileges needed, std::string_view detail) const;
+  bool PassesChangesOn(const Table& relation, Privileges needed) const;
   StatusOr<TablePtr> TargetOfView(const TablePtr& view, Privileges needed);
   StatusOr<ViewedRow> RowThroughView(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);
 

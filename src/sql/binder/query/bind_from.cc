@@ -52,6 +52,17 @@ Status QueryBinder::AddTable(Scope& scope, ScopeTable table) {
 }
 
 StatusOr<RelationPtr> QueryBinder::From(const std::vector<ParsedFromPtr>& items, Scope& scope) {
+  if (RuleState& rule = context_.nesting().rule; &items == rule.from) {
+    const RuleRows& rows = *rule.rows;
+    rule.from = nullptr;
+    const Scope* const parent = std::exchange(scope.parent, &rows.scope);
+    ASSIGN_OR_RETURN(const RelationPtr own, From(items, scope));
+    rule.from = &items;
+    scope.parent = parent;
+    for (const ScopeTable& row : rows.scope.tables) RETURN_IF_ERROR(AddTable(scope, row));
+    scope.columns.insert(scope.columns.end(), rows.scope.columns.begin(), rows.scope.columns.end());
+    return items.empty() ? rows.relation : MakeJoin(JoinType::kInner, rows.relation, own);
+  }
   RelationPtr out;
   for (const ParsedFromPtr& item : items) {
     ASSIGN_OR_RETURN(RelationPtr relation, FromItem(*item, scope));
@@ -93,7 +104,8 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
       LockOf(scope, item.alias.name.empty() ? item.table.name : item.alias.name).strength != RowLock::kNone;
   const TableLockMode mode = locks_rows ? TableLockMode::kRowShare : TableLockMode::kAccessShare;
   ASSIGN_OR_RETURN(const TablePtr named, catalog_.FindTable(item.table, mode));
-  ASSIGN_OR_RETURN(const TablePtr table, item.table.only ? catalog_.WithSystemColumns(named) : catalog_.WithDescendants(named, mode));
+  ASSIGN_OR_RETURN(const TablePtr table,
+                   item.table.only ? catalog_.WithSystemColumns(named) : catalog_.WithDescendants(named, mode));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
   if (table->is_view()) return FromView(item, table, scope);

@@ -6,13 +6,13 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
-#include "orrery/sql/catalog/row_versions.h"
 
 namespace orrery::sql {
 namespace {
@@ -32,7 +32,8 @@ void SetIdentityColumns(ScopeTable& named, const ColumnAt& column_at) {
 
 StatusOr<RelationPtr> TableBinder::ScanOf(const TablePtr& table, const std::string& alias, uint32_t mention,
                                           Scope& scope) {
-  if (table->is_view() && table->descriptor.triggers.empty()) return InternalError("a view has no rows of its own");
+  if (table->is_view() && table->descriptor.triggers.empty() && table->descriptor.rules.empty())
+    return InternalError("a view has no rows of its own");
   auto scan = std::make_shared<Relation>();
   scan->kind = Relation::Kind::kScan;
   scan->table = table;

@@ -17,6 +17,7 @@
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/routines/routine_resolver.h"
 #include "sql/binder/routines/sql_functions.h"
+#include "sql/binder/rules/rule_definition.h"
 
 namespace orrery::sql {
 
@@ -379,7 +380,7 @@ class RoutineDefiner {
 
 Status AddRoutineTarget(BindContext& context, const ParsedRoutineName& name, const DropRoutines* drop,
                         RoutineCommand& out) {
-  if (name.kind == RoutineKind::kTrigger) return OkStatus();
+  if (name.kind == RoutineKind::kTrigger || name.kind == RoutineKind::kRule) return OkStatus();
   const auto found = FindNamedRoutine(context, name);
   if (found.ok()) {
     if (drop != nullptr && name.kind == RoutineKind::kFunction && (*found)->kind == RoutineKind::kAggregate)
@@ -468,6 +469,8 @@ StatusOr<std::optional<BoundDdl>> BindRoutineStep(BindContext& context, Expressi
     out->options = create->options;
   } else if (const auto* const trigger = RoutineActionOf<CreateTrigger>(statement.node)) {
     ASSIGN_OR_RETURN(out->trigger, BindTrigger(context, expressions, *trigger));
+  } else if (RoutineActionOf<CreateRule>(statement.node) != nullptr) {
+    ASSIGN_OR_RETURN(out->rule, DefineRule(context, expressions.catalog(), statement));
   } else if (const auto* const alter = RoutineActionOf<AlterRoutine>(statement.node)) {
     RETURN_IF_ERROR(AddRoutineTarget(context, alter->target, nullptr, *out));
     out->options = alter->options.value_or(ParsedRoutineOptions());

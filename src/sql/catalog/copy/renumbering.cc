@@ -18,6 +18,7 @@ void CollectIds(const TableDescriptor& relation, std::set<DescriptorId>& ids) {
   for (const PolicyDescriptor& policy : relation.policies) ids.insert(policy.id);
   for (const StatisticsObject& object : relation.statistics) ids.insert(object.id);
   for (const TriggerDescriptor& trigger : relation.triggers) ids.emplace(trigger.oid);
+  for (const RuleDescriptor& rule : relation.rules) ids.emplace(rule.oid);
 }
 
 void CollectIds(const DatabaseCatalog& catalog, std::set<DescriptorId>& ids) {
@@ -102,6 +103,7 @@ void Renumbering::Apply(TableDescriptor& relation) const {
   for (ForeignKeyDescriptor& key : relation.foreign_keys) ApplyToAll(key.id, key.copy_of, key.parent, key.parent_index);
   for (ReferenceDescriptor& reference : relation.referenced_by) ApplyToAll(reference.child, reference.foreign_key);
   for (TriggerDescriptor& trigger : relation.triggers) ApplyToAll(trigger.oid, trigger.copy_of, trigger.function);
+  for (RuleDescriptor& rule : relation.rules) Apply(rule.oid);
   for (StatisticsObject& object : relation.statistics) Apply(object.id);
   for (PolicyDescriptor& policy : relation.policies) Apply(policy.id);
   for (ChildTable& child : relation.children) Apply(child.id);

@@ -3,6 +3,7 @@
 
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/parser/cursor_words.h"
+#include "orrery/sql/parser/parser.h"
 #include "sql/catalog/deparse/query_writer.h"
 
 namespace orrery::sql {
@@ -11,6 +12,11 @@ void QueryWriter::BodyStatement(const ParsedNode& statement) {
   indent_ = 1;
   if (const auto* const query = std::get_if<ParsedSelectPtr>(&statement)) Query(**query, {}, Names::kHidden);
   else Change(ClausesOfChange(statement), Names::kHidden);
+}
+
+void QueryWriter::RuleStatement(const ParsedNode& statement) {
+  if (const auto* const query = std::get_if<ParsedSelectPtr>(&statement)) Query(**query, {}, Names::kShown);
+  else Change(ClausesOfChange(statement), Names::kShown);
 }
 
 void QueryWriter::Clause(std::string_view word, int indent, const ParsedExprPtr& expression) {

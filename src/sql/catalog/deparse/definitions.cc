@@ -209,6 +209,17 @@ std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames&
   return text.ok() ? names.Apply(*text) : routine.body;  // it may use another session's temporary table
 }
 
+std::string RuleText(const RuleDescriptor& rule, const Table& table, const DefinitionNames& names,
+                     Parentheses parentheses) {
+  QueryStyle style = StyleFor(names);
+  style.parentheses = parentheses;
+  std::string relation = QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
+  if (parentheses == Parentheses::kPretty) relation = names.Relation(Oid(table.id().value())).value_or(relation);
+  const StatusOr<std::string> text = StoredRuleText(rule, table.id(), LookupAmong(names.relations()), style);
+  return "CREATE RULE " + QuoteIdentifier(rule.name) + " AS\n    ON " + rule.event_name() + " TO " + relation +
+         (text.ok() ? names.Apply(*text) : "");
+}
+
 std::string RuleAction(const Table& view, const Relations& relations) {
   return RuleActionOf(view, LookupAmong(relations));
 }

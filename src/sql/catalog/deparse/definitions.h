@@ -54,6 +54,9 @@ struct RoutineDescriptor;
 std::string RoutineBody(const RoutineDescriptor& routine, const DefinitionNames& names);
 // The same of a condition of the table's policy that is kept as a query.
 std::string PolicyCondition(const Table& table, std::string_view kept, const DefinitionNames& names);
+// As pg_get_ruledef() shows it.
+std::string RuleText(const RuleDescriptor& rule, const Table& table, const DefinitionNames& names,
+                     Parentheses parentheses);
 // The rule that PostgreSQL has for each view: pg_rewrite.oid.
 inline Oid RuleOid(const Table& view) { return Oid(view.id().value()) + 1; }
 

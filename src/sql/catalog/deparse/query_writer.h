@@ -20,6 +20,7 @@ class QueryWriter {
   void Query(const ParsedSelect& query, const std::vector<std::string>& columns, Names names);
   void Expression(const ParsedExpr& expression);
   void BodyStatement(const ParsedNode& statement);  // of BEGIN ATOMIC
+  void RuleStatement(const ParsedNode& statement);
   std::string Take() { return std::move(out_); }
 
  private:

@@ -1,17 +1,20 @@
 #include "orrery/sql/catalog/stored_statements.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <utility>
 #include <variant>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "sql/catalog/deparse/query_writer.h"
 #include "sql/catalog/query_walker.h"
 
 namespace orrery::sql {
 namespace {
 
-StatusOr<ParsedStatement> ParseStoredStatement(std::string_view sql) {
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(sql, {.in_routine = true, .is_stored = true}));
+StatusOr<ParsedStatement> ParseStoredStatement(std::string_view sql, DescriptorId rule_of = {}) {
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(sql, {.in_routine = !rule_of, .is_stored = true}));
   if (statements.size() != 1 || std::holds_alternative<ParsedUnsupported>(statements[0].node))
     return InternalError("the stored body of a routine is corrupt");
   return std::move(statements[0]);
@@ -34,18 +37,19 @@ ChangeClauses ClausesOfChange(const ParsedNode& node) {
   return out;
 }
 
-StatusOr<std::string> WriteStoredStatement(ParsedNode& statement, const RelationLookup& lookup) {
+StatusOr<std::string> WriteStoredStatement(ParsedNode& statement, const RelationLookup& lookup, DescriptorId rule_of) {
   std::vector<PartId> parts;
-  RETURN_IF_ERROR(ReferByIds(statement, lookup, parts));
+  RETURN_IF_ERROR(ReferByIds(statement, lookup, parts, rule_of));
   const QueryStyle style{.kept = true};
   QueryWriter writer(style);
   writer.BodyStatement(statement);
   return StoredQueryHeader(QueryForm::kIds, parts) + writer.Take();
 }
 
-StatusOr<ParsedStatement> ReadStoredStatement(std::string_view sql, const RelationLookup& lookup) {
-  ASSIGN_OR_RETURN(ParsedStatement statement, ParseStoredStatement(sql));
-  RETURN_IF_ERROR(ReferByNames(statement.node, lookup, nullptr));
+StatusOr<ParsedStatement> ReadStoredStatement(std::string_view sql, const RelationLookup& lookup,
+                                              DescriptorId rule_of) {
+  ASSIGN_OR_RETURN(ParsedStatement statement, ParseStoredStatement(sql, rule_of));
+  RETURN_IF_ERROR(ReferByNames(statement.node, lookup, nullptr, rule_of));
   return statement;
 }
 
@@ -55,7 +59,7 @@ StatusOr<std::string> StoredBodyText(const RoutineDescriptor& routine, const Rel
   std::string out;
   for (const std::string& sql : routine.statements) {
     ASSIGN_OR_RETURN(ParsedStatement statement, ParseStoredStatement(sql));
-    RETURN_IF_ERROR(ReferByNames(statement.node, lookup, &routine));
+    RETURN_IF_ERROR(ReferByNames(statement.node, lookup, &routine, {}));
     QueryWriter writer(style);
     if (sql.ends_with(kWrittenAsReturn)) {
       out += is_atomic ? " RETURN " : "RETURN ";
@@ -66,6 +70,36 @@ StatusOr<std::string> StoredBodyText(const RoutineDescriptor& routine, const Rel
     out += writer.Take() + (is_atomic ? ";\n" : "");
   }
   return is_atomic ? "BEGIN ATOMIC\n" + out + "END" : out;
+}
+
+StatusOr<std::string> StoredRuleText(const RuleDescriptor& rule, DescriptorId relation, const RelationLookup& lookup,
+                                     const QueryStyle& style) {
+  const auto text_of = [&](const std::string& sql) -> StatusOr<std::string> {
+    const RoutineDescriptor no_parameters;
+    ASSIGN_OR_RETURN(ParsedStatement statement, ParseStoredStatement(sql, relation));
+    RETURN_IF_ERROR(ReferByNames(statement.node, lookup, &no_parameters, relation));
+    QueryWriter writer(style);
+    if (&sql == &rule.condition_sql) writer.Expression(*std::get<ParsedSelectPtr>(statement.node)->where);
+    else writer.RuleStatement(statement.node);
+    return writer.Take();
+  };
+  std::string out;
+  if (!rule.condition_sql.empty()) {
+    ASSIGN_OR_RETURN(const std::string condition, text_of(rule.condition_sql));
+    out = "\n   WHERE " + condition;
+  }
+  out += rule.is_instead ? " DO INSTEAD " : " DO ";
+  const bool is_list = rule.commands.size() > 1;
+  out += is_list ? "(" : rule.commands.empty() ? "NOTHING" : "";
+  for (const RuleCommand& command : rule.commands) {
+    if (command.sql.empty() && out.back() == ' ') out.pop_back();
+    ASSIGN_OR_RETURN(const std::string text,
+                     command.sql.empty() ? "\n NOTIFY " + QuoteIdentifier(command.channel) : text_of(command.sql));
+    out += text;
+    if (!command.payload.empty()) out += ", '" + absl::StrReplaceAll(command.payload, {{"'", "''"}}) + "'";
+    if (is_list) out += ";\n";
+  }
+  return out + (is_list ? ");" : ";");
 }
 
 }  // namespace orrery::sql

@@ -41,6 +41,7 @@ DescriptorId BackedUpCatalog::LastId() const {
     note_all(relation.foreign_keys);
     note_all(relation.policies);
     for (const TriggerDescriptor& trigger : relation.triggers) note(trigger.oid);
+    for (const RuleDescriptor& rule : relation.rules) note(rule.oid);
     for (const StatisticsObject& object : relation.statistics) note(object.id.value());
   }
   for (const RoutinePtr& routine : RoutinesOf(*access))

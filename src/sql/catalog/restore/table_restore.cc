@@ -87,7 +87,7 @@ StatusOr<CatalogReader::Dependency> TableRestore::FindNeed(const DependencyRecor
 StatusOr<std::map<DescriptorId, DescriptorId>> TableRestore::FindWhatIsRead(const TableDescriptor& view) {
   std::map<DescriptorId, DescriptorId> ids;
   for (const DependencyRecord& record : backup_.dependencies) {
-    if (record.dependent != view.id) continue;
+    if (record.dependent != view.id || record.columns == std::vector{kRulesPart}) continue;
     // A check or a policy may name what has no descriptor: a system catalog, an index.
     if (view.kind == RelationKind::kTable && backup_.Find(record.needed) == nullptr) continue;
     // A table can be restored without what only its defaults or indexes name.
@@ -224,6 +224,8 @@ std::vector<TableDescriptor> TableRestore::FamilyOf(const TableDescriptor& table
   out.front().sequence.identity = false;
   for (const IndexDescriptor& index : DropUnfinishedIndexes(out.front()))
     Note("index " + index.name + ": it was not finished");
+  for (const RuleDescriptor& rule : std::exchange(out.front().rules, {}))
+    Note("rule " + rule.name + ": rules are restored only with their database");
   std::erase_if(out.front().referenced_by, [&](const ReferenceDescriptor& r) { return r.child != table.id; });
   for (ColumnDescriptor& column : out.front().columns)
     std::erase_if(column.sequences, [&](DescriptorId id) { return backup_.Find(id) == nullptr; });
@@ -525,6 +527,7 @@ Status TableRestore::Complete(const RestoreResult& made) {
 
 // The table is restored without routines, so those that it uses must still exist.
 Status TableRestore::CheckRoutines(TableDescriptor table) {
+  table.rules.clear();
   std::vector<Oid> used;
   for (const TriggerDescriptor& trigger : table.triggers) used.push_back(trigger.function);
   for (const ColumnDescriptor& column : table.columns) used.push_back(column.type);

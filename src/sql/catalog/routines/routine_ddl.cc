@@ -290,7 +290,7 @@ Status RunRoutineCommand(const DdlContext& ddl, const RoutineCommand& command) {
                            : alter ? alter->target.kind
                            : drop  ? drop->targets[0].kind
                                    : RoutineKind::kTrigger;
-  if (kind == RoutineKind::kTrigger) return RunTriggerCommand(ddl, command);
+  if (kind == RoutineKind::kTrigger || kind == RoutineKind::kRule) return RunTriggerCommand(ddl, command);
   for (const std::string& message : command.missing) ddl.NoteSkipped("00000", message);
   if (drop != nullptr && command.targets.empty()) return OkStatus();
   for (const std::string& sql : command.made.statements) RETURN_IF_ERROR(DependencyLocks(ddl).HoldRelations(sql));

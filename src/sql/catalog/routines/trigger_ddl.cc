@@ -8,6 +8,7 @@
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/routines/routine_ddl.h"
+#include "sql/catalog/routines/rule_ddl.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -81,6 +82,11 @@ class TriggerDdl {
     if (after_.kind != RelationKind::kTable)
       return {Code::kInvalidArgument, "42809", "\"" + after_.name + "\" is not a table"};
     for (const SwitchTriggers::Switch& change : statement.switches) {
+      if (change.is_rule) {
+        ASSIGN_OR_RETURN(RuleDescriptor* const rule, FindRuleOf(after_, change.name));
+        rule->firing = change.firing;
+        continue;
+      }
       if (!change.name.empty() && Find(change.name) == nullptr) return Missing(change.name);
       for (TriggerDescriptor& trigger : after_.triggers)
         if (change.name.empty() || change.name == trigger.name) trigger.firing = change.firing;
@@ -91,8 +97,8 @@ class TriggerDdl {
                 "permission denied: the triggers of foreign keys are system triggers"};
       after_.ignores_foreign_keys = has_keys && change.firing == TriggerFiring::kNever;
     }
-    const bool is_same =
-        after_.triggers.empty() && after_.ignores_foreign_keys == table_->descriptor.ignores_foreign_keys;
+    const bool is_same = after_.triggers.empty() && after_.rules.empty() &&
+                         after_.ignores_foreign_keys == table_->descriptor.ignores_foreign_keys;
     return is_same ? OkStatus() : Publish();
   }
 
@@ -126,7 +132,9 @@ Status RunTriggerCommand(const DdlContext& ddl, const RoutineCommand& command) {
   const auto* const alter = std::get_if<AlterRoutine>(&command.statement->action);
   const auto* const drop = std::get_if<DropRoutines>(&command.statement->action);
   const auto* const switches = std::get_if<SwitchTriggers>(&command.statement->action);
+  const auto* const rule = std::get_if<CreateRule>(&command.statement->action);
   const ParsedTableName& written = create  ? create->table
+                                   : rule  ? rule->table
                                    : alter ? alter->target.table
                                    : drop  ? drop->targets[0].table
                                            : switches->table;
@@ -139,6 +147,9 @@ Status RunTriggerCommand(const DdlContext& ddl, const RoutineCommand& command) {
     return OkStatus();
   }
   if (table->virtual_table && !drop) return SystemCatalog(*table);
+  if (rule || (alter && alter->target.kind == RoutineKind::kRule) ||
+      (drop && drop->targets[0].kind == RoutineKind::kRule))
+    return RunRuleCommand(ddl, command, table);
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
   TriggerDdl triggers(ddl, *access, table);
   if (create) return triggers.Create(*create, command.trigger);

@@ -100,6 +100,16 @@ Said SayPolicy(const DescribedCatalog& catalog, Oid object) {
   return std::nullopt;
 }
 
+Said SayRule(const DescribedCatalog& catalog, Oid object) {
+  const RelationEntry* const view = catalog.relations.FindOwner(object);
+  if (view != nullptr && RuleOid(*view->table) == object) return "rule _RETURN on " + SayRelation(catalog, *view);
+  for (const TablePtr& table : catalog.relations.tables())
+    for (const RuleDescriptor& rule : table->descriptor.rules)
+      if (rule.oid == object)
+        return "rule " + rule.name + " on " + SayRelation(catalog, *catalog.relations.Find(TableOid(*table)));
+  return std::nullopt;
+}
+
 Said SayTrigger(const DescribedCatalog& catalog, Oid object) {
   for (const TablePtr& table : catalog.relations.tables())
     for (const TriggerDescriptor& trigger : table->descriptor.triggers)
@@ -173,11 +183,7 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
     case kTriggers: return SayTrigger(catalog, oid);
     case kStatisticsObjectClass: return SayStatistics(catalog, oid);
     case kPublicationTableClass: return SayPublicationTable(catalog, oid);
-    case kRules: {
-      const RelationEntry* const view = catalog.relations.FindOwner(oid);
-      const bool is_rule = view != nullptr && RuleOid(*view->table) == oid;
-      return is_rule ? Said("rule _RETURN on " + SayRelation(catalog, *view)) : std::nullopt;
-    }
+    case kRules: return SayRule(catalog, oid);
     case kSchemaClass: {
       const SchemaDescriptor* const schema = catalog.access.FindSchema(DescriptorId(oid));
       return SayNamed("schema", schema == nullptr ? nullptr : &schema->name);

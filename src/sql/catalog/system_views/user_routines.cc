@@ -177,6 +177,8 @@ std::vector<CatalogReader::Comment> CommentsOfRoutines(const Access& access, Des
   for (const TablePtr& table : relations.tables()) {
     for (const TriggerDescriptor& trigger : table->descriptor.triggers)
       if (!trigger.comment.empty()) out.push_back({kPgTriggerClass, DescriptorId(trigger.oid), 0, trigger.comment});
+    for (const RuleDescriptor& rule : table->descriptor.rules)
+      if (!rule.comment.empty()) out.push_back({kPgRewriteClass, DescriptorId(rule.oid), 0, rule.comment});
     for (const StatisticsObject& object : table->descriptor.statistics)
       if (!object.comment.empty()) out.push_back({kStatisticsObjectClass, object.id, 0, object.comment});
   }

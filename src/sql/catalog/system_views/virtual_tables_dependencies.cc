@@ -78,7 +78,7 @@ class DependRows {
       case kPolicy: return {kPolicyClass, object.part};
       case kTrigger: return {kPgTriggerClass, object.part};
       case kStatistics: return {kStatisticsObjectClass, object.part};
-      case kRule: return {kRules, RuleOid(table)};
+      case kRule: return {kRules, object.part != 0 ? object.part : RuleOid(table)};
       default: return {kRelationClass, object.oid(), object.part};
     }
   }

@@ -99,7 +99,7 @@ Row MakeClassRow(const ClassRow& c) {
   const bool index = c.kind == 'i';
   const bool view = c.kind == 'v';
   const bool sequence = c.kind == 'S';
-  const bool has_rules = view || c.kind == 'm';
+  const bool has_rules = view || c.kind == 'm' || (!index && !d.rules.empty());
   const bool is_populated = !d.view.awaits_refresh;
   const auto no = Datum::Bool(false);
   const auto zero = Datum::Int(0);
@@ -372,10 +372,9 @@ void Constraint(const CatalogView& view, std::vector<Row>& rows) {
 void PgTables(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
     if (RelationKindLetter(table) != 'r') return;
-    const auto no = Datum::Bool(false);
     rows.push_back({Text(table.schema_name), Text(table.name()), Text(view.access->NameOf(OwnerOf(table.descriptor))),
-                    Datum(), Datum::Bool(!ShownIndexes(table).empty()), no, Datum::Bool(HasTriggers(table.descriptor)),
-                    Datum::Bool(table.descriptor.row_security)});
+                    Datum(), Datum::Bool(!ShownIndexes(table).empty()), Datum::Bool(!table.descriptor.rules.empty()),
+                    Datum::Bool(HasTriggers(table.descriptor)), Datum::Bool(table.descriptor.row_security)});
   });
 }
 

@@ -40,9 +40,24 @@ bool HasRule(const Table& table) { return !table.descriptor.view.query_sql.empty
 
 void Rewrite(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
+    for (const RuleDescriptor& rule : table->descriptor.rules) {
+      const char event = rule.event == TriggerEvent::kUpdate ? '2' : rule.event == TriggerEvent::kInsert ? '3' : '4';
+      rows.push_back({Datum::Int(rule.oid), Text(rule.name), Datum::Int(TableOid(*table)), Char(event),
+                      Char("ODRA"[size_t(rule.firing)]), Datum::Bool(rule.is_instead),
+                      Text(rule.condition_sql.empty() ? "<>" : "{EXPR}"), Text("({QUERY :targetList ()})")});
+    }
     if (!HasRule(*table)) continue;
     rows.push_back({Datum::Int(RuleOid(*table)), Text("_RETURN"), Datum::Int(TableOid(*table)), Char('1'), Char('O'),
                     Datum::Bool(true), Text("<>"), Text(RuleAction(*table, view.relations()))});
+  }
+}
+
+void UserRules(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    for (const RuleDescriptor& rule : table->descriptor.rules) {
+      rows.push_back({Text(table->schema_name), Text(table->name()), Text(rule.name),
+                      Datum::Bytes(RuleText(rule, *table, *view.names, Parentheses::kAll))});
+    }
   }
 }
 
@@ -63,8 +78,8 @@ void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
     using Check = ViewDescriptor::Check;
     const Check check = table->descriptor.view.check;
     const bool shown = IsOwner(*view.access, view.role, OwnerOf(table->descriptor));
-    const bool takes_changes = ChangesOf(*table, view.functions, find) != 0;
-    const Datum updatable = yes_no(takes_changes);
+    constexpr int kInserts = 8, kUpdatesAndDeletes = 4 | 16;
+    const int changes = ChangesOf(*table, view.functions, find);
     const auto has_trigger = [&](TriggerEvent event) {
       return yes_no(std::ranges::any_of(table->descriptor.triggers, [&](const TriggerDescriptor& trigger) {
         return trigger.timing == TriggerTiming::kInsteadOf && trigger.IsFor(event);
@@ -75,7 +90,8 @@ void InformationViews(const CatalogView& view, std::vector<Row>& rows) {
                     Text(check == Check::kNone    ? "NONE"
                          : check == Check::kLocal ? "LOCAL"
                                                   : "CASCADED"),
-                    updatable, updatable, has_trigger(TriggerEvent::kUpdate), has_trigger(TriggerEvent::kDelete),
+                    yes_no((changes & kUpdatesAndDeletes) == kUpdatesAndDeletes), yes_no((changes & kInserts) != 0),
+                    has_trigger(TriggerEvent::kUpdate), has_trigger(TriggerEvent::kDelete),
                     has_trigger(TriggerEvent::kInsert)});
   }
 }
@@ -89,7 +105,7 @@ void ForAllUses(const CatalogView& view, const Visit& visit) {
     const auto dependent = by_id.find(dependency.dependent.value());
     const auto needed = by_id.find(dependency.needed.value());
     if (dependent == by_id.end() || needed == by_id.end() || !HasRule(*dependent->second)) continue;
-    visit(*dependent->second, *needed->second, dependency);
+    if (dependency.columns != std::vector{kRulesPart}) visit(*dependent->second, *needed->second, dependency);
   }
 }
 
@@ -127,6 +143,7 @@ constexpr RowMaker kViewMakers[] = {
     {"pg_catalog.pg_views", kTables, &AllViews, kByView},
     {"pg_catalog.pg_matviews", kTables, &MaterializedViews, kByMaterializedView},
     {"pg_catalog.pg_rewrite", kTables, &Rewrite, kByRuleClass},
+    {"pg_catalog.pg_rules", kTables, &UserRules},
     {"information_schema.views", kTables, &InformationViews, kByNamedView},
     {"information_schema.view_table_usage", kDependencies, &TableUsage},
     {"information_schema.view_column_usage", kDependencies, &ColumnUsage},

@@ -121,6 +121,25 @@ Status DependencyGraph::NoteNeeds(DescriptorId view, const CreateViewCommand& co
   return WriteNeeds(view, needs);
 }
 
+Status DependencyGraph::NoteNeedsOfRules(const TableDescriptor& relation) {
+  kv::Batch read;
+  read.Scan(NeedsOf(relation.id));
+  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
+  ASSIGN_OR_RETURN(const std::vector<DependencyRecord> records, RecordsOf(read.responses[0]));
+  std::vector<CatalogReader::Dependency> needs;
+  for (const DependencyRecord& record : records)
+    if (record.columns != std::vector{kRulesPart}) needs.push_back({record.needed, {}, record.columns});
+  TableDescriptor rules{.rules = relation.rules};
+  for (const std::string* const sql : DefinitionsOf(rules)) {
+    for (const DescriptorId id : RelationsNamedBy(*sql)) {
+      if (id == relation.id || std::ranges::count(needs, id, &CatalogReader::Dependency::needed) > 0) continue;
+      RETURN_IF_ERROR(ddl_.lookup.LoadById(ddl_.context, id).status());
+      needs.push_back({id, {}, {kRulesPart}});
+    }
+  }
+  return WriteNeeds(relation.id, needs);
+}
+
 // With locks: a record that has come since the transaction's snapshot is seen, or is a reason to begin anew.
 StatusOr<std::vector<CatalogReader::Dependency>> DependencyGraph::FindDependents(DescriptorId needed) {
   std::vector<CatalogReader::Dependency> out;

@@ -28,6 +28,8 @@ class DependencyGraph {
   // The same for the relations that a table's expressions name, and for those that a view uses.
   Status NoteNeeds(const TableDescriptor* before, const TableDescriptor& after);
   Status NoteNeeds(DescriptorId view, const CreateViewCommand& command);
+  // Call after the above, which remove these records.
+  Status NoteNeedsOfRules(const TableDescriptor& relation);
   // The direct dependents of an object, which must be locked out.
   StatusOr<std::vector<CatalogReader::Dependency>> FindDependents(DescriptorId needed);
 

@@ -149,6 +149,7 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
 Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const {
   if (!ddl_.scope.catalog().has_partitions() && NeedsPartitionsVersion(after))
     return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
+  if (!ddl_.scope.catalog().has_rules() && !after.rules.empty()) return AwaitsUpgrade("a rule");
   if (!ddl_.scope.catalog().has_composite_keys() && NeedsVersion22(after))
     return AwaitsUpgrade("this table definition");
   if (!ddl_.scope.catalog().has_schema_objects() && NeedsSchemaObjects(after)) {
@@ -228,6 +229,8 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(RoutineWriter(ddl_).OnPublished(before.get(), *table));
   RETURN_IF_ERROR(NoteDefaults(before ? &before->descriptor : nullptr, &table->descriptor));
   RETURN_IF_ERROR(DependencyGraph(ddl_).NoteNeeds(before ? &before->descriptor : nullptr, table->descriptor));
+  if (!table->descriptor.rules.empty() || (before && !before->descriptor.rules.empty()))
+    RETURN_IF_ERROR(DependencyGraph(ddl_).NoteNeedsOfRules(table->descriptor));
   return table;
 }
 

@@ -31,7 +31,6 @@ Status AbsentObjects::Drop(const DropAbsent& statement, ResultSink& sink) {
 }
 
 Status AbsentObjects::Missing(const DropAbsent& statement, const DropAbsent::Object& object) {
-  if (statement.kind == "rule") return MissingRule(object);
   static constexpr std::pair<std::string_view, std::string_view> kBuiltIn[] = {
       {"language", "c"},         {"language", "internal"},   {"language", "plpgsql"},    {"language", "sql"},
       {"access method", "brin"}, {"access method", "btree"}, {"access method", "gin"},   {"access method", "gist"},
@@ -40,19 +39,6 @@ Status AbsentObjects::Missing(const DropAbsent& statement, const DropAbsent::Obj
     if (statement.kind == kind && object.names.back() == name)
       return UnsupportedError("DROP of the built-in " + std::string(kind) + " " + std::string(name));
   return {Code::kNotFound, "42704", std::string(statement.kind) + " \"" + Dotted(object.names) + "\" does not exist"};
-}
-
-Status AbsentObjects::MissingRule(const DropAbsent::Object& object) {
-  std::vector<std::string> table = object.names;
-  const std::string name = std::move(table.back());
-  table.pop_back();
-  const std::string schema = table.size() > 1 ? table[table.size() - 2] : "";
-  ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, schema, table.back()));
-  if (!use.table) return {Code::kNotFound, "42P01", "relation \"" + Dotted(table) + "\" does not exist"};
-  const bool is_view_itself = name == "_RETURN" && use.table->is_view();
-  if (is_view_itself) return UnsupportedError("DROP RULE \"_RETURN\"");
-
-  return {Code::kNotFound, "42704", "rule \"" + name + "\" for relation \"" + use.table->name() + "\" does not exist"};
 }
 
 }  // namespace orrery::sql

@@ -9,22 +9,19 @@
 
 namespace orrery::sql {
 
-class SessionCatalog;
 struct SessionState;
 
 class AbsentObjects {
  public:
-  AbsentObjects(SessionState& state, SessionCatalog& catalog) : state_(state), catalog_(catalog) {}
-  // 42704 or 42P01 without IF EXISTS. 0A000: it is built in.
+  explicit AbsentObjects(SessionState& state) : state_(state) {}
+  // 42704 without IF EXISTS. 0A000: it is built in.
   Status Drop(const DropAbsent& statement, ResultSink& sink);
 
  private:
   // kNotFound, unless it is built in.
-  Status Missing(const DropAbsent& statement, const DropAbsent::Object& object);
-  Status MissingRule(const DropAbsent::Object& object);
+  static Status Missing(const DropAbsent& statement, const DropAbsent::Object& object);
 
   SessionState& state_;
-  SessionCatalog& catalog_;
 };
 
 }  // namespace orrery::sql

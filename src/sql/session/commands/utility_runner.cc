@@ -248,6 +248,7 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
     return notifications_.Notify(notify->channel, notify->payload);
   if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action))
     return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) {
+      if (transaction_.read_only) return Status(Code::kFailedPrecondition, "25006", "cannot execute ALTER TABLE in a read-only transaction");
       const ScopedLocking locking(catalog_.Get(), {.mode = TableLockMode::kShareRowExclusive});
       return triggers_.Run(*triggers, sink);
     });

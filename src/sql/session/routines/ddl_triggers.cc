@@ -44,6 +44,8 @@ void AddDdlObjects(const TablePtr& table, DdlObjects& out) {
   }
   for (const TriggerDescriptor& trigger : d.triggers)
     out[trigger.oid] = {kOfPgTrigger, "trigger", "", "", QuoteIdentifier(trigger.name) + " on " + own.identity};
+  for (const RuleDescriptor& rule : d.rules)
+    out[rule.oid] = {kPgRewriteClass, "rule", "", "", QuoteIdentifier(rule.name) + " on " + own.identity};
   for (const PolicyDescriptor& policy : d.policies)
     out[Oid(policy.id.value())] = {kOfPgPolicy, "policy", "", "", QuoteIdentifier(policy.name) + " on " + own.identity};
 }

@@ -54,7 +54,7 @@ class RoutineSink final : public ResultSink {
 };
 
 bool OnlyReads(const CompiledStatement& statement) {
-  return statement.expressions || (statement.is_plan() && PlanOf(*statement.plan).read_only);
+  return statement.expressions || (statement.is_plan() && PlanOf(*statement.plan).read_only && statement.after.empty());
 }
 
 }  // namespace

@@ -41,6 +41,7 @@ struct CompiledStatement {
   std::string names;                              // SessionNames::KeyOfPlan() that it was made with
   ResolvedNames resolved;
   RoutineUses routines;
+  std::vector<std::shared_ptr<const CompiledStatement>> before, after;  // the commands of its rules
   // In place of a plan: the arguments of CALL, or the results of a query without tables in a routine.
   std::optional<std::vector<ExprPtr>> expressions;
   ConstantErrors constant_errors;                 // of that plan

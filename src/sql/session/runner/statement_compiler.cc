@@ -208,6 +208,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     compiled->cacheable = shared_bound->cacheable && (*plan)->cacheable;
     compiled->custom_plans = NewCustomPlans(**plan, {shared_bound, plannable});
     compiled->plan = CompilePlan(std::move(*plan));
+    RETURN_IF_ERROR(PlanRules(*compiled));
   }
   compiled->planning = state_.runtime.clock().MonoNow() - start;
   bool is_plan = Plannable(*shared_bound) == shared_bound.get();
@@ -221,6 +222,25 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
     KeepPlan(KeyOf(text, declared), compiled);
   return CompiledStatementPtr(compiled);
+}
+
+Status StatementCompiler::PlanRules(CompiledStatement& compiled) {
+  BoundRules& rules = compiled.routines.rules;
+  for (const bool is_before : {true, false}) {
+    for (BoundRules::Command& command : std::exchange(is_before ? rules.before : rules.after, {})) {
+      const auto own = NewCompiledStatement(compiled.parsed, compiled.text);
+      own->uses = compiled.uses;
+      own->privileges = compiled.privileges;
+      own->routines = compiled.routines;
+      own->routines.rules = {};
+      own->routines.changes = std::move(command.changes);
+      ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Plan(*command.statement, "", {}));
+      compiled.cacheable &= plan->cacheable;
+      own->plan = CompilePlan(std::move(plan));
+      (is_before ? compiled.before : compiled.after).push_back(own);
+    }
+  }
+  return OkStatus();
 }
 
 StatusOr<std::vector<Type>> StatementCompiler::ParametersOfInnerQuery(const ParsedStatement& parsed,
@@ -400,7 +420,8 @@ BinderOptions StatementCompiler::OptionsFor(BindAs as) {
                             ? state_.shared.services.statistics
                             : nullptr,
           .eval = &state_.eval,
-.has_row_versions = state_.IsActive(kv::Feature::kRowVersions)};
+          .has_row_versions = state_.IsActive(kv::Feature::kRowVersions),
+          .is_replica = state_.settings.hot().is_replica};
 }
 
 Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }
@@ -412,6 +433,7 @@ bool StatementCompiler::IsUsable(const CompiledStatement& compiled) {
 bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) const {
   if (compiled.uses.empty()) return true;
   if (compiled.controls != state_.settings.hot().planner) return false;
+  if (compiled.routines.rules.is_replica == !state_.settings.hot().is_replica) return false;
   const uint64_t latest = StatisticsVersion();
   if (compiled.statistics == latest) return true;
   const auto is_newer = [&](const TableUse& use) {

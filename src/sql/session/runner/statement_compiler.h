@@ -74,6 +74,7 @@ class StatementCompiler {
   Binder NewBinder(BindAs as);
 
  private:
+  Status PlanRules(CompiledStatement& compiled);
   // Of DECLARE, CREATE TABLE AS and SELECT INTO, which are bound again when they run. Empty for other statements.
   StatusOr<std::vector<Type>> ParametersOfInnerQuery(const ParsedStatement& parsed, std::span<const Oid> declared);
   StatusOr<PhysicalPlanPtr> Plan(const BoundStatement& bound, std::string_view text, std::span<const Datum> parameters);

@@ -83,6 +83,22 @@ bool IsReplayable(const ParsedNode& node) {
          std::holds_alternative<ParsedClose>(node) || std::holds_alternative<RoutineStatementPtr>(node);
 }
 
+// The commands of rules are shown in the text format only, and without measurements.
+std::vector<std::string> ExplainWithRules(const CompiledStatement& compiled, const PhysicalPlan& plan,
+                                          ExplainOptions options, const ExplainedRun& run) {
+  std::vector<std::string> own = ExplainPlan(plan, options, run), lines;
+  if (options.format != ExplainOptions::Format::kText) return own;
+  options.analyze = options.summary = false;
+  const auto add = [&](const std::vector<std::string>& more) {
+    if (!lines.empty()) lines.emplace_back();
+    lines.insert(lines.end(), more.begin(), more.end());
+  };
+  for (const CompiledStatementPtr& command : compiled.before) add(ExplainPlan(PlanOf(*command->plan), options, {}));
+  add(own);
+  for (const CompiledStatementPtr& command : compiled.after) add(ExplainPlan(PlanOf(*command->plan), options, {}));
+  return lines;
+}
+
 class CountingSink final : public RowSink {
  public:
   Status Row(std::span<const Datum>) override {
@@ -320,7 +336,7 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
     if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
     run.time = state_.runtime.clock().MonoNow() - start;
   }
-  for (const std::string& line : ExplainPlan(plan, explain.options, run)) {
+  for (const std::string& line : ExplainWithRules(compiled, plan, explain.options, run)) {
     Datum value = Datum::Borrowed(line);
     RETURN_IF_ERROR(sink.Row(std::span<const Datum>(&value, 1)));
   }

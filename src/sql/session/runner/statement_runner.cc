@@ -61,6 +61,11 @@ bool NamesAllColumns(const std::vector<TableUse>& uses) {
   });
 }
 
+class DiscardedRows final : public RowSink {
+ public:
+  Status Row(std::span<const Datum> /*row*/) override { return OkStatus(); }
+};
+
 }  // namespace
 
 Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
@@ -74,7 +79,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   if (std::exchange(transaction_.is_first_run, false) && is_plain) env.leaves_locks = &transaction_.leaves_locks;
   if (is_plain && NamesAllColumns(compiled.uses)) env.columns_used = &compiled.privileges;
   result = RunResult();
-  return RunWithTriggers(compiled, env, [&] {
+  Status outcome = RunWithTriggers(compiled, env, [&] {
     if (PlanOf(*compiled.plan).direct) {
       state_.recorder.NotePlan(compiled, compiled.plan);
       const LastWrite last =
@@ -98,21 +103,37 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
     result.row_count = execution.row_count();
     return status;
   });
+  if (!compiled.routines.rules.counts_rows) result.row_count = 0;
+  return outcome;
 }
 
 Status StatementRunner::RunWithTriggers(const CompiledStatement& compiled, ExecEnv& env,
                                         absl::FunctionRef<Status()> plan) {
   if (compiled.routines.runs_routines() && env.txn != nullptr) env.txn->ExpectManyWrites();
+  RETURN_IF_ERROR(RunRules(compiled.before, env));
   StatementHooks hooks(state_, transaction_, compiled, env.memory);
   if (const Status status = hooks.Run(&env, plan); !status.ok())
     return privileges_.WithoutHiddenValues(status, compiled.privileges);
-  return hooks.Finish([&] { return foreign_keys().Settle(*env.foreign_keys); });
+  RETURN_IF_ERROR(hooks.Finish([&] { return foreign_keys().Settle(*env.foreign_keys); }));
+  return RunRules(compiled.after, env);
+}
+
+Status StatementRunner::RunRules(std::span<const CompiledStatementPtr> commands, const ExecEnv& env) {
+  for (const CompiledStatementPtr& command : commands) {
+    RETURN_IF_ERROR(transaction_.CheckWritable(PlanOf(*command->plan)));
+    DiscardedRows rows;
+    RunResult result;
+    RETURN_IF_ERROR(RunPlanOnce(*command, env.parameters, Commit::kLater, env.txn, rows, result));
+    NoteChanges(PlanOf(*command->plan), result.row_count);
+  }
+  return OkStatus();
 }
 
 Status StatementRunner::RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink) {
   const StatementFrame frame(state_.frames, options);
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
                    compiler_.CompileText(statement.text, statement.parameter_types));
+  if (compiled->routines.rules.has_instead) return UnsupportedError("the action of a foreign key on a table with an INSTEAD rule");
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
@@ -127,7 +148,8 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
     outer = state_.settings.ExchangeDefiner({{owner, access.NameOf(owner), access.IsSuperuser(owner)}, {}});
     state_.AdoptFormat();
   }
-  const Status status = hooks.Run(&env, [&] {
+  Status status = RunRules(compiled->before, env);
+  if (status.ok()) status = hooks.Run(&env, [&] {
     RunResult result;
     if (PlanOf(*compiled->plan).direct)
       return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);

@@ -86,6 +86,7 @@ class StatementRunner {
   ExecutablePlanPtr PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters);
 
  private:
+  Status RunRules(std::span<const CompiledStatementPtr> commands, const ExecEnv& env);
   ExecEnv MakeFrameEnv(std::span<const Datum> parameters, kv::Txn* txn);
   StatusOr<std::vector<IndexFaultRow>> FindFaultsOfIndexes();
   StatusOr<std::vector<PreparedTransactionRow>> ListPreparedTransactions();

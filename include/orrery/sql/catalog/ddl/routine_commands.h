@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/rule_descriptor.h"
 #include "orrery/sql/catalog/trigger_descriptor.h"
 #include "orrery/sql/parser/parsed_routines.h"
 
@@ -17,6 +18,7 @@ struct RoutineCommand {
   TriggerDescriptor trigger = {};         // CREATE TRIGGER: all but the OID
   std::vector<Oid> targets = {};          // ALTER and DROP, except of triggers
   std::vector<std::string> missing = {};  // messages about what DROP … IF EXISTS has not found
+  RuleDescriptor rule = {};               // CREATE RULE: all but the OID
 };
 
 }  // namespace orrery::sql
