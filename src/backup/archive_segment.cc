@@ -32,10 +32,12 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
   ASSIGN_OR_RETURN(segment.timeline, ReadTimeline(context, deps.database));
   ASSIGN_OR_RETURN(segment.spans, ExtentOf({}, {}));
   const Timestamp since = std::max(work.from, work.quiet_until);
+  const kv::ResolvedInterval resolved(context, deps.database, deps.survey, {since, work.to, segment.spans});
   ExportWork exported{.manifest_id = segment.id,
-                      .spans = WithoutUnchanged(context, deps, segment.spans, since, work.to),
+                      .spans = WithoutSpans(segment.spans, resolved.Unchanged()),
                       .to = work.to,
-                      .versions = kv::ExportedVersions::kAll};
+                      .versions = kv::ExportedVersions::kAll,
+                      .resolved = &resolved};
   exported.start_of = [&](const kv::Span&) { return since; };
   exported.make_sink = [] { return std::make_unique<CopyingSink>(); };
   bool is_published = true;

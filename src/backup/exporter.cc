@@ -92,16 +92,18 @@ Status Exporter::ExportPortion(const Context& context, const Portion& portion, P
   KvBlock versions;
   std::vector<DataObject> objects;
   std::string_view reached;
+  const kv::ResolvedInterval from_ranges(database_);
   for (const kv::Span& piece : portion) {
     if (std::exchange(reached, piece.end) != piece.start && work_.has_objects_between)
       RETURN_IF_ERROR(Write(context, versions, objects));
     const Timestamp from = work_.start_of(piece);
     const kv::ExportOptions options = {.from = from, .to = work_.to, .versions = work_.versions};
-    RETURN_IF_ERROR(ExportAll(context, database_, piece, options, [&](const KvBlock& page) -> Status {
-      RETURN_IF_ERROR(sink.Take(context, page, from, versions));
-      Tell(page.bytes());
-      return versions.bytes() < kObjectBytes ? OkStatus() : Write(context, versions, objects);
-    }));
+    RETURN_IF_ERROR(ExportAll(context, work_.resolved != nullptr ? *work_.resolved : from_ranges, piece, options,
+                              [&](const KvBlock& page) -> Status {
+                                RETURN_IF_ERROR(sink.Take(context, page, from, versions));
+                                Tell(page.bytes());
+                                return versions.bytes() < kObjectBytes ? OkStatus() : Write(context, versions, objects);
+                              }));
   }
   RETURN_IF_ERROR(Write(context, versions, objects));
   RETURN_IF_ERROR(sink.Finish(context, portion, objects));
@@ -137,7 +139,11 @@ void Exporter::Tell(uint64_t bytes) {
 
 std::vector<kv::Span> WithoutUnchanged(const Context& context, const ServiceDeps& deps,
                                        const std::vector<kv::Span>& spans, Timestamp from, Timestamp to) {
-  return deps.find_unchanged ? WithoutSpans(spans, deps.find_unchanged(context, from, to)) : spans;
+  if (!deps.survey) return spans;
+  std::vector<kv::Span> unchanged;
+  for (kv::ResolvedChanges& store : deps.survey(context, {from, to}))
+    std::ranges::move(store.unchanged, std::back_inserter(unchanged));
+  return WithoutSpans(spans, unchanged);
 }
 
 StatusOr<std::vector<DataObject>> ExportToObjects(const Context& context, kv::Database& database,

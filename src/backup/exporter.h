@@ -37,6 +37,7 @@ struct ExportWork {
   std::function<std::unique_ptr<PortionSink>()> make_sink;  // for each task
   Observer observer;
   bool has_objects_between = false;  // the spans, so that no new object may bridge two of them
+  const kv::ResolvedInterval* resolved = nullptr;
 };
 
 // What of the spans has to be asked for what was written since `from`.

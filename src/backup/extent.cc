@@ -32,7 +32,8 @@ kv::Span StoragesFrom(DescriptorId first, DescriptorId last) {
 Status EachValue(const Context& context, kv::Database& database, const std::string& prefix, Timestamp at,
                  const std::function<Status(std::string_view key, std::string_view value)>& take) {
   return ExportAll(
-      context, database, {prefix, ordered::PrefixEnd(prefix)}, {.to = at}, [&](const KvBlock& versions) -> Status {
+      context, kv::ResolvedInterval(database), {prefix, ordered::PrefixEnd(prefix)}, {.to = at},
+      [&](const KvBlock& versions) -> Status {
         for (auto record = versions.Begin(); record.Next();) {
           kv::ExportedVersion version;
           if (!kv::DecodeExportedVersion(record.value(), version))
@@ -62,10 +63,10 @@ StoredRelation RelationOf(const sql::TableDescriptor& descriptor, const sql::Acc
 
 }  // namespace
 
-Status ExportAll(const Context& context, kv::Database& database, kv::Span span, const kv::ExportOptions& options,
-                 const TakePage& take) {
+Status ExportAll(const Context& context, const kv::ResolvedInterval& source, kv::Span span,
+                 const kv::ExportOptions& options, const TakePage& take) {
   while (true) {
-    ASSIGN_OR_RETURN(kv::ExportedPart part, database.Export(context, span, options));
+    ASSIGN_OR_RETURN(kv::ExportedPart part, source.Export(context, span, options));
     RETURN_IF_ERROR(take(part.versions));
     if (!part.resume) return OkStatus();
     span = *std::move(part.resume);

@@ -26,7 +26,7 @@ struct StoredRelation {
 
 // Every version of the span in the interval, page by page.
 using TakePage = std::function<Status(const KvBlock& versions)>;
-Status ExportAll(const runtime::Context& context, kv::Database& database, kv::Span span,
+Status ExportAll(const runtime::Context& context, const kv::ResolvedInterval& source, kv::Span span,
                  const kv::ExportOptions& options, const TakePage& take);
 
 // By storage. `at` lies in the past by more than clocks differ.

@@ -66,10 +66,11 @@ StatusOr<RowSum> CountRows(const runtime::Context& context, kv::Database& databa
   const std::vector<StoredRelation> alone = {relation};
   RowCounter counter(database, alone);
   const kv::Span rows = {relation.row_prefix, ordered::PrefixEnd(relation.row_prefix)};
-  RETURN_IF_ERROR(ExportAll(context, database, rows, {.to = at}, [&](const KvBlock& versions) -> Status {
-    KvBlock ignored;
-    return counter.Take(context, versions, {}, ignored);
-  }));
+  RETURN_IF_ERROR(
+      ExportAll(context, kv::ResolvedInterval(database), rows, {.to = at}, [&](const KvBlock& versions) -> Status {
+        KvBlock ignored;
+        return counter.Take(context, versions, {}, ignored);
+      }));
   return counter.TakeSums()[0];
 }
 

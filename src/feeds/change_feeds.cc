@@ -44,7 +44,7 @@ StatusOr<FeedSpec> ParseFeedSpec(const nlohmann::json& arguments) {
 }  // namespace
 
 ChangeFeeds::ChangeFeeds(const services::DataSources& sources, observability::Registry& metrics, WebhookPost post)
-    : sources_{sources.database, sources.catalog, sources.clock_offset_max},
+    : sources_{sources.database, sources.catalog, sources.clock_offset_max, sources.survey},
       registry_(sources.jobs),
       log_(sources.log),
       version_(sources.version),

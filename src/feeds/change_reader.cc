@@ -23,19 +23,26 @@ constexpr size_t kFormerRowsAtOnce = 256;
 struct KeyHistory {
   std::string_view key;
   std::vector<kv::ExportedVersion> versions;  // the newest first
+  std::optional<kv::ExportedVersion> former = {};  // before the interval, if the export has it
 };
 
-Status ForEachPage(const Context& context, kv::Database& database, const kv::Span& span, kv::ExportOptions options,
+Status ForEachPage(const Context& context, const kv::ResolvedInterval& interval, const kv::Span& span, kv::ExportOptions options,
                    const std::function<Status(std::span<const KeyHistory>)>& visit) {
   options.versions = options.from.IsZero() ? kv::ExportedVersions::kNewest : kv::ExportedVersions::kAll;
   options.bytes_max = kFeedPageBytes;
   for (std::optional<kv::Span> rest = span; rest;) {
-    ASSIGN_OR_RETURN(const kv::ExportedPart part, database.Export(context, *rest, options));
+    KvBlock former;
+    ASSIGN_OR_RETURN(const kv::ExportedPart part, interval.Export(context, *rest, options, &former));
     std::vector<KeyHistory> keys;
     for (auto row = part.versions.Begin(); row.Next();) {
       if (keys.empty() || keys.back().key != row.key()) keys.push_back({row.key(), {}});
       if (!kv::DecodeExportedVersion(row.value(), keys.back().versions.emplace_back()))
         return DataLossError("malformed version in an export");
+    }
+    auto row = former.Begin();
+    for (size_t i = 0; i < keys.size() && row.Next(); ++i) {
+      if (row.key() != keys[i].key || !kv::DecodeExportedVersion(row.value(), keys[i].former.emplace()))
+        return DataLossError("malformed former version in an export");
     }
     for (size_t first = 0; first < keys.size(); first += kFormerRowsAtOnce)
       RETURN_IF_ERROR(visit(std::span(keys).subspan(first, std::min(kFormerRowsAtOnce, keys.size() - first))));
@@ -79,9 +86,8 @@ class IntervalOfTable {
   IntervalOfTable(kv::Database& database, const RowChange& base, const ChangeReader::Consumer& consume)
       : database_(database), base_(base), consume_(consume), reader_(database, base.table) {}
 
-  Status Run(const Context& context, Timestamp from) {
-    const std::string& prefix = base_.table.key_prefix();
-    return ForEachPage(context, database_, {prefix, ordered::PrefixEnd(prefix)}, {from, base_.ts},
+  Status Run(const Context& context, const kv::ResolvedInterval& interval, Timestamp from) {
+    return ForEachPage(context, interval, RowsOf(base_.table), {from, base_.ts},
                        [&](auto keys) { return from.IsZero() ? Scan(context, keys) : Replay(context, from, keys); });
   }
 
@@ -99,16 +105,18 @@ class IntervalOfTable {
   Status Replay(const Context& context, Timestamp from, std::span<const KeyHistory> keys) {
     using Kind = RowChange::Kind;
     kv::Batch former;
-    for (const KeyHistory& history : keys) former.Get(history.key);
-    RETURN_IF_ERROR(database_.Begin({.read_at = from})->Run(context, former));
-    for (size_t i = 0; i < keys.size(); ++i) {
-      ASSIGN_OR_RETURN(Row before, reader_.Decode(context, keys[i].key,
-                                                  {from, std::get<kv::GetResponse>(former.responses[i]).value}));
+    for (const KeyHistory& history : keys)
+      if (!history.former) former.Get(history.key);
+    if (!former.requests.empty()) RETURN_IF_ERROR(database_.Begin({.read_at = from})->Run(context, former));
+    for (size_t i = 0, read = 0; i < keys.size(); ++i) {
+      kv::ExportedVersion first = keys[i].former.value_or(kv::ExportedVersion{from, {}});
+      if (!keys[i].former) first.value = std::get<kv::GetResponse>(former.responses[read++]).value;
+      ASSIGN_OR_RETURN(Row before, reader_.Decode(context, keys[i].key, first));
       for (auto version = keys[i].versions.rbegin(); version != keys[i].versions.rend(); ++version) {
         ASSIGN_OR_RETURN(Row after, reader_.Decode(context, keys[i].key, *version));
         if (before.empty() && after.empty()) continue;  // one transaction inserted and deleted it
         const Kind kind = before.empty() ? Kind::kInsert : after.empty() ? Kind::kDelete : Kind::kUpdate;
-        RETURN_IF_ERROR(consume_({kind, base_.table, version->ts, base_.eval, before, after}));
+        RETURN_IF_ERROR(consume_({kind, base_.table, version->ts, base_.eval, before, after, keys[i].key}));
         before = std::move(after);
       }
     }
@@ -122,6 +130,14 @@ class IntervalOfTable {
 };
 
 }  // namespace
+
+kv::Span RowsOf(const sql::Table& table) { return {table.key_prefix(), ordered::PrefixEnd(table.key_prefix())}; }
+
+void ChangeReader::Resolve(const Context& context, const kv::SurveyChanges& survey, kv::ResolveChangesRequest request) {
+  request.spans.insert(request.spans.end(), {sql::AllDescriptors(), sql::AllAccessRecords()});
+  request.wants_former = 1;
+  interval_ = kv::ResolvedInterval(context, database_, survey, std::move(request));
+}
 
 StatusOr<ChangeReader::Tables> ChangeReader::TablesAt(const Context& context, Timestamp ts) {
   if (ts >= known_from_ && ts <= known_to_) return tables_;
@@ -155,7 +171,7 @@ StatusOr<Timestamp> ChangeReader::ChooseEnd(const Context& context, Timestamp fr
   for (const auto& [id, table] : tables) watched.insert(sql::DescriptorKey(id));
   Timestamp change = Timestamp::Max();
   for (const kv::Span& span : {sql::AllDescriptors(), sql::AllAccessRecords()}) {
-    RETURN_IF_ERROR(ForEachPage(context, database_, span, {from, limit}, [&](std::span<const KeyHistory> keys) {
+    RETURN_IF_ERROR(ForEachPage(context, interval_, span, {from, limit}, [&](std::span<const KeyHistory> keys) {
       for (const KeyHistory& history : keys) {
         if (watched.contains(history.key) || history.key.starts_with(sql::AccessKey()))
           change = std::min(change, history.versions.back().ts);
@@ -179,7 +195,7 @@ Status ChangeReader::ReadTable(const Context& context, const sql::Table& table, 
       RETURN_IF_ERROR(types.Load(context, catalog_, *database_.Begin({.read_at = to})));
     return consume(change);
   };
-  return IntervalOfTable(database_, {RowChange::Kind::kScan, table, to, eval}, with_types).Run(context, from);
+  return IntervalOfTable(database_, {RowChange::Kind::kScan, table, to, eval}, with_types).Run(context, interval_, from);
 }
 
 Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, const Consumer& consume) {
@@ -200,7 +216,7 @@ Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, 
     const bool continues = before.contains(id) && HasSameRows(*before.at(id), *table);
     if (!continues) RETURN_IF_ERROR(consume(reset));
     if (continues || scans_ == Scans::kWanted)
-      RETURN_IF_ERROR(IntervalOfTable(database_, reset, consume).Run(context, continues ? from : Timestamp()));
+      RETURN_IF_ERROR(IntervalOfTable(database_, reset, consume).Run(context, interval_, continues ? from : Timestamp()));
   }
   return OkStatus();
 }

@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kResolvedMessageBytes = 64;
 constexpr Duration kFeedIntervalMax = 60s;  // bounds the versions of a key that are in memory
 constexpr Duration kFeedChores = 10s;       // protection, checkpoints within an interval, idle resolved timestamps
-constexpr Duration kFeedExportMargin = 250ms;
+constexpr Duration kFeedExportMargin = 50ms;
 constexpr Duration kFeedProtectionMargin = 2min;
 constexpr Duration kFeedSendTimeout = 60s;
 
@@ -112,6 +112,10 @@ Status FeedJob::Advance() {
   for (Duration early; (early = Duration(from.wall_ns + spec_.every_ns - newest())) > Duration(0);)
     RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, early));
   const Timestamp limit{std::min(newest(), from.wall_ns + kFeedIntervalMax.count()), 0};
+  ASSIGN_OR_RETURN(const ChangeReader::Tables tables, reader_.TablesAt(context_, from));
+  kv::ResolveChangesRequest request{from, limit};
+  for (const auto& [id, table] : tables) request.spans.push_back(RowsOf(*table));
+  reader_.Resolve(context_, sources_.survey, std::move(request));
   ASSIGN_OR_RETURN(const Timestamp to, reader_.ChooseEnd(context_, from, limit));
   checkpoint_ = {from, to};
   return Save();

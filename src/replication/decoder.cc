@@ -32,12 +32,15 @@ std::vector<uint32_t> KeyColumnIds(const sql::Table& table) {
 
 Status Decoder::Start(Timestamp from) {
   position_ = from;
-  ASSIGN_OR_RETURN(auto commits, PublishedCatalog::ReadCommits(context_, database_, Timestamp(), from));
+  ASSIGN_OR_RETURN(auto commits, PublishedCatalog::ReadCommits(context_, reader_.interval(), Timestamp(), from));
   return catalog_.Apply(commits[from]).status();
 }
 
 Status Decoder::ReadUpTo(Timestamp to, ChangeSorter& out) {
-  ASSIGN_OR_RETURN(const auto commits, PublishedCatalog::ReadCommits(context_, database_, position_, to));
+  kv::ResolveChangesRequest request{position_, to};
+  for (const auto& [id, route] : catalog_.routes()) request.spans.push_back(feeds::RowsOf(*route.table));
+  reader_.Resolve(context_, survey_, std::move(request));
+  ASSIGN_OR_RETURN(const auto commits, PublishedCatalog::ReadCommits(context_, reader_.interval(), position_, to));
   for (const auto& [ts, commit] : commits) {
     if (catalog_.Ignores(commit)) continue;
     RETURN_IF_ERROR(ReadRows(ts.Prev(), out));

@@ -11,7 +11,7 @@ class Decoder {
   // The references must outlive it.
   Decoder(const runtime::Context& context, const services::DataSources& sources, PublishedCatalog catalog)
       : context_(context),
-        database_(sources.database),
+        database_(sources.database), survey_(sources.survey),
         reader_(sources.database, sources.catalog, {}, feeds::ChangeReader::Scans::kWanted),
         catalog_(std::move(catalog)) {}
 
@@ -30,6 +30,7 @@ class Decoder {
 
   const runtime::Context& context_;
   kv::Database& database_;
+  const kv::SurveyChanges& survey_;
   feeds::ChangeReader reader_;
   PublishedCatalog catalog_;
   Timestamp position_;

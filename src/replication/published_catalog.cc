@@ -66,14 +66,13 @@ Route RouteOfVersion(const Route& route, const sql::TablePtr& table) {
   return out;
 }
 
-StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCommits(const runtime::Context& context,
-                                                                                      kv::Database& database,
-                                                                                      Timestamp from, Timestamp to) {
+StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCommits(
+    const runtime::Context& context, const kv::ResolvedInterval& interval, Timestamp from, Timestamp to) {
   const kv::ExportOptions options{from, to, from.IsZero() ? kv::ExportedVersions::kNewest : kv::ExportedVersions::kAll};
   std::map<Timestamp, Commit> commits;
   for (const kv::Span& span : {sql::AllAccessRecords(), sql::AllDescriptors()}) {
     for (std::optional<kv::Span> rest = span; rest;) {
-      ASSIGN_OR_RETURN(const kv::ExportedPart part, database.Export(context, *rest, options));
+      ASSIGN_OR_RETURN(const kv::ExportedPart part, interval.Export(context, *rest, options));
       for (auto pair = part.versions.Begin(); pair.Next();) {
         kv::ExportedVersion version;
         if (!kv::DecodeExportedVersion(pair.value(), version)) return DataLossError("malformed version in an export");

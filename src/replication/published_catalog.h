@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/kv/client/database.h"
+#include "orrery/kv/client/resolved_interval.h"
 #include "orrery/replication/pgoutput.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/descriptor.h"
@@ -27,8 +28,9 @@ class PublishedCatalog {
   // The keys and values of the catalog that one commit has written. An empty value is a deletion.
   using Commit = std::vector<std::pair<std::string, std::string>>;
   // Those in (from, to]. If `from` is zero, the result has the whole catalog as one commit.
-  static StatusOr<std::map<Timestamp, Commit>> ReadCommits(const runtime::Context& context, kv::Database& database,
-                                                           Timestamp from, Timestamp to);
+  static StatusOr<std::map<Timestamp, Commit>> ReadCommits(const runtime::Context& context,
+                                                           const kv::ResolvedInterval& interval, Timestamp from,
+                                                           Timestamp to);
 
   // A publication is empty until it is created. After it is dropped or renamed, its last definition stays in force.
   PublishedCatalog(DescriptorId database, std::vector<std::string> publications)

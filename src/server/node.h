@@ -11,6 +11,7 @@
 #include "orrery/cache/resp_server.h"
 #include "orrery/kv/changes/changed_keys.h"
 #include "orrery/kv/client/kv_client.h"
+#include "orrery/kv/client/resolved_interval.h"
 #include "orrery/kv/cluster/membership.h"
 #include "orrery/kv/cluster/version_keeper.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
@@ -148,7 +149,7 @@ class NodeImpl final : public Node {
   void RegisterBackupHandlers();
   void StartBackups(const runtime::Context& context, sql::SqlServices& services);
   std::vector<NodeId> OtherLiveNodes() const;
-  std::vector<kv::Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to);
+  kv::SurveyChanges ChangeSurvey();
   void AddJobViews(std::vector<sql::TablePtr>& views);
   // node_zones.cc
   void StartZones(runtime::TaskGroup& group);

@@ -5,6 +5,7 @@
 #include "orrery/backup/archive.h"
 #include "orrery/backup_jobs/job_views.h"
 #include "orrery/base/wire.h"
+#include "orrery/services/store_survey.h"
 #include "orrery/sql/session/index_check.h"
 #include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
@@ -16,10 +17,6 @@ namespace orrery::server {
 using runtime::Context;
 
 namespace {
-
-// A node answers with what it has found until then.
-constexpr Duration kLookForUnchanged = std::chrono::milliseconds(500);
-constexpr Duration kUnchangedTimeout = std::chrono::seconds(1);
 
 // The tables are then analyzed automatically, like any that have been loaded.
 void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreReport& report) {
@@ -55,12 +52,9 @@ void NodeImpl::RegisterBackupHandlers() {
   };
   ServeAdministration(kInheritanceMethod, decide);
   runtime_.transport().Serve(
-      backup_jobs::kUnchangedMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+      services::kResolveChangesMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();
-        backup_jobs::UnchangedRequest request;
-        RETURN_IF_ERROR(wire::Decode(b, request));
-        const Context limited = c.WithTimeout(kLookForUnchanged);
-        return wire::Encode(backup_jobs::UnchangedResponse{store_->FindUnchanged(limited, request.from, request.to)});
+        return services::HandleResolveChanges(c, std::bind_front(&kv::Store::ResolveChanges, store_.get()), b);
       });
 }
 
@@ -71,26 +65,11 @@ std::vector<NodeId> NodeImpl::OtherLiveNodes() const {
   return nodes;
 }
 
-// Of the whole cluster, each node for its leases. One that does not answer, or is too old to, leaves its ranges to be
-// asked one by one.
-std::vector<kv::Span> NodeImpl::FindUnchanged(const Context& context, Timestamp from, Timestamp to) {
-  const std::vector<NodeId> others = OtherLiveNodes();
-  std::vector<backup_jobs::UnchangedResponse> answers(others.size());
-  runtime::TaskGroup questions(context.WithTimeout(kUnchangedTimeout), "unchanged");
-  for (size_t i = 0; i < others.size(); ++i) {
-    questions.Spawn({}, [&, i](const Context& c) {
-      (void)runtime::CallMessage(runtime_.transport(), c, others[i], backup_jobs::kUnchangedMethod,
-                                 backup_jobs::UnchangedRequest{from, to},
-                                 answers[i])
-          .ok();  // as above
-      return OkStatus();
-    });
-  }
-  std::vector<kv::Span> unchanged = store_->FindUnchanged(context.WithTimeout(kLookForUnchanged), from, to);
-  (void)questions.Join().ok();
-  for (const backup_jobs::UnchangedResponse& answer : answers)
-    std::ranges::copy(answer.spans, std::back_inserter(unchanged));
-  return unchanged;
+kv::SurveyChanges NodeImpl::ChangeSurvey() {
+  return [this](const Context& context, const kv::ResolveChangesRequest& request) {
+    return services::SurveyStores(context, std::bind_front(&kv::Store::ResolveChanges, store_.get()), OtherLiveNodes(),
+                                  request);
+  };
 }
 
 void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) {
@@ -103,7 +82,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
         .cluster_id = identity_->identity()->cluster_id,
         .node = self_.node,
         .clock_offset_max = options_.store.max_clock_offset,
-        .find_unchanged = [this](const Context& c, Timestamp from, Timestamp to) { return FindUnchanged(c, from, to); },
+        .survey = ChangeSurvey(),
         .is_stopping = [this] { return phase_ == Phase::kDraining; },
         .check_table = [this](const Context& c, sql::CatalogTxn& catalog, const sql::TablePtr& table) -> Status {
           kv::Database& database = client_->database();

@@ -99,7 +99,8 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
                                                     hooks_.connect,
                                                     [this]() -> sql::SessionFactory& { return *sessions_; }};
   data_ = std::make_shared<DataServices>(
-      services::DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset},
+      services::DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset,
+                            ChangeSurvey()},
       DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});
   data_->Connect(group, services);
   services.redis = [this](const runtime::Context& context, sql::RedisCall& call) -> StatusOr<std::string> {

@@ -12,6 +12,7 @@
 #include "orrery/backup/repository.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/kv/client/resolved_interval.h"
 #include "orrery/observability/log.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/runtime/runtime.h"
@@ -105,10 +106,8 @@ struct ServiceDeps {
   // Who makes a backup and has said nothing for so long is taken for lost.
   Duration lost_after = std::chrono::seconds(30);
   Duration noted_every = std::chrono::seconds(10);  // how far a restore is, for whoever goes on
-  PlantedBug planted = PlantedBug::kNone;           // of tests of the tests
-  // Where nothing was committed after `from` up to `to`, and nothing will be, as the nodes name it for many ranges at
-  // once. What is left out is exported. None: everything is.
-  std::function<std::vector<kv::Span>(const runtime::Context&, Timestamp from, Timestamp to)> find_unchanged = nullptr;
+  PlantedBug planted = PlantedBug::kNone;
+  kv::SurveyChanges survey = nullptr;  // null: each range is asked
   // Whether the node is going down: then another one goes on with what is not finished. None: it never does.
   std::function<bool()> is_stopping = nullptr;
   // Whether indexes and foreign keys of a restored table, which is not committed yet, hold for its rows: that takes the

@@ -23,7 +23,6 @@ inline constexpr auto kJobMethod = runtime::Method(53);         // JobRequest �
 inline constexpr auto kJobListMethod = runtime::Method(54);     // JobListRequest → JobListResponse
 inline constexpr auto kBackupListMethod = runtime::Method(55);  // BackupListRequest → BackupListResponse
 inline constexpr auto kArchiveMethod = runtime::Method(56);     // ArchiveRequest → ArchiveResponse
-inline constexpr auto kUnchangedMethod = runtime::Method(57);   // UnchangedRequest → UnchangedResponse
 
 enum class JobKind : uint8_t { kCreate = 0, kRestore = 1, kVerify = 2, kDelete = 3, kRehearse = 4 };
 enum class JobState : uint8_t { kRunning = 0, kDone = 1, kFailed = 2, kCancelled = 3 };
@@ -231,24 +230,6 @@ struct ArchiveResponse {
     v(4, since_wall_ns);
     v(5, gaps);
     v(6, lag_ns);
-  }
-};
-
-// kv::Store::FindUnchanged, of the store of the node that is asked. Between nodes.
-struct UnchangedRequest {
-  Timestamp from;
-  Timestamp to;
-  template <class V>
-  void Visit(V& v) {
-    v(1, from);
-    v(2, to);
-  }
-};
-struct UnchangedResponse {
-  std::vector<kv::Span> spans;
-  template <class V>
-  void Visit(V& v) {
-    v(1, spans);
   }
 };
 

@@ -11,6 +11,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/types/eval_context.h"
+#include "orrery/kv/client/resolved_interval.h"
 
 namespace orrery::feeds {
 
@@ -30,7 +31,10 @@ struct RowChange {
   const sql::EvalContext& eval;             // prints user-defined types as they were then
   std::span<const sql::Datum> before = {};  // full rows; empty: none
   std::span<const sql::Datum> after = {};
+  std::string_view key = {};  // in KV, of an insertion, update or deletion
 };
+
+kv::Span RowsOf(const sql::Table& table);
 
 class ChangeReader {
  public:
@@ -44,6 +48,11 @@ class ChangeReader {
   // By ID, including the partitioned ones. Those that do not exist then are omitted.
   using Tables = std::map<DescriptorId, sql::TablePtr>;
   StatusOr<Tables> TablesAt(const runtime::Context& context, Timestamp ts);
+
+  // Fetches the changes of these spans and of the catalog from all stores together. Until the next call, reads within
+  // that interval need no request to each range.
+  void Resolve(const runtime::Context& context, const kv::SurveyChanges& survey, kv::ResolveChangesRequest request);
+  const kv::ResolvedInterval& interval() const { return interval_; }
 
   // The latest end, up to `limit`, of an interval that either has no schema change or is a single timestamp. `limit`
   // must be further in the past than clocks differ.
@@ -59,6 +68,7 @@ class ChangeReader {
   sql::Catalog& catalog_;
   const std::vector<DescriptorId> roots_;
   const Scans scans_;
+  kv::ResolvedInterval interval_{database_};
   Tables tables_;  // unchanged from known_from_ to known_to_
   Timestamp known_from_;
   Timestamp known_to_;

@@ -59,6 +59,7 @@ struct FeedSources {
   kv::Database& database;
   sql::Catalog& catalog;
   Duration clock_offset_max;
+  kv::SurveyChanges survey;
 };
 
 // Keeps the history that the feed needs until it would exceed its lag. False: it has not been protected throughout.

@@ -6,6 +6,7 @@
 
 #include "orrery/jobs/registry.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/kv/client/resolved_interval.h"
 #include "orrery/observability/log.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/provided_view.h"
@@ -22,6 +23,7 @@ struct DataSources {
   observability::Logger& log;
   const kv::ClusterVersion& version;
   Duration clock_offset_max;
+  kv::SurveyChanges survey = {};
   std::function<void()> update_conditions = {};  // soon, because their records have changed. DataServices sets it
   // Of a subscription's slot or a directory of cold objects, by the name of its cluster record. Likewise.
   std::function<StatusOr<Ownership>(const runtime::Context&, const std::string& record)> ownership = {};

@@ -55,6 +55,8 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kForgetsExports, "forgets-exports"},
     {PlantedBug::kExportsPastIntents, "exports-past-intents"},
     {PlantedBug::kSkipsChangedFiles, "skips-changed-files"},
+    {PlantedBug::kSplitLosesChanges, "split-loses-changes"},
+    {PlantedBug::kResolvesEarly, "resolves-early"},
     {PlantedBug::kCollectsEarly, "collects-early"},
     {PlantedBug::kCollectsProtected, "collects-protected"},
     {PlantedBug::kServesWhileFrozen, "serves-while-frozen"},

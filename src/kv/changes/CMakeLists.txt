@@ -1,1 +1,1 @@
-orrery_library(kv_changes DEPS base storage_engine storage_mvcc)
+orrery_library(kv_changes DEPS base runtime kv_api storage_engine storage_mvcc)

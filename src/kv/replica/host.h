@@ -12,6 +12,7 @@
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/sender.h"
 #include "orrery/kv/changes/command_sink.h"
+#include "orrery/kv/changes/recent_writes.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
 
 namespace orrery::kv {
@@ -81,6 +82,7 @@ class ReplicaHost {
   // To another node's store, not routed. Errors of the way are OtherErrors.
   virtual BatchResponse Call(const runtime::Context& context, NodeId node, const BatchRequest& request) = 0;
   virtual CommandSink* changes() = 0;
+  virtual RecentWrites& recent_writes() = 0;
   virtual const ReplicaLimits& limits() const = 0;
   virtual ReplicaCounters& counters() = 0;
   virtual bool HasFeature(Feature feature) const = 0;  // every node of the cluster understands it

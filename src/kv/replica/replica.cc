@@ -434,6 +434,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.now = host_.clock().Peek();
     view.gc_threshold = attempt.gc_threshold;
     view.write_ts_max = attempt.write_ts_max;
+    view.recent_writes = &host_.recent_writes();
     view.scan_bytes_max = host_.limits().scan_bytes_max;
     view.planted = host_.limits().planted;
     view.versions_counted_max = host_.limits().versions_counted_max;

@@ -121,6 +121,12 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (auto* sink = host_.changes()) {
     sink->OnApplied({range_, entry.index, command.lease_sequence, command.closed_ts, *effects});
   }
+  host_.recent_writes().Add(range_, *effects, applier_.state().write_ts_max);
+  if (command.merge) host_.recent_writes().Forget(range_);
+  if (command.split && Planted(PlantedBug::kSplitLosesChanges)) {
+    host_.recent_writes().Forget(range_);
+    host_.recent_writes().Add(range_, {}, Timestamp());
+  }
   StageLoad(command, *effects, own, out);
   if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
   out.effects.Append(*effects);

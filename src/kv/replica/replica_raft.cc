@@ -65,6 +65,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   ASSIGN_OR_RETURN(raft_, raft::RawNode::Create(config, log_));
   host_.clock().Forward(current_lease_.start);
   host_.clock().Forward(applier_.state().write_ts_max);
+  host_.recent_writes().Forget(range_);
   MutexLock lock(mutex_);
   PublishState();
   recent_commits_.Forget(applier_.state().write_ts_max);
@@ -93,6 +94,7 @@ Status Replica::ReloadAfterInstall() {
   log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
   host_.clock().Forward(current_lease_.start);
   host_.clock().Forward(applier_.state().write_ts_max);
+  host_.recent_writes().Forget(range_);
   if (fitness_.own() != ReplicaHealth::kSound) {
     fitness_.OnRowsReplaced();
     host_.OnFitnessChanged(*this, OkStatus());

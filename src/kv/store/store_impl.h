@@ -53,7 +53,7 @@ class StoreImpl final : public Store, public ReplicaHost {
     return commands_.Run(context, command);
   }
   // unchanged.cc
-  std::vector<Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to) override;
+  ResolvedChanges ResolveChanges(const runtime::Context& context, const ResolveChangesRequest& request) override;
   std::vector<RangeStatus> ListRanges() const override;
   StaleReads& stale_reads() override { return closed_; }
   bool Follows(std::string_view key) const override;
@@ -73,6 +73,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   BatchResponse Call(const runtime::Context& context, NodeId node, const BatchRequest& request) override;
   CommandSink* changes() override { return deps_.changes; }
   const ReplicaLimits& limits() const override { return limits_; }
+  RecentWrites& recent_writes() override { return recent_writes_; }
   ReplicaCounters& counters() override { return counters_; }
   bool HasFeature(Feature feature) const override { return !deps_.version || deps_.version->IsActive(feature); }
   storage::SpaceLevel disk_space() const override { return disk_space_.load(std::memory_order_relaxed); }
@@ -135,7 +136,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   // A range of the driver that stands for the store itself: what must not race with applying runs in it.
   class Agent;
 
-  std::vector<ReplicaPtr> QuietReplicas() const;
   void Insert(ReplicaPtr replica);
   void Forget(RangeId range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status LoadReplicas();
@@ -194,6 +194,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   const StoreDeps deps_;
   ReplicaLimits limits_;
   ReplicaCounters counters_;
+  RecentWrites recent_writes_;
   runtime::Runtime* runtime_ = nullptr;
   SpareAppends spare_appends_;
   std::unique_ptr<RaftDriver> driver_;

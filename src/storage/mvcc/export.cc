@@ -33,6 +33,7 @@ class Exporter {
         visitor_(visitor) {}
 
   StatusOr<std::optional<std::string>> Run() {
+    if (options_.keys) return VisitKeys(*options_.keys);
     versions_->SeekToFirst();
     while (versions_->Valid()) {
       std::string_view prefix;
@@ -49,6 +50,19 @@ class Exporter {
   }
 
  private:
+  StatusOr<std::optional<std::string>> VisitKeys(const std::vector<std::string>& keys) {
+    for (const std::string& key : keys) {
+      if (LimitReached()) return std::optional(key);
+      user_key_ = key;
+      prefix_.clear();
+      AppendKeyPrefix(prefix_, key);
+      Step(kStepsMax, options_.to);
+      RETURN_IF_ERROR(VisitKey());
+      RETURN_IF_ERROR(versions_->status());
+    }
+    return std::optional<std::string>();
+  }
+
   bool LimitReached() const {
     return (options_.bytes_max != 0 && bytes_ >= options_.bytes_max) ||
            (options_.versions_max != 0 && looked_at_ >= options_.versions_max);
@@ -67,7 +81,7 @@ class Exporter {
       if (options_.versions == VersionsWanted::kNewest) break;
       Step(0, {});
     }
-    for (int steps = 0; OnKey(ts); ++steps) Step(steps, {});
+    for (int steps = 0; !options_.keys && OnKey(ts); ++steps) Step(steps, {});
     return OkStatus();
   }
 
@@ -142,7 +156,7 @@ StatusOr<std::optional<std::string>> MvccExport(const Reader& reader, std::strin
   if (!end.empty() && end <= start) return std::optional<std::string>();
   EngineBounds bounds = BoundsOf(start, end);
   std::optional<std::string> rest;
-  if (options.newest > options.from) {
+  if (options.newest > options.from && !(options.keys && options.keys->empty())) {
     ASSIGN_OR_RETURN(rest, Exporter(reader, bounds, options, visitor).Run());
   }
   if (rest) bounds = BoundsOf(start, *rest);

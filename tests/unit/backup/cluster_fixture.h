@@ -88,8 +88,8 @@ class ClusterFixture : public BackupFixture {
     ServiceDeps deps{context.runtime(), *database_, *catalog_, *logger_, "cluster", NodeId(1)};
     deps.planted = planted_;
     if (names_unchanged_) {
-      deps.find_unchanged = [this](const Context& c, Timestamp from, Timestamp to) {
-        return database_->FindUnchanged(c, from, to);
+      deps.survey = [this](const Context& c, const kv::ResolveChangesRequest& request) {
+        return std::vector{kv::ResolvedChanges{database_->FindUnchanged(c, request.from, request.to), {}}};
       };
     }
     return deps;

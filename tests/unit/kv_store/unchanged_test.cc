@@ -40,14 +40,16 @@ class Unchanged {
     bool is_named = false;
     for (const NodeId node : cluster.nodes()) {
       if (!cluster.store(node)) continue;
-      for (const Span& span : cluster.store(node)->FindUnchanged(context, from, to)) is_named |= span.Contains(row);
+      for (const Span& span : cluster.store(node)->ResolveChanges(context, {from, to}).unchanged)
+        is_named |= span.Contains(row);
     }
     return is_named;
   }
   size_t CountNamed(const Context& context, Timestamp from, Timestamp to) {
     std::vector<Span> all;
     for (const NodeId node : cluster.nodes()) {
-      for (Span& span : cluster.store(node)->FindUnchanged(context, from, to)) all.push_back(std::move(span));
+      for (Span& span : cluster.store(node)->ResolveChanges(context, {from, to}).unchanged)
+        all.push_back(std::move(span));
     }
     size_t count = 0;
     for (size_t i = 0; i < ranges_; ++i)

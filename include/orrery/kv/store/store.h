@@ -22,6 +22,7 @@
 #include "orrery/kv/api/placement_policy.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/range_control.h"
+#include "orrery/kv/api/resolved_changes.h"
 #include "orrery/kv/api/sender.h"
 #include "orrery/kv/api/stale_reads.h"
 #include "orrery/kv/changes/command_sink.h"
@@ -227,10 +228,8 @@ class Store : public Sender {
   virtual StatusOr<RangeCommandResult> RunCommand(const runtime::Context& context, const RangeCommand& command) = 0;
   StatusOr<std::string> HandleCommand(const runtime::Context& context, std::string_view request);
 
-  // Spans of the ranges whose lease is here in which nothing was committed after `from` up to `to`, and nothing will
-  // be: their export (ExportRequest) would be empty. It may leave out some. `to` lies in the past by more than clocks
-  // differ.
-  virtual std::vector<Span> FindUnchanged(const runtime::Context& context, Timestamp from, Timestamp to) = 0;
+  // What exports of the ranges whose lease is here would return. It waits for no transaction.
+  virtual ResolvedChanges ResolveChanges(const runtime::Context& context, const ResolveChangesRequest& request) = 0;
 
   virtual StaleReads& stale_reads() = 0;
 

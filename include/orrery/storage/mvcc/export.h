@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
@@ -30,6 +31,8 @@ struct MvccExportOptions {
   uint64_t versions_max = 0;  // looked at: a walk over what has not changed is to end as well
   // No version of the span is newer than this. At or below `from` only its locks are looked at.
   Timestamp newest = Timestamp::Max();
+  // If known: the only keys of the span that may have versions in the interval, in order.
+  std::optional<std::vector<std::string>> keys = {};
 };
 
 // `value` is absent for a deletion. Views live until the visitor returns.

@@ -14,6 +14,7 @@
 #include "kv/replica/records.h"
 #include "orrery/kv/api/batch.h"
 #include "orrery/kv/api/planted_bug.h"
+#include "orrery/kv/changes/recent_writes.h"
 #include "orrery/kv/concurrency/lock_table.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
 #include "orrery/kv/txn/record.h"
@@ -60,6 +61,7 @@ struct RangeView {
   Timestamp now;           // the leaseholder's clock
   Timestamp gc_threshold;
   Timestamp write_ts_max;  // no version of the range is newer
+  RecentWrites* recent_writes = nullptr;
   std::function<RecordMark(std::string_view txn_id)> record_mark;
   // T18: adds to the mark of a transaction that has no record, and can have none any more, what the range's replicas
   // remember of its end. Null: nothing.

@@ -35,13 +35,15 @@ Timestamp StartOf(const Evaluation& e, const ExportRequest& request) {
 StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
   RETURN_IF_ERROR(Check(e, request));
   using storage::VersionsWanted;
-  const storage::MvccExportOptions options{
+  storage::MvccExportOptions options{
       .from = StartOf(e, request),
       .to = e.read_ts,
       .versions = request.versions == ExportedVersions::kAll ? VersionsWanted::kAll : VersionsWanted::kNewest,
       .bytes_max = e.bytes_left,
       .versions_max = kVersionsPerRequestMax,
       .newest = e.view.write_ts_max};
+  if (e.view.recent_writes != nullptr && !request.from.IsZero() && options.newest > options.from)
+    options.keys = e.view.recent_writes->Find(e.view.range->range, request.span, options.from, options.to);
   ExportResponse response;
   std::string encoded;
   const auto add = [&](std::string_view key, Timestamp ts, std::optional<std::string_view> value) {
