@@ -22,12 +22,12 @@ constexpr size_t kFormerRowsAtOnce = 256;
 
 struct KeyHistory {
   std::string_view key;
-  std::vector<kv::ExportedVersion> versions;  // the newest first
+  std::vector<kv::ExportedVersion> versions;       // the newest first
   std::optional<kv::ExportedVersion> former = {};  // before the interval, if the export has it
 };
 
-Status ForEachPage(const Context& context, const kv::ResolvedInterval& interval, const kv::Span& span, kv::ExportOptions options,
-                   const std::function<Status(std::span<const KeyHistory>)>& visit) {
+Status ForEachPage(const Context& context, const kv::ResolvedInterval& interval, const kv::Span& span,
+                   kv::ExportOptions options, const std::function<Status(std::span<const KeyHistory>)>& visit) {
   options.versions = options.from.IsZero() ? kv::ExportedVersions::kNewest : kv::ExportedVersions::kAll;
   options.bytes_max = kFeedPageBytes;
   for (std::optional<kv::Span> rest = span; rest;) {
@@ -195,7 +195,8 @@ Status ChangeReader::ReadTable(const Context& context, const sql::Table& table, 
       RETURN_IF_ERROR(types.Load(context, catalog_, *database_.Begin({.read_at = to})));
     return consume(change);
   };
-  return IntervalOfTable(database_, {RowChange::Kind::kScan, table, to, eval}, with_types).Run(context, interval_, from);
+  return IntervalOfTable(database_, {RowChange::Kind::kScan, table, to, eval}, with_types)
+      .Run(context, interval_, from);
 }
 
 Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, const Consumer& consume) {
@@ -216,9 +217,19 @@ Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, 
     const bool continues = before.contains(id) && HasSameRows(*before.at(id), *table);
     if (!continues) RETURN_IF_ERROR(consume(reset));
     if (continues || scans_ == Scans::kWanted)
-      RETURN_IF_ERROR(IntervalOfTable(database_, reset, consume).Run(context, interval_, continues ? from : Timestamp()));
+      RETURN_IF_ERROR(
+          IntervalOfTable(database_, reset, consume).Run(context, interval_, continues ? from : Timestamp()));
   }
   return OkStatus();
+}
+
+Status ChangeReader::WithTypes(const Context& context, const sql::Table& table, Timestamp ts, const Consumer& consume) {
+  TypesOfThen types;
+  sql::EvalContext eval;
+  eval.format.session = &types;
+  if (std::ranges::any_of(table.columns(), [](const auto& column) { return column.type >= sql::kFirstUserOid; }))
+    RETURN_IF_ERROR(types.Load(context, catalog_, *database_.Begin({.read_at = ts})));
+  return consume({RowChange::Kind::kScan, table, ts, eval});
 }
 
 }  // namespace orrery::feeds

@@ -40,6 +40,7 @@ ChangeSorter::ChangeSorter(const runtime::Context& context, const services::Data
 void ChangeSorter::SetRoute(const Route& route) {
   route_ = &route;
   filters_.clear();
+  position_.reset();
   is_described_ = false;
   unique_ordinals_.reset();
 }
@@ -52,8 +53,8 @@ Status ChangeSorter::Append(Timestamp ts, Step step, Only only, std::string_view
   if (only == Only::kIfAlone) ++unique_updates_[{ts.wall_ns, relation}];
   using sql::Datum;
   const Datum cells[] = {Datum::Int(ts.wall_ns),
-                         Datum::Int(int64_t{ts.logical} * kStepCount + step),
-                         Datum::Int(int64_t(counts_[ts.wall_ns]++)),
+                         Datum::Int(int64_t{ts.logical} * kStepCount + (position_ ? kInOrder : step)),
+                         Datum::Int(int64_t(position_.value_or(counts_[ts.wall_ns]++))),
                          Datum::Int(int64_t(only)),
                          Datum::Int(int64_t(relation)),
                          Datum::Bytes(encoded)};
@@ -77,12 +78,15 @@ Status ChangeSorter::AddMessage(const feeds::RowChange& change, Step step, Only 
   using pgoutput::Message;
   constexpr char kTypes[] = {Message::kTruncate, Message::kDelete, Message::kUpdate, Message::kInsert};
   Message message{.type = kTypes[step], .relation = {.id = route_->relation.id, .identity = route_->relation.identity}};
-  // An update keeps the primary key: another key is another row.
-  if (step == kDelete || (step == kUpdate && message.relation.identity != 'd')) {
+  if (step != kInsert) {
     ASSIGN_OR_RETURN(message.before, EncodeRow(change, change.before, kDelete));
   }
   if (step != kDelete) {
     ASSIGN_OR_RETURN(message.after, EncodeRow(change, change.after, step));
+  }
+  if (step == kUpdate && message.relation.identity != 'f') {  // the former key is sent only if it has changed
+    ASSIGN_OR_RETURN(const pgoutput::Tuple key, EncodeRow(change, change.after, kDelete));
+    if (key == message.before) message.before.reset();
   }
   return Append(change.ts, step, only, pgoutput::Encode(message));
 }
@@ -120,7 +124,8 @@ StatusOr<bool> ChangeSorter::Publishes(uint32_t action, const feeds::RowChange& 
 }
 
 // An update that moves a row into or out of the filter is sent as an insertion or a deletion.
-Status ChangeSorter::Add(const feeds::RowChange& change) {
+Status ChangeSorter::Add(const feeds::RowChange& change, std::optional<size_t> position) {
+  position_ = position;
   using Publication = sql::PublicationDescriptor;
   const uint32_t action = change.before.empty()  ? Publication::kInsert
                           : change.after.empty() ? Publication::kDelete
@@ -131,7 +136,7 @@ Status ChangeSorter::Add(const feeds::RowChange& change) {
   if (has_before != has_after) return AddMessage(change, has_after ? kInsert : kDelete, Only::kAlways);
   const bool has_all =
       (route_->actions | sql::PublicationDescriptor::kTruncate) == sql::PublicationDescriptor::kAllActions;
-  if (!has_all || !ChangesUniqueColumn(change)) return AddMessage(change, kUpdate, Only::kAlways);
+  if (position || !has_all || !ChangesUniqueColumn(change)) return AddMessage(change, kUpdate, Only::kAlways);
   RETURN_IF_ERROR(AddMessage(change, kUpdate, Only::kIfAlone));
   RETURN_IF_ERROR(AddMessage(change, kDelete, Only::kIfSeveral));
   return AddMessage(change, kInsert, Only::kIfSeveral);

@@ -24,8 +24,8 @@ class ChangeSorter {
 
   // The changes that follow belong to this route, which must live until the next call.
   void SetRoute(const Route& route);
-  // An insertion, update or deletion; the rows tell which.
-  Status Add(const feeds::RowChange& change);
+  // An insertion, update or deletion; the rows tell which. `position` is that in its transaction, if known.
+  Status Add(const feeds::RowChange& change, std::optional<size_t> position = {});
   Status AddTruncation(Timestamp ts, const std::vector<const Route*>& routes);
 
   using Send = std::function<Status(pgoutput::Lsn, std::string_view encoded)>;
@@ -33,8 +33,8 @@ class ChangeSorter {
   Status Emit(std::map<uint32_t, std::string>& described, const Send& send);
 
  private:
-  // Within a transaction. The order of its statements is not known, and this one frees unique values first.
-  enum Step : uint8_t { kTruncate, kDelete, kUpdate, kInsert, kStepCount };
+  // Within a transaction. Where the order of its changes is not known, this one frees unique values first.
+  enum Step : uint8_t { kTruncate, kDelete, kUpdate, kInsert, kInOrder, kStepCount };
   // Several updates of unique columns may collide in any order, so they are sent as deletions and insertions.
   enum class Only : uint8_t { kAlways, kIfAlone, kIfSeveral };
 
@@ -53,6 +53,7 @@ class ChangeSorter {
   sql::SpillingSorter sorter_;
 
   const Route* route_ = nullptr;
+  std::optional<size_t> position_;                      // of the change that is being added
   std::map<uint32_t, sql::ExprPtr> filters_;            // by action; bound on first use
   std::optional<std::vector<size_t>> unique_ordinals_;  // the columns that its table's unique secondary indexes read
   bool is_described_ = false;                           // route_, as the last of relations_

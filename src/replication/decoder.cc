@@ -37,9 +37,10 @@ Status Decoder::Start(Timestamp from) {
 }
 
 Status Decoder::ReadUpTo(Timestamp to, ChangeSorter& out) {
-  kv::ResolveChangesRequest request{position_, to};
+  kv::ResolveChangesRequest request{position_, to, {sql::JournalsBefore(Timestamp::Max())}};
   for (const auto& [id, route] : catalog_.routes()) request.spans.push_back(feeds::RowsOf(*route.table));
   reader_.Resolve(context_, survey_, std::move(request));
+  RETURN_IF_ERROR(journals_.Load(reader_.interval(), position_, to));
   ASSIGN_OR_RETURN(const auto commits, PublishedCatalog::ReadCommits(context_, reader_.interval(), position_, to));
   for (const auto& [ts, commit] : commits) {
     if (catalog_.Ignores(commit)) continue;
@@ -55,8 +56,14 @@ Status Decoder::ReadRoute(const Route& route, Timestamp from, Timestamp to, Chan
   if (from == to || table.is_partitioned() || kv::IsColdStorage(table.storage)) return OkStatus();
   out.SetRoute(route);
   const Status present = catalog_.CheckPublications();
-  return reader_.ReadTable(context_, *route.table, from, to,
-                           [&](const feeds::RowChange& change) { return present.ok() ? out.Add(change) : present; });
+  const JournalReader::Consumer add = [&](const feeds::RowChange& change, std::optional<size_t> position) {
+    return present.ok() ? out.Add(change, position) : present;
+  };
+  RETURN_IF_ERROR(reader_.ReadTable(context_, *route.table, from, to,
+                                    [&](const feeds::RowChange& net) { return journals_.Expand(net, add); }));
+  if (from.IsZero() || !journals_.HasRest(*route.table)) return OkStatus();
+  return reader_.WithTypes(context_, *route.table, to,
+                           [&](const feeds::RowChange& none) { return journals_.ExpandRest(none, from, add); });
 }
 
 Status Decoder::ReadRows(Timestamp to, ChangeSorter& out) {

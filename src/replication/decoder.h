@@ -3,6 +3,7 @@
 
 #include "orrery/services/data_sources.h"
 #include "replication/change_sorter.h"
+#include "replication/journal_reader.h"
 
 namespace orrery::replication {
 
@@ -11,7 +12,8 @@ class Decoder {
   // The references must outlive it.
   Decoder(const runtime::Context& context, const services::DataSources& sources, PublishedCatalog catalog)
       : context_(context),
-        database_(sources.database), survey_(sources.survey),
+        database_(sources.database),
+        survey_(sources.survey),
         reader_(sources.database, sources.catalog, {}, feeds::ChangeReader::Scans::kWanted),
         catalog_(std::move(catalog)) {}
 
@@ -33,6 +35,7 @@ class Decoder {
   const kv::SurveyChanges& survey_;
   feeds::ChangeReader reader_;
   PublishedCatalog catalog_;
+  JournalReader journals_{context_, database_};
   Timestamp position_;
 };
 

@@ -8,7 +8,7 @@ namespace {
 
 constexpr size_t kStreamQueueBytes = size_t{1} << 20;
 constexpr Duration kStreamInterval = 250ms;
-constexpr Duration kStreamIntervalMax = 60s;
+constexpr Duration kStreamIntervalMax = 10s;     // bounds the journals in memory
 constexpr Duration kStreamExportMargin = 100ms;  // beyond the clock offset, so that exports push few writers
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "orrery/backup/encryption.h"
 #include "orrery/services/cluster_records.h"
+#include "orrery/sql/exec/change_journal.h"
 
 namespace orrery::replication {
 namespace {
@@ -10,6 +11,20 @@ uint64_t SystemIdOf(const std::string& cluster_id) {
   uint64_t id = 0;
   for (const char byte : backup::Sha256(cluster_id)) id = id << 8 | uint8_t(byte);
   return id >> 1;
+}
+
+// A transaction that takes longer than the margin to commit may be published by its net effect.
+Status EraseOldJournals(const runtime::Context& context, kv::Database& database, const std::vector<Slot>& slots) {
+  constexpr Duration kMargin = 10min;
+  const Timestamp now = database.Now();
+  Duration lag{0};
+  for (const Slot& slot : slots) lag = std::clamp<Duration>(slot.Lag(now), lag, Slot::kLagMax);
+  const kv::Span span = sql::JournalsBefore({now.wall_ns - (lag + kMargin).count(), 0});
+  kv::Batch read;
+  read.max_rows = 1;
+  read.Scan(span);
+  RETURN_IF_ERROR(database.Read(context, read));
+  return std::get<kv::ScanResponse>(read.responses[0]).rows.empty() ? OkStatus() : database.ClearSpan(context, span);
 }
 
 }  // namespace
@@ -63,6 +78,7 @@ Status Replication::Maintain(const runtime::Context& context, Duration slot_lag_
   ASSIGN_OR_RETURN(const auto slots, slots_.Sweep(context, slot_lag_max));
   ASSIGN_OR_RETURN(const auto states,
                    services::ListClusterRecords<SubscriptionState>(context, sources_.database, kSubscriptionRecords));
+  RETURN_IF_ERROR(EraseOldJournals(context, sources_.database, slots));
   const Timestamp now = sources_.database.Now();
   std::vector<observability::Sample> lags;
   for (const Slot& slot : slots)

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "orrery/kv/client/database.h"
+#include "orrery/kv/client/resolved_interval.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/types/eval_context.h"
-#include "orrery/kv/client/resolved_interval.h"
 
 namespace orrery::feeds {
 
@@ -62,6 +62,8 @@ class ChangeReader {
   // The same for any one table that has this definition throughout. If `from` is zero, its rows are scanned.
   Status ReadTable(const runtime::Context& context, const sql::Table& table, Timestamp from, Timestamp to,
                    const Consumer& consume);
+  // Calls `consume` once without rows, with the types as they were at `ts`.
+  Status WithTypes(const runtime::Context& context, const sql::Table& table, Timestamp ts, const Consumer& consume);
 
  private:
   kv::Database& database_;

@@ -3,6 +3,7 @@
 #include "absl/container/inlined_vector.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -94,7 +95,9 @@ class DirectRun {
         last_write_(last_write),
         sink_(sink),
         result_(result),
-        expr_{{.eval = env.eval, .parameters = env.parameters}, env.foreign_keys, env.key_moves, env.hooks} {}
+        expr_{
+            {.eval = env.eval, .parameters = env.parameters}, env.foreign_keys, env.key_moves, env.hooks, env.journal} {
+  }
 
   Status Get(const PhysicalPointGet& node);
   // Get for each of several sets of parameters, with one batch.
@@ -176,6 +179,7 @@ class DirectRun {
     if (last_write_ != LastWrite::kCommit || (env_.keeps_open != nullptr && *env_.keeps_open)) return false;
     const TransactionIds* const ids = TransactionIdsOf(env_.eval);
     if (ids != nullptr && ids->assigned_transaction_id() != 0) return false;  // T36: the commit records its outcome
+    if (env_.journal != nullptr && env_.journal->is_needed()) return false;
     VolatileSource* const session = env_.eval.volatile_source;
     const AdvisoryLocks* const locks = session != nullptr ? session->advisory_locks() : nullptr;
     if (locks != nullptr && locks->HoldsAny()) return false;  // T35: the session confirms them first
@@ -339,13 +343,15 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
   std::vector<Row> returned;
   if (node.on_conflict && node.on_conflict->replaces_row && last_write_ == LastWrite::kCommit) {
     // Not in a longer transaction: there the row is locked from the statement on, by looking at it.
-    RETURN_IF_ERROR(ReplaceRows(*plan_.writer, rows, write));
+    const size_t journaled = env_.journal != nullptr ? env_.journal->size() : 0;
+    RETURN_IF_ERROR(ReplaceRows(*plan_.writer, expr_, rows, write));
     // A row that has values apart must be read, so that they can be removed.
     if (!fault.ok() || !node.returning.empty()) write.Clear();
     if (const Status status = Write(write); !write.requests.empty() && status.sqlstate() != kRowHasValuesApart) {
       result_.row_count = rows.size();
       return status;
     }
+    if (env_.journal != nullptr) env_.journal->RollBackTo(journaled);
     write.Clear();
   }
   if (node.on_conflict) {

@@ -13,6 +13,7 @@
 
 namespace orrery::sql {
 
+class ChangeJournal;
 class RowHooks;
 
 class ForeignKeyChanges;  // foreign_keys.h
@@ -22,6 +23,7 @@ struct ExprEnv : ScalarEnv {
   ForeignKeyChanges* foreign_keys = nullptr;  // ExecEnv's
   KeyMoves* key_moves = nullptr;              // ExecEnv's
   RowHooks* hooks = nullptr;                  // ExecEnv's
+  ChangeJournal* journal = nullptr;           // ExecEnv's
   const ChangedRows* changed_rows = nullptr;  // by other parts of the statement; null: there are none
 };
 

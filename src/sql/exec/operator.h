@@ -55,7 +55,8 @@ struct ExecState {
         expr{{.eval = e.eval, .parameters = e.parameters, .variables = variables, .subplans = subplans},
              e.foreign_keys,
              e.key_moves,
-             e.hooks} {}
+             e.hooks,
+             e.journal} {}
 
   // Before the first operator is opened.
   Status HideOwnWrites();

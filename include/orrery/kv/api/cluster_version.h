@@ -53,6 +53,7 @@ enum class Feature : uint32_t {
   kRowVersions = 24,          // every write of a row stores its xmin (sql/catalog/row_versions.h)
   kSnapshots = 24,            // transaction IDs are announced (T44), and the type pg_snapshot exists
   kRules = 24,                // TableDescriptor::rules
+  kChangeJournals = 24,       // sql/exec/change_journal.h
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

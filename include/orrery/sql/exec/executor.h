@@ -27,6 +27,7 @@
 
 namespace orrery::sql {
 
+class ChangeJournal;
 class CatalogTxn;         // catalog.h
 class ForeignKeyChanges;  // foreign_keys.h
 class RowHooks;           // row_hooks.h
@@ -84,6 +85,7 @@ struct ExecEnv {
   Workspace* workspace = nullptr;  // null: there are neither fragments nor temporary files
   // Called once for each input of an append that pruning chooses. May be null.
   std::function<void(const PhysicalNode&)> on_partition = nullptr;
+  ChangeJournal* journal = nullptr;  // null: the database has no publication
 };
 
 // What becomes of the transaction with the last write.

@@ -274,11 +274,12 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
   return OkStatus();
 }
 
-Status ReplaceRows(const TableWriter& writer, const std::vector<std::vector<Datum>>& rows, kv::Batch& batch) {
+Status ReplaceRows(const TableWriter& writer, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
+                   kv::Batch& batch) {
   std::set<std::string> touched;
   for (const std::vector<Datum>& row : rows) {
     if (rows.size() > 1 && !touched.insert(writer.Key(row)).second) return AffectedTwice();
-    writer.Replace(row, expr.eval.row_version, batch);
+    writer.Replace(expr, row, batch);
   }
   return OkStatus();
 }

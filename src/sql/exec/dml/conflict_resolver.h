@@ -72,6 +72,7 @@ class ConflictResolver {
 };
 
 // The same for a clause that replaces rows (PhysicalOnConflict::replaces_row), without a look: each is stored as it is.
-Status ReplaceRows(const TableWriter& writer, const std::vector<std::vector<Datum>>& rows, kv::Batch& batch);
+Status ReplaceRows(const TableWriter& writer, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
+                   kv::Batch& batch);
 
 }  // namespace orrery::sql

@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/catalog/row_versions.h"
+#include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
-#include "orrery/sql/catalog/row_versions.h"
 
 namespace orrery::sql {
 
@@ -171,8 +172,10 @@ Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<co
 Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, "", {}, row, batch);
   RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
+  const std::string row_key = Key(row), stored = Value(row, expr.eval.row_version);
+  if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kInsert, row_key, stored);
   // A hidden row id is nobody else's.
-  batch.Insert(Key(row), Value(row, expr.eval.row_version), table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
+  batch.Insert(row_key, stored, table_.has_primary_key() ? kv::InsertedKey::kAnyones : kv::InsertedKey::kFresh);
   for (const IndexEntries& entries : entries_) {
     if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
@@ -202,13 +205,19 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
   const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
   const std::string new_key = keeps_keys ? std::string() : Key(after);
+  const std::string stored = Value(after, expr.eval.row_version);
   if (keeps_keys || new_key == key) {
-    batch.Put(key, Value(after, expr.eval.row_version), keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
+    if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kPut, key, stored);
+    batch.Put(key, stored, keeps_keys ? kv::KeyColumns::kKept : kv::KeyColumns::kMayChange);
     WriteChunks(before, after, batch);
   } else {
     if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, after));
+    if (expr.journal != nullptr) {
+      expr.journal->Add(table_, JournalStep::Kind::kLeave, key);
+      expr.journal->Add(table_, JournalStep::Kind::kInsert, new_key, stored);
+    }
     batch.DeleteMoved(key, new_key);
-    batch.Insert(new_key, Value(after, expr.eval.row_version));
+    batch.Insert(new_key, stored);
     WriteChunks(before, {}, batch);
     WriteChunks({}, after, batch);
   }
@@ -283,6 +292,7 @@ Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const 
   if (family_) return family_->Write(expr, key, row, {}, batch);
   RETURN_IF_ERROR(NoteChange(expr, key, row, {}));
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
+  if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kDelete, key);
   batch.Delete(key);
   return DeleteEntries(expr, row, batch);
 }
@@ -314,6 +324,7 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   const bool has_chunks = apart_.Applies(row);
   has_chunks ? apart_.AppendValue(rows_, row, value, version) : rows_.AppendValue(row, value, version);
   rows.Append(key, value);
+  if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kInsert, key, value);
   if (has_chunks)
     apart_.WriteChunks(key, {}, row, [&](const std::string& at, auto chunk) { rows.AppendEntry(at, *chunk); });
   if (keys == LoadedKeys::kOfRows) return OkStatus();
@@ -335,8 +346,10 @@ Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys k
   return OkStatus();
 }
 
-void TableWriter::Replace(std::span<const Datum> row, uint32_t version, kv::Batch& batch) const {
-  batch.Put(Key(row), Value(row, version), kv::KeyColumns::kKept);
+void TableWriter::Replace(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
+  const std::string key = Key(row), stored = Value(row, expr.eval.row_version);
+  if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kPut, key, stored);
+  batch.Put(key, stored, kv::KeyColumns::kKept);
   if (table_.descriptor.values_apart) std::get<kv::PutRequest>(batch.requests.back()).unless_marked = kValuesApartMark;
   WriteChunks({}, row, batch);
 }

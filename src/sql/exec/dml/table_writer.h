@@ -75,7 +75,7 @@ class TableWriter {
               kv::LoadedRows& rows) const;
   // INSERT … ON CONFLICT that replaces the whole row (PhysicalOnConflict::replaces_row). Precondition: no entries.
   // The write fails with kRowHasValuesApart if the existing row has.
-  void Replace(std::span<const Datum> row, uint32_t version, kv::Batch& batch) const;
+  void Replace(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
 
   // Each row inserted has a key that nobody else can have, and no other key of it is unique.
   bool has_fresh_keys() const { return !table_.has_primary_key() && !has_unique_entries_; }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "sql/session/routines/trigger_call.h"
 
@@ -31,16 +32,21 @@ struct DeferredKeys {
   };
   std::vector<Trigger> triggers;  // deferred constraint triggers
   std::vector<size_t> fired;      // their positions, in the order of firing
+  ChangeJournal journal;          // it also waits for the commit
   struct Savepoint {
     size_t work = 0;
     size_t modes = 0;
     size_t triggers = 0;
     size_t fired = 0;
     size_t done = 0;
+    size_t journal = 0;
   };
-  Savepoint savepoint() const { return {work.size(), modes.size(), triggers.size(), fired.size(), done.size()}; }
+  Savepoint savepoint() const {
+    return {work.size(), modes.size(), triggers.size(), fired.size(), done.size(), journal.size()};
+  }
   bool empty() const { return done.size() == work.size() && fired.size() == triggers.size(); }
   void RollBackTo(const Savepoint& savepoint) {
+    journal.RollBackTo(savepoint.journal);
     for (; done.size() > savepoint.done; done.pop_back()) work[done.back()].is_done = false;
     if (work.size() > savepoint.work) work.erase(work.begin() + ptrdiff_t(savepoint.work), work.end());
     if (modes.size() > savepoint.modes) modes.resize(savepoint.modes);

@@ -64,6 +64,7 @@ bool NamesAllColumns(const std::vector<TableUse>& uses) {
 class DiscardedRows final : public RowSink {
  public:
   Status Row(std::span<const Datum> /*row*/) override { return OkStatus(); }
+  Status CopyOut(std::string_view /*data*/) override { return OkStatus(); }
 };
 
 }  // namespace
@@ -133,7 +134,8 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   const StatementFrame frame(state_.frames, options);
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
                    compiler_.CompileText(statement.text, statement.parameter_types));
-  if (compiled->routines.rules.has_instead) return UnsupportedError("the action of a foreign key on a table with an INSTEAD rule");
+  if (compiled->routines.rules.has_instead)
+    return UnsupportedError("the action of a foreign key on a table with an INSTEAD rule");
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
@@ -149,13 +151,14 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
     state_.AdoptFormat();
   }
   Status status = RunRules(compiled->before, env);
-  if (status.ok()) status = hooks.Run(&env, [&] {
-    RunResult result;
-    if (PlanOf(*compiled->plan).direct)
-      return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
-    Execution execution(compiled->plan, env);
-    return execution.Run(state_.context, 0, sink);
-  });
+  if (status.ok())
+    status = hooks.Run(&env, [&] {
+      RunResult result;
+      if (PlanOf(*compiled->plan).direct)
+        return RunDirect(state_.context, *compiled->plan, env, LastWrite::kLeaveOpen, sink, result);
+      Execution execution(compiled->plan, env);
+      return execution.Run(state_.context, 0, sink);
+    });
   if (outer) {
     state_.settings.ExchangeDefiner(*outer);
     state_.AdoptFormat();
@@ -174,6 +177,9 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
   state_.frames.top().catalog_info().reset();
   (void)catalog_.Get();  // functions may look up names even if the plan has no table
   if (txn != nullptr) state_.eval.row_version = state_.RowVersion();
+  // The jobs of a schema change write rows from several tasks.
+  const bool is_published = txn != nullptr && roles_.known() && !roles_.known()->descriptor().publications.empty() &&
+                            !catalog_.Get().has_changes() && state_.IsActive(kv::Feature::kChangeJournals);
   return {.database = state_.shared.services.database,
           .txn = txn,
           .eval = state_.eval,
@@ -185,7 +191,8 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .held_tables = transaction_.catalog.get(),
           .key_moves = transaction_.key_moves.get(),
           .workspace = state_.WorkspaceOrNull(),
-          .on_partition = [this](const PhysicalNode& input) { state_.recorder.NotePartition(input); }};
+          .on_partition = [this](const PhysicalNode& input) { state_.recorder.NotePartition(input); },
+          .journal = is_published ? &transaction_.deferred.journal : nullptr};
 }
 
 std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {
