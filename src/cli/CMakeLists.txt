@@ -24,7 +24,7 @@ target_include_directories(orrery_cli SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
 set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc
   dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
-  migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc
+  migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc migrate/cluster_standby.cc
   migrate/migration_checks.cc migrate/migration_outcome.cc migrate/large_objects.cc migrate/standby.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)

@@ -56,6 +56,7 @@ void AddTokenCommands(CLI::App& app);
 void AddImportCommand(CLI::App& app);
 void AddCheckSchemaCommand(CLI::App& app);
 void AddMigrationCommands(CLI::App& app);
+void AddStandbyCommands(CLI::App& app);
 void AddCacheCommands(CLI::App& app);
 void AddMonitoringCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);

@@ -36,6 +36,10 @@ void AddExamples(CLI::App& app) {
   add("cert create-node", {"db1.example.org 10.0.0.1 --certs ca --out db1"});
   add("check-schema", {"schema.sql"});
   add("migrate", {"--from postgresql://postgres@old/shop --to postgresql://postgres@new/shop"});
+  for (const char* name : {"standby create", "standby switchover"})
+    add(name, {"--primary postgresql://postgres@east --standby postgresql://postgres@west"});
+  for (const char* name : {"standby status", "standby compare", "standby promote"})
+    add(name, {"--standby postgresql://postgres@west"});
   add("promote", {"--to postgresql://postgres@standby/shop"});
   add("import",
       {"orders.csv orders --dry-run", "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});

@@ -261,6 +261,8 @@ int main(int argc, char** argv) {
   orrery::cli::AddImportCommand(app);
   orrery::cli::AddCheckSchemaCommand(app);
   orrery::cli::AddMigrationCommands(app);
+  orrery::cli::AddStandbyCommands(app);
+
   orrery::cli::AddCacheCommands(app);
   orrery::cli::AddMonitoringCommands(app);
   orrery::cli::AddSqlCommand(app);

@@ -21,7 +21,7 @@ Status EraseOldJournals(const runtime::Context& context, kv::Database& database,
   for (const Slot& slot : slots) lag = std::clamp<Duration>(slot.Lag(now), lag, Slot::kLagMax);
   const kv::Span span = sql::JournalsBefore({now.wall_ns - (lag + kMargin).count(), 0});
   kv::Batch read;
-  read.max_rows = 1;
+  read.max_keys = 1;
   read.Scan(span);
   RETURN_IF_ERROR(database.Read(context, read));
   return std::get<kv::ScanResponse>(read.responses[0]).rows.empty() ? OkStatus() : database.ClearSpan(context, span);
@@ -33,7 +33,8 @@ Replication::Replication(const services::DataSources& sources, const Replication
     : sources_(sources),
       slots_(sources_),
       senders_{sources_, slots_, options.engine, SystemIdOf(options.cluster_id), options.sessions},
-      subscriptions_(sources_, options.connect, options.sessions) {
+      subscriptions_(sources_, options.connect, options.sessions),
+      standby_(sources_, options.cluster_id, options.connect) {
   options.metrics.AddCallbackFamily("orrery_logical_lag_seconds",
                                     "How far each slot and enabled subscription is behind; on one node.",
                                     observability::FamilyKind::kGauge, [this] {
@@ -81,6 +82,8 @@ Status Replication::Maintain(const runtime::Context& context, Duration slot_lag_
   RETURN_IF_ERROR(EraseOldJournals(context, sources_.database, slots));
   const Timestamp now = sources_.database.Now();
   std::vector<observability::Sample> lags;
+  ASSIGN_OR_RETURN(const std::optional<Duration> of_standby, standby_.Lag(context));
+  if (of_standby) lags.push_back({{{"consumer", "standby"}}, double(of_standby->count()) / 1e9});
   for (const Slot& slot : slots)
     lags.push_back({{{"consumer", "slot " + slot.name}}, double(slot.Lag(now).count()) / 1e9});
   for (const SubscriptionState& state : states) {

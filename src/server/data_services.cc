@@ -73,6 +73,7 @@ void DataServices::AddFunctions(services::AdminFunctions& functions) {
   for (const char* name : {"cold.move", "cold.set_rule", "cold.drop_rule"})
     functions.Add(name, [this, name](const Context& c, std::string_view a) { return cold_.Administer(c, name, a); });
   functions.Add("create_change_feed", std::bind_front(&feeds::ChangeFeeds::Create, &feeds_));
+  functions.Add("standby", std::bind_front(&replication::Standby::Call, &replication_.standby()));
   const services::AdminFunctions::Handler cancel = functions.Take("cancel_job");
   functions.Add("cancel_job", [this, cancel](const Context& c, std::string_view a) -> StatusOr<std::string> {
     ASSIGN_OR_RETURN(const bool was_failure, feeds_.DismissFailure(c, a));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "orrery/observability/metrics.h"
+#include "orrery/replication/standby.h"
 #include "orrery/replication/subscriptions.h"
 #include "orrery/replication/wal_sender.h"
 
@@ -32,12 +33,14 @@ class Replication final : public sql::ReplicationService {
   // One node should call this regularly. It sweeps the slots, and measures all lags for this node's metrics.
   Status Maintain(const runtime::Context& context, Duration slot_lag_max);
   void ForgetLags();
+  const Standby& standby() const { return standby_; }
 
  private:
   const services::DataSources sources_;
   const Slots slots_;
   const SenderSources senders_;
   Subscriptions subscriptions_;
+  const Standby standby_;
   runtime::Mutex mutex_{"replication"};
   std::vector<observability::Sample> lags_ ABSL_GUARDED_BY(mutex_);
 };

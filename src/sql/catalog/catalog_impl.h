@@ -33,6 +33,7 @@ class CatalogImpl final : public Catalog {
   Status Start(const runtime::Context& context) override;
   void Stop() override;
   std::unique_ptr<CatalogTxn> BeginTxn() override;
+  bool is_standby() const override { return access_.is_standby(); }
   uint64_t generation() const override { return leases_.generation(); }
   std::vector<kv::LockReport> ListTableLocks() const override { return leases_.users().Reports(); }
   StatusOr<AccessPtr> FindAccessIn(const runtime::Context& context, DescriptorId database) override {

@@ -27,6 +27,8 @@ Status CatalogTxnImpl::RunDdl(const runtime::Context& context, const DdlCommand&
 }
 
 Status CatalogTxnImpl::Restore(const runtime::Context& context, const RestoreCommand& command, RestoreResult& result) {
+  ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+  if (access->cluster().is_standby) return {Code::kFailedPrecondition, "25006", "cannot restore into a standby"};
   DdlResult ignored;
   return RestoreCatalog(MakeDdlContext(context, ignored), command, result);
 }

@@ -13,6 +13,7 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/cluster_settings.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/routines/routine_host.h"
 #include "sql/session/session_audit.h"
@@ -25,7 +26,6 @@
 #include "sql/session/settings/setting_commands.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/transaction/current_transaction.h"
-#include "orrery/sql/types/version_19.h"
 
 namespace orrery::sql {
 namespace {
@@ -49,7 +49,9 @@ StatusOr<TransactionSnapshot> SessionFunctions::CurrentSnapshot() {
   const std::pair statement(state_.eval.statement_time, state_.eval.format.transaction_time);
   if (lsn_statement_ == statement) return SnapshotWithLsn();
   const bool is_repeated = std::exchange(snapshot_statement_, statement) == statement && !snapshot_at_.IsZero();
-  const Timestamp at = transaction_.txn ? transaction_.txn->read_timestamp() : is_repeated ? snapshot_at_ : state_.shared.services.database.Now();
+  const Timestamp at = transaction_.txn ? transaction_.txn->read_timestamp()
+                       : is_repeated    ? snapshot_at_
+                                        : state_.shared.services.database.Now();
   if (at == snapshot_at_) return snapshot_;
   ASSIGN_OR_RETURN(snapshot_, state_.shared.outcomes.SnapshotAt(state_.context, at));
   std::erase(snapshot_.in_progress, assigned_transaction_id());
@@ -175,6 +177,8 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
   }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");
+  if (command.starts_with("cold.") && access->cluster().is_standby)
+    return Status(Code::kFailedPrecondition, "25006", "cannot move the tables of a standby");
   if (!state_.shared.services.administer) return UnsupportedError("administration of the cluster by this node");
   return state_.shared.services.administer(state_.context, command, arguments);
 }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/hash.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
@@ -30,7 +31,6 @@
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/current_transaction.h"
 #include "sql/session/transaction/stale_reads.h"
-#include "orrery/base/hash.h"
 
 namespace orrery::sql {
 
@@ -171,5 +171,7 @@ RowHandles* SessionInfoSource::row_handles() const {
   state_.row_handles.Seed(Hash64(std::to_string(backend_pid())));
   return &state_.row_handles;
 }
+
+bool SessionInfoSource::is_standby() const { return state_.shared.services.catalog.is_standby(); }
 
 }  // namespace orrery::sql

@@ -41,6 +41,7 @@ class SessionInfoSource final : public SessionInfo {
   std::shared_ptr<const std::vector<SearchMapping>> SearchMappings(Oid configuration) const override;
   StatusOr<Oid> RegLookup(Oid reg_type, std::string_view name) const override;
   CatalogInfo* catalog_info() const override;
+  bool is_standby() const override;
   RowHandles* row_handles() const override;
   std::vector<std::string> SearchPath() const override;
   std::shared_ptr<const UserType> TypeAsChanged(Oid type) const override;

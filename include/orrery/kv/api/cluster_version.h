@@ -54,6 +54,7 @@ enum class Feature : uint32_t {
   kSnapshots = 24,            // transaction IDs are announced (T44), and the type pg_snapshot exists
   kRules = 24,                // TableDescriptor::rules
   kChangeJournals = 24,       // sql/exec/change_journal.h
+  kStandby = 24,              // ClusterDescriptor::is_standby
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

@@ -158,6 +158,7 @@ struct ClusterDescriptor {
   // Each database has records of its own. Until then, this record also holds one AccessDescriptor for all of them.
   bool is_divided = false;
   std::vector<DescriptorId> sharing;  // databases that an older release has restored with the types of another
+  bool is_standby = false;            // sessions cannot write
   template <class V>
   void Visit(V& v) {
     v(1, version);
@@ -168,6 +169,7 @@ struct ClusterDescriptor {
     v(8, databases);
     v(14, is_divided);
     v(15, sharing);
+    v(17, is_standby);
   }
 };
 

@@ -259,6 +259,8 @@ class Catalog {
   // Whether that, got from FindAccess and kept since, is still what it would give: no wait, no mutex, one comparison.
   // False may also mean that nobody knows.
   virtual bool IsCurrent(const Access&) { return true; }
+  // ClusterDescriptor::is_standby, as of the latest FindAccess on this node.
+  virtual bool is_standby() const { return false; }
   // What ON COMMIT wants done after a commit; DISCARD TEMP; and the end of the session, which waits for nothing.
   virtual Status SettleTemporary(const runtime::Context&, TemporarySchema&) { return OkStatus(); }
   virtual Status DropTemporary(const runtime::Context&, TemporarySchema&) { return OkStatus(); }

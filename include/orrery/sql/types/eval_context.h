@@ -70,6 +70,7 @@ class SessionInfo {
   virtual StatusOr<Oid> RegLookup(Oid reg_type, std::string_view name) const;
   // Answers about catalog objects, for the statement that runs; null: such functions fail with 0A000.
   virtual CatalogInfo* catalog_info() const { return nullptr; }
+  virtual bool is_standby() const { return false; }
   virtual RowHandles* row_handles() const { return nullptr; }
   // Schemas that names are looked for in, as they exist: current_schemas().
   virtual std::vector<std::string> SearchPath() const { return {"public"}; }

@@ -56,6 +56,7 @@ CatalogSet AccessCache::KnownLocked(DescriptorId database) const {
 void AccessCache::InstallLocked(const CatalogSet& found) {
   const bool is_newer = !known_.cluster || known_.cluster->descriptor.version < found.cluster->descriptor.version;
   if (is_newer) known_.cluster = found.cluster;
+  is_standby_ = known_.cluster->descriptor.is_standby;
   const std::vector<DatabaseDescriptor>& databases = known_.cluster->databases;
   const auto is_dropped = [&](const auto& entry) {
     return entry.first != kAllDatabases &&

@@ -15,6 +15,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/descriptor.h"
 #include "sql/catalog/access/catalog_store.h"
 
 namespace orrery::sql {
@@ -34,6 +35,7 @@ class AccessCache {
   bool IsCurrent(const Access& access) const {
     return Now() < until_ns_.load(std::memory_order_acquire) && access.cache_mark().load(std::memory_order_acquire);
   }
+  bool is_standby() const { return is_standby_; }
   // The current view for the database, or for kAllDatabases.
   StatusOr<AccessPtr> Find(const runtime::Context& context, DescriptorId database);
   // The catalogs of that view.
@@ -72,6 +74,7 @@ class AccessCache {
   CatalogSet KnownLocked(DescriptorId database) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void InstallLocked(const CatalogSet& found) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  std::atomic<bool> is_standby_{false};
   runtime::Runtime& runtime_;
   kv::Database& db_;
   const NodeId node_;

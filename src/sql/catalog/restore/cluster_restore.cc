@@ -106,6 +106,7 @@ Status ClusterRestore::WriteIfMany(kv::Batch& write) {
 Status ClusterRestore::WriteAccess(const Access& before) {
   ClusterDescriptor cluster = backup_.access->cluster();
   if (cluster.authentication_rules.empty()) cluster.authentication_rules = before.cluster().authentication_rules;
+  cluster.is_standby = false;
   cluster.is_divided = before.cluster().is_divided;
   cluster.sharing =
       cluster.is_divided ? SharingDatabases(*backup_.access, backup_.relations) : std::vector<DescriptorId>();

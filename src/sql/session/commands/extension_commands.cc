@@ -39,7 +39,7 @@ Status ExtensionExists(std::string_view name) {
 }  // namespace
 
 Status ExtensionCommands::Run(const SessionStatement& statement, ResultSink& sink) {
-  if (transaction_.read_only) {
+  if (transaction_.IsReadOnly()) {
     return {Code::kFailedPrecondition, "25006",
             "cannot execute " + std::string(statement.command) + " in a read-only transaction"};
   }

@@ -248,7 +248,8 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
     return notifications_.Notify(notify->channel, notify->payload);
   if (const auto* triggers = std::get_if<SwitchTriggers>(&statement.action))
     return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) {
-      if (transaction_.read_only) return Status(Code::kFailedPrecondition, "25006", "cannot execute ALTER TABLE in a read-only transaction");
+      if (transaction_.IsReadOnly())
+        return Status(Code::kFailedPrecondition, "25006", "cannot execute ALTER TABLE in a read-only transaction");
       const ScopedLocking locking(catalog_.Get(), {.mode = TableLockMode::kShareRowExclusive});
       return triggers_.Run(*triggers, sink);
     });
@@ -290,6 +291,8 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
   if (!transaction_.in_block() && !state_.IsAmongOthers()) {
     return {Code::kFailedPrecondition, "25P01", "LOCK TABLE can only be used in transaction blocks"};
   }
+  if (node.mode > TableLockMode::kRowExclusive && state_.shared.services.catalog.is_standby())
+    return {Code::kFailedPrecondition, "25006", "cannot execute LOCK TABLE in this mode on a standby"};
   const Privileges any = NeededFor(node.mode);
   const auto lock = [&](const ParsedTableName& name) -> StatusOr<TablePtr> {
     CatalogTxn& catalog = catalog_.Get();

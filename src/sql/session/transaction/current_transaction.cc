@@ -63,7 +63,7 @@ Status CurrentTransaction::MakeCertain() {
 }
 
 bool CurrentTransaction::IsReadOnly() const {
-  if (staleness.is_on()) return true;
+  if (staleness.is_on() || session_state_.shared.services.catalog.is_standby()) return true;
   return state() == SessionTransaction::State::kNone ? session_state_.settings.hot().default_read_only : read_only;
 }
 

@@ -310,8 +310,15 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
   ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement commits");
   RETURN_IF_ERROR(state_.replay.CheckNotReplaying());
   RETURN_IF_ERROR(notifications_.WriteMessages(state_.context, txn));
+  // A cluster that becomes a standby waits for the writers of its tables, but not for those of the catalog.
+  if (transaction_.catalog && transaction_.catalog->has_changes()) {
+    Catalog& catalog = state_.shared.services.catalog;
+    ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccessIn(state_.context, transaction_.catalog->database()));
+    if (access->cluster().is_standby) return {Code::kFailedPrecondition, "25006", "cannot change a standby"};
+  }
   if (transaction_.deferred.journal.is_needed() && !(transaction_.catalog && transaction_.catalog->has_changes()))
-    RETURN_IF_ERROR(ToSqlError(transaction_.deferred.journal.Write(state_.context, txn, state_.shared.services.database.Now())));
+    RETURN_IF_ERROR(
+        ToSqlError(transaction_.deferred.journal.Write(state_.context, txn, state_.shared.services.database.Now())));
   RETURN_IF_ERROR(locks_.Fence(txn));
   if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
   transaction_.commit_tried = true;

@@ -224,6 +224,15 @@ Status CallRedis(EvalContext& c, Args a, Datum* out) {
   return OkStatus();
 }
 
+// orrery.standby(). The command and its argument are passed with a space between them.
+Status CallStandby(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("standby: no session");
+  const std::string line = std::string(a[0].as_bytes()) + " " + std::string(a.size() > 1 ? a[1].as_bytes() : "");
+  ASSIGN_OR_RETURN(const std::string answer, c.volatile_source->Administer("standby", line));
+  *out = Datum::Bytes(answer).Owned();
+  return OkStatus();
+}
+
 constexpr std::string_view kRangeFunctions[] = {"ranges.split_at", "ranges.unsplit_at", "ranges.unsplit_all",
                                                 "ranges.scatter"};
 
@@ -272,6 +281,7 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15973, "drop_cold_rule", "orrery_drop_cold_rule", "2205", 2278, 'f', 'v', false, false, 0},
       {15974, "repair_rate", "orrery_repair_rate", "", 23, 'f', 'v', false, false, 0},
       {15975, "set_repair_rate", "orrery_set_repair_rate", "23", 23, 'f', 'v', false, false, 0},
+      {15976, "standby", "orrery_standby", "25 25", 25, 'f', 'v', true, false, 1},
       {15980, "redis", "orrery_redis", "2276", 3802, 'f', 'v', false, true, 0},
   };
   return kRows;
@@ -312,6 +322,7 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
   });
   table.Add("pg_terminate_backend", &TerminateBackend);
   table.Add("orrery_repair_rate", &Administer<kRepairRate>);
+  table.Add("orrery_standby", &CallStandby);
   table.Add("orrery_set_repair_rate", &Administer<kSetRepairRate>);
   table.Add("orrery_move_to_cold", &Administer<kMoveToCold>);
   table.Add("orrery_move_to_local", &Administer<kMoveToLocal>);
@@ -366,8 +377,8 @@ void RegisterSessionFunctions(EvaluatorTable& table) {
   });
   RegisterTransactionIdFunctions(table);
   RegisterSnapshotFunctions(table);
-  table.Add("pg_is_in_recovery", [](EvalContext&, Args, Datum* out) -> Status {
-    *out = Datum::Bool(false);
+  table.Add("pg_is_in_recovery", [](EvalContext& c, Args, Datum* out) -> Status {
+    *out = Datum::Bool(c.format.session != nullptr && c.format.session->is_standby());
     return OkStatus();
   });
   table.Add("show_config_by_name", &CurrentSetting);

@@ -1,0 +1,33 @@
+// Standby runs the commands of orrery.standby() and the job that follows the primary (docs/design/standby.md). Each
+// command can be repeated. Thread-safe.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "orrery/replication/remote_server.h"
+#include "orrery/services/data_sources.h"
+
+namespace orrery::replication {
+
+class Standby {
+ public:
+  // Before the registry starts. `sources` must outlive it.
+  Standby(const services::DataSources& sources, std::string cluster_id, ConnectToServer connect);
+
+  // `line` is the command, a space and its argument.
+  StatusOr<std::string> Call(const runtime::Context& context, std::string_view line) const;
+  // Nothing unless the cluster follows a primary.
+  StatusOr<std::optional<Duration>> Lag(const runtime::Context& context) const;
+
+ private:
+  // Returns OK once the job is no longer wanted.
+  Status Follow(jobs::Job& job) const;
+
+  const services::DataSources& sources_;
+  const std::string cluster_id_;
+  const ConnectToServer connect_;
+};
+
+}  // namespace orrery::replication
