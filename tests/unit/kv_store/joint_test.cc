@@ -83,11 +83,12 @@ TEST(Joint, ACommitOverSeveralVotersSurvivesItsLeader) {
   Cluster& cluster = world.cluster();
   const Status status = cluster.Run([&](const Context& context) -> Status {
     ASSIGN_OR_RETURN(const NodeId leader, world.Prepare(context, 3));
+    CLUSTER_CHECK(!world.Commit(context, leader, 3, "0").error);  // the first write of a lease recovers locks (T40)
     const auto entries = cluster.store(leader)->GetMetrics().entries_synced;
     const auto response = world.Commit(context, leader, 3, "1");
     if (response.error) return ToStatus(*response.error);
     CLUSTER_CHECK(cluster.store(leader)->GetMetrics().entries_synced == entries + 3);  // no record, no intents
-    CLUSTER_CHECK(cluster.store(leader)->GetMetrics().commits_together == 1);
+    CLUSTER_CHECK(cluster.store(leader)->GetMetrics().commits_together == 2);
     for (const auto& range : cluster.store(leader)->ListRanges()) CLUSTER_CHECK(range.stats.lock_count == 0);
     for (const NodeId node : cluster.nodes()) {  // who does not lead them refuses
       if (node == leader) continue;
