@@ -159,12 +159,18 @@ class OutcomesWorkload final : public Workload {
  public:
   std::vector<std::string> Setup() const override {
     return {"CREATE TABLE @commits (shard int, xid bigint, PRIMARY KEY (shard, xid))",
-            "SELECT pg_xact_status(pg_current_xact_id())"};  // 0A000 from an older server
+            "SELECT pg_xact_status(pg_current_xact_id()), pg_current_snapshot()"};  // 0A000 from an older server
   }
 
   void Transact(Client& client) override {
     if (const int64_t id = RecentId(client.Random(0, 5)); id != 0 && client.Percent(50)) {
       client.Name("status");
+      // T44: an ID that has ended in a snapshot which lacks its row has aborted.
+      constexpr char kHasAborted[] =
+          "SELECT (txid_visible_in_snapshot($1, txid_current_snapshot()) AND NOT EXISTS "
+          "(SELECT FROM @commits WHERE xid = $1))::int";
+      if (client.Percent(50) && client.One(kHasAborted, id).Int() == 1)
+        return client.Record(Verb::kStatus, id, {checker::kReportedAborted});
       return client.Record(Verb::kStatus, id, {StatusOf(client, id)});
     }
     client.Name("insert");

@@ -28,7 +28,7 @@ struct Refusal {
 std::string WayRound(const Refusal& refusal) {
   // By a part of the message.
   static constexpr std::pair<const char*, const char*> kWays[] = {
-      {"RULE", "Use a trigger; on a view, an INSTEAD OF trigger."},
+      {"RULE", "Use CREATE VIEW for a rule ON SELECT."},
       {"FOREIGN", "Copy the data into a table, with dbctl import or COPY."},
       {"SERVER", "Copy the data into a table, with dbctl import or COPY."},
       {"TEXT SEARCH", "Use the built-in parser and dictionaries, or unaccent."},

@@ -57,6 +57,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kSkipsChangedFiles, "skips-changed-files"},
     {PlantedBug::kSplitLosesChanges, "split-loses-changes"},
     {PlantedBug::kResolvesEarly, "resolves-early"},
+    {PlantedBug::kEndsIdsEarly, "ends-ids-early"},
     {PlantedBug::kCollectsEarly, "collects-early"},
     {PlantedBug::kCollectsProtected, "collects-protected"},
     {PlantedBug::kServesWhileFrozen, "serves-while-frozen"},

@@ -81,7 +81,7 @@ struct SharedSessions {
   StatementMetrics metrics;
   DeadlockWatch deadlocks;
   NotificationHub notifications;
-  OutcomeLog outcomes{services};
+  OutcomeLog outcomes{services, limits.planted};
   const Timestamp started;  // when the node did
   std::atomic<int64_t> last_row_id{0};
   runtime::Mutex mutex{"sessions"};

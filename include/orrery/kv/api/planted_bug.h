@@ -101,6 +101,7 @@ enum class PlantedBug : uint8_t {
   kScriptInSteps,  // I28: each command of a script commits separately
   kRepeatsPops,    // I28: a pop returns the element of an attempt that was rolled back
   kSqlLeavesKeys,  // I28: orrery.redis() reads keys without locking them
+  kEndsIdsEarly,   // T44: a snapshot counts an ID as ended that has committed since
   // Changes.
   kSplitLosesChanges,  // W34: a split empties the list of recent writes, which still counts as complete
   kResolvesEarly,      // W34: a store reports a span as resolved although an intent may still commit in the interval

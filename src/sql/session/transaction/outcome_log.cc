@@ -254,7 +254,7 @@ StatusOr<TransactionSnapshot> OutcomeLog::SnapshotAt(const runtime::Context& con
     if (outcome == TransactionOutcome::kCommitted) {  // either after `at`, or its record was skipped as an intent
       const auto record = ReadOutcomeRecord(context, *then, id, 1min);
       RETURN_IF_ERROR(OutcomeError(record.status()));
-      if (!record->has_value()) outcome = TransactionOutcome::kInProgress;
+      if (!record->has_value() && planted_ != kv::PlantedBug::kEndsIdsEarly) outcome = TransactionOutcome::kInProgress;
     }
     if (outcome == TransactionOutcome::kInProgress) snapshot.in_progress.push_back(id);
   }

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "orrery/kv/api/cluster_version.h"
+#include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/types/transaction_ids.h"
@@ -49,7 +50,8 @@ class AssignedId {
 
 class OutcomeLog {
  public:
-  explicit OutcomeLog(const SqlServices& services) : services_(services) {}
+  explicit OutcomeLog(const SqlServices& services, kv::PlantedBug planted = {})
+      : services_(services), planted_(planted) {}
 
   StatusOr<std::unique_ptr<AssignedId>> Assign(const runtime::Context& context);
   enum class Ending : uint8_t { kCertain, kInDoubt };
@@ -72,6 +74,7 @@ class OutcomeLog {
   Status EraseExpired(const runtime::Context& context);
 
   const SqlServices& services_;
+  const kv::PlantedBug planted_;
   runtime::Mutex mutex_{"outcome_log"};
   bool knows_horizon_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t last_tick_ ABSL_GUARDED_BY(mutex_) = 0;
