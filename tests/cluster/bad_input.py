@@ -217,10 +217,10 @@ class Bad:
         if self.postgres:
             return None
         told = []
-        for sql, name in (("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
+        for sql, name in (("CREATE RULE r AS ON SELECT TO kept DO NOTHING", "RULE"),
                           ("CREATE EXTENSION postgis", "EXTENSION"), ("CREATE FOREIGN DATA WRAPPER w", "WRAPPER"),
                           ("CREATE PUBLICATION m FOR TABLE kept WHERE (random() < 1)", "PUBLICATION"),
-                          ("CREATE RULE r AS ON INSERT TO kept DO NOTHING", "RULE"),
+                          ("CREATE RULE r AS ON SELECT TO kept DO NOTHING", "RULE"),
                           ("ALTER SYSTEM RESET ALL", "ALTER SYSTEM")):
             error = self.expect(sql, ("0A000",))
             check(name in error.message.upper(), f"{sql}: the message does not name {name}: {error.message}")

@@ -7,29 +7,9 @@ from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.replicated import await_true
 from harness.run import check
+from harness.stream import Stream
 from harness.wire import ServerError, Session, message
 from harness.zones import expect
-
-
-class Stream:
-    def __init__(self, port, slot, start=0, settings="", publication="p"):
-        self.session = Session(port, timeout=60, options={"replication": "database"})
-        self.session.query(settings)
-        command = (f"START_REPLICATION SLOT {slot} LOGICAL {start >> 32:X}/{start & 0xFFFFFFFF:X} "
-                   f"(proto_version '1', publication_names '{publication}')")
-        self.session.send(message("Q", command.encode() + b"\0"))
-        check(self.session.receive()[0] == "W", "the stream does not start")
-
-    def transaction(self):
-        """The positions and contents of the messages up to the next commit, or the error that ends the stream."""
-        messages = []
-        while not messages or messages[-1][1][:1] != b"C":
-            kind, body = self.session.receive()
-            if kind == "E":
-                return body
-            if body[:1] == b"w":
-                messages.append((struct.unpack_from("!Q", body, 1)[0], body[25:]))
-        return messages
 
 
 def malformed_connection_strings(session):
@@ -121,10 +101,11 @@ def current_position(port, session):
 
 
 def net_effects(port, session):
-    """The kinds of messages are those that PostgreSQL sends, unless updates could collide on the subscriber."""
+    """The kinds of messages are those that PostgreSQL sends, unless updates in unknown order could collide."""
     rewrite = "UPDATE {0} SET n = 9 WHERE id = 1; ALTER TABLE {0} ALTER n TYPE bigint; INSERT INTO {0} VALUES (3)"
     cases = (("lowered", "UNIQUE", "insert, update, delete", "UPDATE {0} SET n = 5", b"UU"),
-             ("swapped", "UNIQUE", "insert, update, delete", "UPDATE {0} SET email = email || id", b"DDII"),
+             ("swapped", "UNIQUE", "insert, update, delete", "UPDATE {0} SET email = email || id", b"UU"),
+             ("unordered", "UNIQUE", "insert, update, delete", "CREATE TABLE n (); UPDATE {0} SET id = -id", b"DDII"),
              ("appended", "", "insert", rewrite, b"I"), ("retained", "PRIMARY KEY", "insert, update", rewrite, b"UI"))
     for name, key, actions, change, _ in cases:
         publish(session, name, f"id int {key}, email text, n int", f"publish = '{actions}'")

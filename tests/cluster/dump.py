@@ -86,13 +86,13 @@ it's;\t1
 \\.
 CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END;
 DO $x$ BEGIN PERFORM $$;$$; END $x$; -- ;
-CREATE RULE r AS ON INSERT TO t
+CREATE RULE r AS ON SELECT TO t
   DO (SELECT 1; SELECT 2);""", encoding="utf-8")
     try:
         said = run.command([run.bin / "dbctl", "check-schema", path])
     except Failure as failure:
         said = str(failure)
-    for wanted in "exit 3", "checked.sql:9: CREATE RULE", "Use a trigger", "5 statements tried, 1 refused":
+    for wanted in "exit 3", "checked.sql:9: CREATE RULE", "Use CREATE VIEW", "5 statements tried, 1 refused":
         check(wanted in said, f"check-schema does not say {wanted}: {said}")
 
 

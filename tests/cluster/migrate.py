@@ -27,13 +27,13 @@ def from_postgres(run, postgres, cluster):
     pgbench.initialise(run, postgres.base_port, run.options.scale, 120)
     source.query(f"""{replicated.SCHEMA}; {replicated.ROWS}; CREATE ROLE staff; CREATE USER ann IN ROLE staff;
         CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM t; GRANT SELECT ON v TO staff;
-        CREATE RULE r AS ON INSERT TO t DO NOTHING""")
+        CREATE FOREIGN DATA WRAPPER w""")
     words = ["migrate", "--from", postgres.nodes[1].url, "--to", replicated.any_node(cluster)]
     refuses(run, "pgbench_history", *words)
     words.append("--identity-full")
-    refuses(run, "CREATE RULE", *words)
+    refuses(run, "WRAPPER", *words)
     expect(target, "TABLE t", "42P01")
-    source.query("DROP RULE r ON t")
+    source.query("DROP FOREIGN DATA WRAPPER w")
 
     def load():
         return pgbench.start(postgres.base_port, "-n", "-c4", "-T3600", f"--rate={run.options.rate}")

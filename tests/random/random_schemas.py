@@ -14,7 +14,7 @@ import options as option
 import round_trips
 from compare import difference
 from pair import Pair
-from schema_extras import collations, composite_keys, extensions, range_searches, ranges_and_objects
+from schema_extras import collations, composite_keys, extensions, range_searches, ranges_and_objects, rules
 
 CLEAN = ["ROLLBACK", "RESET ALL", "DROP SCHEMA IF EXISTS home1 CASCADE",
          "SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid < 4"]
@@ -161,11 +161,13 @@ def text_search(rng: Random, steps: int) -> Iterator[str]:
         yield f"SELECT ts_headline('{texts[2]}', {plain}, 'MinWords=3, MaxWords=7, MaxFragments={rng.randrange(3)}')"
 
 
+EXTRAS = [collations, extensions, ranges_and_objects, composite_keys, range_searches, rules]
+SUBJECTS = [partitions, inheritance, exclusions, text_search, *EXTRAS]
+
+
 def run_seed(pair: Pair, seed: int, steps: int) -> bool:
     """False after the first difference, which is printed. Errors are compared by their SQLSTATE."""
-    extras = [collations, extensions, ranges_and_objects, composite_keys, range_searches]
-    subjects = [partitions, inheritance, exclusions, text_search, *extras]
-    subject = subjects[seed % len(subjects)]
+    subject = SUBJECTS[seed % len(SUBJECTS)]
     statements = [*SETUP, *subject(Random(seed), steps)]
     pair.run(CLEAN)
     history = []
@@ -180,7 +182,7 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
             history.append(f"{statement};")
     else:
         fault = round_trips.dump_difference(*pair.urls)
-        if not fault and subject in extras:
+        if not fault and subject in EXTRAS:
             fault = round_trips.data_difference(*pair.urls)
         if not fault and pair.cluster:
             with pair.cluster.session(1) as session:  # or a restored sequence continues after its reserved block

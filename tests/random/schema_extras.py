@@ -173,3 +173,27 @@ def range_searches(rng: Random, steps: int) -> Iterator[str]:
             yield f"SELECT id FROM t WHERE {column} @> {form.format(point())}"
         yield f"SELECT id FROM t WHERE p {rng.choice(['<@', '@>'])} {path(LABELS)}"
         yield f"SELECT id FROM t WHERE p ~ {path([*LABELS, '*', '*', 'a*', 'a@', '!b', 'a|b'])}"
+
+
+def rules(rng: Random, steps: int) -> Iterator[str]:
+    """An UPDATE in a rule assigns a constant, because any of several matching rows could otherwise supply the value."""
+    for table in "xyz":
+        yield f"CREATE TABLE {table} (a int, b int DEFAULT 3)"
+    yield "CREATE VIEW w AS SELECT a, b FROM x WHERE a < 4"
+    for _ in range(steps):
+        on, to = sorted(rng.sample("wxyz", 2))
+        event, k = rng.choice(["INSERT", "UPDATE", "DELETE"]), rng.randrange(6)
+        row = {"INSERT": "new", "DELETE": "old"}.get(event) or rng.choice(["old", "new"])
+        commands = rng.sample([
+            f"INSERT INTO {to} VALUES ({row}.b, {row}.a)", f"INSERT INTO {to} (a) SELECT {row}.a WHERE {row}.b > {k}",
+            f"UPDATE {to} SET b = {k} WHERE {to}.a = {row}.a", f"DELETE FROM {to} WHERE {to}.b = {row}.a",
+        ], rng.randrange(3))
+        where, name = rng.choice(["", f"WHERE {row}.a < {k}"]), f"r{rng.randrange(3)}"
+        yield rng.choice([
+            *3 * [f"CREATE OR REPLACE RULE {name} AS ON {event} TO {on} {where} "
+                  f"DO {rng.choice(['ALSO', 'ALSO', 'INSTEAD'])} ({'; '.join(commands)})"],
+            f"DROP RULE {name} ON {on}", f"ALTER TABLE {on} {rng.choice(['ENABLE', 'DISABLE'])} RULE {name}"])
+        yield f"INSERT INTO {rng.choice('wxy')} VALUES ({k}, DEFAULT), ({rng.randrange(6)}, {rng.randrange(6)})"
+        yield f"UPDATE {rng.choice('wxy')} SET a = b, b = a WHERE b = {rng.randrange(6)}"
+        yield f"DELETE FROM {rng.choice('wxy')} WHERE a = {rng.randrange(6)}"
+        yield " UNION ALL ".join(f"SELECT '{table}', a, b, count(*) FROM {table} GROUP BY a, b" for table in "xyz")

@@ -15,6 +15,7 @@ LITERALS = {
     "macaddr8": "01:02:03:04:05:06:07:08", "point": "(1,2)", "line": "{1,2,3}", "lseg": "[(1,2),(3,4)]",
     "box": "(3,4),(1,2)", "path": "[(1,2),(3,4)]", "polygon": "((1,2),(3,4),(5,0))", "circle": "<(1,2),3>",
     "tsvector": "a:1 b", "tsquery": "a & b", "int4range": "[1,3)", "numrange": "empty", "tstzrange": "(,)",
+    "pg_snapshot": "3:9:4", "txid_snapshot": "3:9:4",
     "int4multirange": "{[1,3)}", "pg_lsn": "1/2", "tid": "(1,2)", "xid": "3", "xid8": "3", "cid": "1",
     "regclass": "pg_class", "regtype": "integer", "regproc": "now", "regprocedure": "now()", "regrole": "pg_monitor",
     "regnamespace": "pg_catalog", "regconfig": "simple", "refcursor": "c", "aclitem": "=r/pg_monitor",

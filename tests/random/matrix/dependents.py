@@ -32,6 +32,8 @@ DEPENDENTS = {
     "other_policy": (f"CREATE POLICY d ON bell USING (EXISTS (SELECT FROM t WHERE {TEST}))", "DROP POLICY d ON bell"),
     "trigger": ("CREATE TRIGGER d BEFORE INSERT ON t FOR EACH ROW WHEN (f(NEW.v) < 0 AND NEW.k <> 'b') "
                 "EXECUTE FUNCTION ring()", "DROP TRIGGER d ON t"),
+    "rule": ("CREATE RULE d AS ON DELETE TO t WHERE f(OLD.v) < 0 AND OLD.k <> 'b' DO NOTHING", "DROP RULE d ON t"),
+    "other_rule": (f"CREATE RULE d AS ON DELETE TO bell DO DELETE FROM t WHERE {TEST}", "DROP RULE d ON bell"),
     "statistics": ("CREATE STATISTICS d ON f(v), k FROM t", "DROP STATISTICS d"),
     "publication": ("CREATE PUBLICATION d FOR TABLE t (id, v, k)", "SELECT count(*) FROM pg_publication_rel"),
     "child": ("CREATE TABLE d () INHERITS (t)", "INSERT INTO d VALUES (3) RETURNING *"),

@@ -80,7 +80,7 @@ TEST(ParserTest, OneStatementOfEachKind) {
 
 TEST(ParserTest, UnsupportedConstructsAreNamed) {
   const std::pair<const char*, const char*> kCases[] = {
-      {"CREATE RULE r AS ON INSERT TO a DO NOTHING", "CREATE RULE"},
+      {"CREATE RULE r AS ON SELECT TO a DO NOTHING", "CREATE RULE … ON SELECT"},
   };
   for (const auto& [text, construct] : kCases) {
     const auto parsed = MustParse(text);
