@@ -19,6 +19,15 @@ std::string_view Trim(std::string_view s) {
   return s;
 }
 
+// The settings of pgvector. They have no default value, because the default depends on the index.
+const SettingDefinition* FindExtensionSetting(std::string_view lower) {
+  static constexpr SettingDefinition kSettings[] = {
+      {.name = "hnsw.ef_search", .kind = SettingDefinition::Kind::kInt, .min = 1},
+      {.name = "ivfflat.probes", .kind = SettingDefinition::Kind::kInt, .min = 1}};
+  const auto* const found = std::ranges::find(kSettings, lower, &SettingDefinition::name);
+  return found == std::end(kSettings) ? nullptr : found;
+}
+
 const SettingDefinition* FindDefinition(std::string_view lower) {
   static const auto* const kByName = [] {
     auto* const by_name = new std::map<std::string, const SettingDefinition*, std::less<>>();
@@ -294,6 +303,9 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
   std::string canonical(value);
   if (definition == nullptr) {
     if (key.find('.') == std::string::npos) return Unrecognized(name);
+    if (const SettingDefinition* const known = FindExtensionSetting(key); known != nullptr && !value.empty()) {
+      ASSIGN_OR_RETURN(canonical, Validate(*known, value));
+    }
     defaults_.try_emplace(key);  // as in PostgreSQL it exists from now on, and is reset to the empty string
   } else {
     if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
