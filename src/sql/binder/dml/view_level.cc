@@ -33,7 +33,8 @@ size_t ViewLevel::width() const { return std::min(level_.query->targets.size(), 
 
 void ViewLevel::NameAsInQuery(Scope& row, uint32_t mention) const {
   const ParsedAlias& alias = level_.query->from[0]->alias;
-  row.tables.assign(1, {.alias = alias.name});
+  if (level_.base->is_view()) row.tables.assign(1, {});  // only a table has system columns
+  row.tables[0].alias = alias.name;
   row.clause = "SELECT";
   for (size_t i = 0; i < row.columns.size(); ++i) {
     row.columns[i].table = alias.name;
@@ -47,6 +48,7 @@ Scope ViewLevel::BaseRow(uint32_t mention) const {
   for (size_t i = 0; i < level_.base->columns().size(); ++i) ids.push_back(context_.NewColumn());
   Scope row = tables_.RowScope(level_.base, level_.base->name(), ids);
   NameAsInQuery(row, mention);
+  row.tables[0].version = context_.NewColumn();
   return row;
 }
 
