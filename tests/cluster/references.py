@@ -56,6 +56,7 @@ PURPOSES = {
     "drop_rehearsal": "Removes a scheduled rehearsal.",
     "rehearse_restore": "Starts one rehearsal and returns its job number. Only `url` is required.",
     "scatter": "`ALTER TABLE … SCATTER`. Returns the number of ranges moved.",
+    "standby": "One step of [`dbctl standby`](standby.md), or with `'status'` the state of this cluster.",
     "split_at": "`ALTER TABLE … SPLIT AT` for one key, given as the text of a row, such as `'(17,abc)'`.",
     "unsplit_all": "`ALTER TABLE … UNSPLIT ALL`. Returns the number of boundaries unpinned.",
     "unsplit_at": "`ALTER TABLE … UNSPLIT AT` for one key, given as for `split_at`.",

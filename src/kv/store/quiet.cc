@@ -32,14 +32,6 @@ std::vector<ReplicaPtr> StoreImpl::AwakeReplicas() const {
   return all;
 }
 
-std::vector<ReplicaPtr> StoreImpl::QuietReplicas() const {
-  MutexLock lock(mutex_);
-  std::vector<ReplicaPtr> all;
-  all.reserve(quiet_.size());
-  for (const auto& [range, replica] : quiet_) all.push_back(replica);
-  return all;
-}
-
 void StoreImpl::OnQuietChanged(Replica& replica, Quiet quiet) {
   const auto descriptor = replica.descriptor();
   std::vector<std::pair<NodeId, NodeLife>> nodes;
@@ -81,7 +73,7 @@ void StoreImpl::WatchNodes() {
 void StoreImpl::OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLife now) {
   const bool anew = now.incarnation != before.incarnation;
   const bool back = now.live && (anew || !before.live);
-  for (auto& replica : QuietReplicas()) {
+  for (auto& replica : AllReplicas()) {
     const Rest rest = replica->rest();
     const auto descriptor = replica->descriptor();
     if (!rest.quiet || !descriptor || !descriptor->FindNode(node)) continue;

@@ -9,6 +9,7 @@
 #include "orrery/base/kv_block.h"
 #include "orrery/base/status.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/catalog/routines.h"
 
 namespace orrery::sql {
