@@ -67,7 +67,7 @@ TEST(OutcomeLog, RecordsOnlyAfterTheUpgrade) {
     logs.version.Raise(uint32_t(kv::Feature::kTransactionOutcomes) - 1);
     const uint64_t before = logs.Commit();
     EXPECT_EQ(logs.Records().count(), 0u);
-    logs.version.Raise(kv::kNewestClusterVersion);
+    logs.version.Raise(uint32_t(kv::Feature::kTransactionOutcomes));
     const uint64_t after = logs.Commit();
     EXPECT_EQ(logs.Find(before), TransactionOutcome::kForgotten);
     EXPECT_EQ(logs.Find(after), TransactionOutcome::kCommitted);
@@ -107,7 +107,7 @@ TEST(OutcomeLog, AnswersForADayAndIsThenErased) {
     (void)logs.first.Run(logs.context.WithTimeout(3h));
     EXPECT_EQ(logs.Find(committed), TransactionOutcome::kForgotten);
     EXPECT_EQ(logs.Find(recent), TransactionOutcome::kCommitted);
-    EXPECT_EQ(logs.Records().count(), 2u);
+    EXPECT_EQ(logs.Records().count(), 3u) << "the horizon, the recent outcome and one slot";
   });
 }
 
