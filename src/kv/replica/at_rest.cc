@@ -43,6 +43,10 @@ std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
   return closing;
 }
 
+void Replica::AtRest::RequestPromise(const runtime::Context& context, Timestamp to) {
+  (void)replica_.WaitForPromise(context.WithTimeout(Duration(0)), to).ok();
+}
+
 bool Replica::AtRest::BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out) {
   if (replica_.dead_ || replica_.quarantined_ || !replica_.raft_) return false;
   const Timestamp promise = replica_.Planted(PlantedBug::kForgetsExports) ? Timestamp() : to;

@@ -1,5 +1,5 @@
 // Replica::AtRest: what a quiet range promises for good without being woken (docs/design/backup.md, "Ranges at rest").
-// All of it inside a cycle of the driver.
+// All but RequestPromise run inside a cycle of the driver.
 #pragma once
 
 #include <optional>
@@ -19,6 +19,8 @@ class Replica::AtRest {
   std::optional<Closing> Close(Timestamp to, CycleOutput& out);
   // Of any member, if it is quiet in that term: whoever gets its vote from now on writes above `to` (B29).
   bool BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out);
+  // Starts the round that a read at `to` would wait for, so that the rounds of many ranges share their messages.
+  void RequestPromise(const runtime::Context& context, Timestamp to);
 
  private:
   Replica& replica_;

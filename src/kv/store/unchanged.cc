@@ -35,8 +35,12 @@ class LocalExports {
       : context_(context), host_(host), request_(request), out_(out) {}
 
   void Add(std::span<const ReplicaPtr> replicas) {
-    std::vector<std::shared_ptr<const void>> awake;  // all of them, before one is waited for
-    for (const ReplicaPtr& replica : replicas) awake.push_back(replica->KeepAwake());
+    // A range that is awake already is not held, because frequent readers would keep it from ever becoming quiet.
+    std::vector<std::shared_ptr<const void>> woken;
+    for (const ReplicaPtr& replica : replicas) {
+      if (replica->rest().quiet) woken.push_back(replica->KeepAwake());
+      Replica::AtRest(*replica).RequestPromise(context_, request_.to);
+    }
     for (const ReplicaPtr& replica : replicas) {
       const auto range = replica->descriptor();
       if (!range || !context_.Check().ok()) continue;
@@ -107,13 +111,13 @@ std::vector<Span> Joined(std::vector<Span> spans) {
 
 ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const ResolveChangesRequest& request) {
   const Timestamp from = request.from, to = request.to;
-  std::vector<ReplicaPtr> candidates, written;
+  std::vector<ReplicaPtr> candidates, to_export;
   for (ReplicaPtr& replica : AllReplicas()) {
     const auto range = replica->descriptor();
     if (!range || !replica->OwnsLease() || WantedIn(*range, request).empty()) continue;
     const AppliedStateRecord state = replica->applied_state();
     if (state.write_ts_max <= from && state.stats.lock_count == 0) candidates.push_back(std::move(replica));
-    else if (request.bytes_max > 0) written.push_back(std::move(replica));
+    else if (request.bytes_max > 0) to_export.push_back(std::move(replica));
   }
   ResolvedChanges resolved;
   LocalExports exports(context, *this, request, resolved);
@@ -131,9 +135,10 @@ ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const
       named.insert(led.range->range);
     }
     std::erase_if(portion, [&](const ReplicaPtr& replica) { return named.contains(replica->range()); });
-    exports.Add(portion);
+    to_export.insert(to_export.end(), portion.begin(), portion.end());
   }
-  exports.Add(written);
+  for (size_t first = 0; first < to_export.size() && context.Check().ok(); first += kAtOnce)
+    exports.Add(std::span(to_export).subspan(first, std::min(to_export.size() - first, kAtOnce)));
   resolved.unchanged = Joined(std::move(resolved.unchanged));
   return resolved;
 }
