@@ -5,10 +5,10 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/cold/cold_objects.h"
+#include "orrery/monitoring/shortage_news.h"
 #include "orrery/runtime/transport.h"
 #include "server/console/console.h"
 #include "server/health/quorum_watch.h"
-#include "server/health/shortage_news.h"
 #include "server/inheritance.h"
 #include "server/restless.h"
 #include "server/told_address.h"
@@ -471,7 +471,7 @@ Status NodeImpl::StartKv(const runtime::Context& context, runtime::TaskGroup& gr
   });
   group.Spawn(Named("news for operators"), [this](const runtime::Context& c) {
     QuorumWatch quorums(*membership_, *store_, health_);
-    ShortageNews shortages(sql_memory_, health_);
+    monitoring::ShortageNews shortages(sql_memory_, health_);
     while (runtime_.scheduler().SleepFor(c, QuorumWatch::kInterval).ok()) {
       quorums.Look();
       silence_news_.Look(membership_->Nodes());

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/health/shortage_news.h"
+#include "orrery/monitoring/shortage_news.h"
 #include "server/health/silence_news.h"
 
 namespace orrery::server {
@@ -104,7 +104,7 @@ TEST_F(NewsTest, RefusedMemoryIsToldUntilThereIsCalm) {
   observability::Registry metrics;
   observability::Health health(clock_, log_, metrics);
   sql::MemoryPool pool(64 << 20);
-  ShortageNews news(pool, health);
+  monitoring::ShortageNews news(pool, health);
   const auto refuse = [&] { EXPECT_FALSE(pool.TryTake(65 << 20, sql::MemoryPool::Taker::kSmall)); };
   MonoTime now;
   const auto look_after = [&](Duration pause) { news.Look(now = now + pause, {.count = 1, .count_max = 2}); };
@@ -117,10 +117,10 @@ TEST_F(NewsTest, RefusedMemoryIsToldUntilThereIsCalm) {
   EXPECT_EQ(health.Conditions()[0].name, "memory");
   EXPECT_NE(health.Conditions()[0].reason.find("2 times; all statements together use 0 of 64 MiB"), std::string::npos)
       << health.Conditions()[0].reason;
-  look_after(ShortageNews::kCalm - 1s);
+  look_after(monitoring::ShortageNews::kCalm - 1s);
   refuse();
   look_after(1s);
-  look_after(ShortageNews::kCalm - 1s);
+  look_after(monitoring::ShortageNews::kCalm - 1s);
   EXPECT_EQ(health.Conditions().size(), 1);
   look_after(1s);
   EXPECT_TRUE(health.Conditions().empty());
@@ -130,20 +130,20 @@ TEST_F(NewsTest, ConnectionsThatAreUsedUpAreTold) {
   observability::Registry metrics;
   observability::Health health(clock_, log_, metrics);
   const sql::MemoryPool pool;
-  ShortageNews news(pool, health);
+  monitoring::ShortageNews news(pool, health);
   news.Look(MonoTime(), {.count = 9, .count_max = 10});
   EXPECT_TRUE(health.Conditions().empty());
   news.Look(MonoTime() + 1s, {.count = 10, .count_max = 10});
   ASSERT_EQ(health.Conditions().size(), 1);
   EXPECT_EQ(health.Conditions()[0].name, "connections");
-  news.Look(MonoTime() + ShortageNews::kCalm, {.count = 1, .count_max = 10});
+  news.Look(MonoTime() + monitoring::ShortageNews::kCalm, {.count = 1, .count_max = 10});
   EXPECT_EQ(health.Conditions().size(), 1);
-  news.Look(MonoTime() + ShortageNews::kCalm + 1s, {.count = 1, .count_max = 10});
+  news.Look(MonoTime() + monitoring::ShortageNews::kCalm + 1s, {.count = 1, .count_max = 10});
   EXPECT_TRUE(health.Conditions().empty());
   // Somebody was sent away between two looks.
-  news.Look(MonoTime() + ShortageNews::kCalm + 2s, {.count = 9, .count_max = 10, .refusals = 1});
+  news.Look(MonoTime() + monitoring::ShortageNews::kCalm + 2s, {.count = 9, .count_max = 10, .refusals = 1});
   EXPECT_EQ(health.Conditions().size(), 1);
-  news.Look(MonoTime() + 2 * ShortageNews::kCalm + 2s, {.count = 9, .count_max = 10, .refusals = 1});
+  news.Look(MonoTime() + 2 * monitoring::ShortageNews::kCalm + 2s, {.count = 9, .count_max = 10, .refusals = 1});
   EXPECT_TRUE(health.Conditions().empty());
 }
 

@@ -1,9 +1,9 @@
-#include "server/health/shortage_news.h"
+#include "orrery/monitoring/shortage_news.h"
 
 #include <string>
 #include <utility>
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 using observability::Health;
 
@@ -48,4 +48,4 @@ void ShortageNews::LookAtConnections(MonoTime now, Connections connections) {
   health_.Clear(kConnections);
 }
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring

@@ -10,7 +10,7 @@
 #include "orrery/observability/health.h"
 #include "orrery/sql/exec/memory_pool.h"
 
-namespace orrery::server {
+namespace orrery::monitoring {
 
 class ShortageNews {
  public:
@@ -40,4 +40,4 @@ class ShortageNews {
   std::optional<MonoTime> last_crowd_;
 };
 
-}  // namespace orrery::server
+}  // namespace orrery::monitoring
