@@ -56,4 +56,8 @@ class LeaseState {
   bool was_valid_ = false;
 };
 
+// The next leader writes above what was promised. That stays within the tolerated clock offset, so that its timestamps
+// are accepted at once.
+inline Duration PromiseAhead(Duration max_offset) { return max_offset * 3 / 5; }
+
 }  // namespace orrery::kv

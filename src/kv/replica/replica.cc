@@ -202,7 +202,7 @@ Status Replica::WaitForPromise(const runtime::Context& context, Timestamp ts) {
   if (IsPromised(ts.wall_ns)) return OkStatus();
   Post([wanted](Replica& self, CycleOutput&) {
     if (!self.raft_) return;
-    const int64_t ahead = self.host_.clock().PhysicalNowNs() + self.PromiseAhead().count();
+    const int64_t ahead = self.host_.clock().PhysicalNowNs() + PromiseAhead(self.host_.clock().max_offset()).count();
     self.raft_->SetReadPromise({std::max(wanted, ahead), 0});
     (void)self.raft_->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
   });

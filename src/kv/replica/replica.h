@@ -191,7 +191,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void MaybeProposeLease(CycleOutput& out);
   void MaybeTruncate();
   void RaisePromise();
-  Duration PromiseAhead() const;
   void TakeReady(CycleOutput& out);
   void Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMessageBatch>& out);
   std::optional<ReplicaDescriptor> PeerOf(ReplicaId peer) const;

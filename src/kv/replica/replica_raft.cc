@@ -478,7 +478,8 @@ Status Replica::ProposeOne(Proposal& proposal) {
 bool Replica::LeaseIsDue(MonoTime now) const {
   if (soft_state_.role != raft::Role::kLeader || lease_proposed_ || leaving_ || !current_descriptor_) return false;
   if (!raft_->LeaseAt(now).held) return false;
-  return raft_->PriorReadPromise().wall_ns <= host_.clock().PhysicalNowNs() + PromiseAhead().count();
+  return raft_->PriorReadPromise().wall_ns <=
+         host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
 }
 
 // B13: a leader serves nothing until its own lease is applied under its own term; it may propose one once an
@@ -596,12 +597,8 @@ void Replica::UpdateSpace(CycleOutput& out) {
 void Replica::RaisePromise() {
   if (soft_state_.role != raft::Role::kLeader) return;
   if (requests_since_tick_.exchange(0, std::memory_order_relaxed) == 0) return;
-  raft_->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead().count(), 0});
+  raft_->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
 }
-
-// The next leader writes above what was promised: less than the clock offset that everybody tolerates, so that
-// its timestamps are accepted at once.
-Duration Replica::PromiseAhead() const { return host_.clock().max_offset() * 3 / 5; }
 
 void Replica::UpdateServing(MonoTime now) {
   const bool ours = soft_state_.role == raft::Role::kLeader && current_lease_.term == soft_state_.term &&
