@@ -169,7 +169,10 @@ def range_searches(rng: Random, steps: int) -> Iterator[str]:
         yield f"INSERT INTO t VALUES ({n}, {span()}, {spans()}, {path(LABELS)})"
         yield f"UPDATE t SET r = {span()} WHERE r && {span()} AND id % 9 = {n % 9}"
         for column in "rm":
-            yield f"SELECT id FROM t WHERE {column} {rng.choice(['&&', '@>', '<@'])} {rng.choice([span, spans])()}"
+            test, value = f"{column} {rng.choice(['&&', '@>', '<@'])}", rng.choice([span, spans])()
+            # PostgreSQL's index misses a multirange that spans a gap of the other, although its table scan finds it.
+            if test != "m <@" or "multirange" not in value:
+                yield f"SELECT id FROM t WHERE {test} {value}"
             yield f"SELECT id FROM t WHERE {column} @> {form.format(point())}"
         yield f"SELECT id FROM t WHERE p {rng.choice(['<@', '@>'])} {path(LABELS)}"
         yield f"SELECT id FROM t WHERE p ~ {path([*LABELS, '*', '*', 'a*', 'a@', '!b', 'a|b'])}"
