@@ -34,8 +34,11 @@ class Taker {
       Take(r->inputs[0], into);
       SplitConjuncts(r->condition, out_.conjuncts);
     } else if (r->kind == NodeKind::kProject && MayOpen(*r)) {
-      for (size_t i = 0; i < r->columns.size(); ++i)
-        if (!IsColumnItself(r->columns[i], *r->exprs[i])) computed_.emplace_back(r->columns[i].id, r->exprs[i]);
+      for (size_t i = 0; i < r->columns.size(); ++i) {
+        if (IsColumnItself(r->columns[i], *r->exprs[i])) continue;
+        computed_.emplace_back(r->columns[i].id, r->exprs[i]);
+        AddReads(r->exprs[i], HasSubquery(*r->exprs[i]) ? kept_ : read_);
+      }
       const ExpressionSize above = std::exchange(size_, size_.With(ExpressionSize::OfLargest(r->exprs)));
       Take(r->inputs[0], into);
       size_ = above;
@@ -60,7 +63,10 @@ class Taker {
 
  private:
   // Columns that subqueries of a condition read stay columns: nothing is put in their place there.
-  void Keep(const ExprPtr& condition) { kept_.merge(SubqueryReads(condition)); }
+  void Keep(const ExprPtr& condition) {
+    kept_.merge(SubqueryReads(condition));
+    if (condition) AddReads(condition, read_);
+  }
 
   // Whether what the node does can as well be done above the joins.
   bool MayOpen(const Relation& r) const {
@@ -77,7 +83,9 @@ class Taker {
       return false;
     for (size_t i = 0; i < r.columns.size(); ++i) {
       if (IsColumnItself(r.columns[i], *r.exprs[i])) continue;
-      if (!CanSubstitute(r.exprs[i]) || kept_.contains(r.columns[i].id)) return false;
+      // A subquery must not be copied, but one that only the result needs can wait for the rows that the joins keep.
+      const bool can_wait = !read_.contains(r.columns[i].id) && IsMovable(r.exprs[i]);
+      if (!(can_wait || CanSubstitute(r.exprs[i])) || kept_.contains(r.columns[i].id)) return false;
       if (size_.IsLarge() && !r.exprs[i]->args.empty()) return false;
     }
     return true;
@@ -97,6 +105,7 @@ class Taker {
   JoinInputs out_;
   std::vector<std::pair<ColumnId, ExprPtr>> computed_;  // from outside to inside
   ColumnSet kept_;
+  ColumnSet read_;       // by the conditions and opened projections above the present node
   ExpressionSize size_;  // that the projections opened above the present node give a condition or column
 };
 

@@ -223,7 +223,10 @@ RelationPtr Normalizer::PushIntoInnerJoin(const Relation& r, Conjuncts conjuncts
   }
   for (size_t i = 0; i < own.size(); ++i) tree.relations[i] = Push(tree.relations[i], std::move(own[i]));
   tree.conjuncts = std::move(between);
-  return WithColumnsOf(r, WithRest(PutTogether(tree), std::move(pinned)), tree.computed);
+  const RelationPtr joined = WithRest(PutTogether(tree), std::move(pinned));
+  RelationPtr out = WithColumnsOf(r, joined, tree.computed);
+  if (out != joined && !is_restricting_) out->inputs[0] = AttachScalarJoins(*this, joined, out->exprs);
+  return out;
 }
 
 // Nodes that conjuncts do not pass: their inputs are rewritten by themselves.
