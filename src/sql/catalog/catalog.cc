@@ -100,8 +100,19 @@ Status CatalogImpl::Start(const runtime::Context& context) {
                          leases_.Release(call, request, nullptr));
         return wire::Encode(ReleaseResponse{released});
       });
-  worker_ = runtime_.scheduler().Spawn(scope_.context, {.name = "catalog"},
-                                       [this](const runtime::Context& task) { Work(task); });
+  worker_ = runtime_.scheduler().Spawn(scope_.context, {.name = "catalog"}, [this](const runtime::Context& task) {
+    // A single job can wait for longer than the lease lasts, for a lock or for an unavailable range.
+    runtime::TaskGroup renewal(task, "descriptor lease");
+    renewal.Spawn({}, [this](const runtime::Context& own) {
+      while (runtime_.scheduler().SleepFor(own, leases_.look_interval() / 2).ok()) {
+        if (leases_.is_live()) (void)leases_.Renew(own).ok();  // the next round retries
+      }
+      return OkStatus();
+    });
+    Work(task);
+    renewal.Cancel();
+    (void)renewal.Join().ok();
+  });
   return OkStatus();
 }
 

@@ -119,6 +119,46 @@ TEST_F(LeaseRenewal, TheLeaseIsRenewedAmongOtherWork) {
   });
 }
 
+class SlowSplits final : public kv::Database {
+ public:
+  explicit SlowSplits(std::unique_ptr<kv::Database> real) : real_(std::move(real)) {}
+
+  Status Split(const Context& context, std::string_view /*key*/) override {
+    return context.runtime().scheduler().SleepFor(context, 3 * kLease);
+  }
+  Status Read(const Context& context, kv::Batch& batch, Timestamp* read_ts) override {
+    return real_->Read(context, batch, read_ts);
+  }
+  std::unique_ptr<kv::Txn> Begin(const kv::TxnOptions& options) override { return real_->Begin(options); }
+  Status RunTxn(const Context& context, std::string_view name, const std::function<Status(kv::Txn&)>& body) override {
+    return real_->RunTxn(context, name, body);
+  }
+  StatusOr<uint64_t> AllocateIds(const Context& context, std::string_view counter, uint64_t count) override {
+    return real_->AllocateIds(context, counter, count);
+  }
+  Status ClearSpan(const Context& context, const kv::Span& span) override { return real_->ClearSpan(context, span); }
+  Timestamp Now() override { return real_->Now(); }
+  StatusOr<std::vector<kv::RangeDescriptor>> ListRanges(const Context& context, const kv::Span& span) override {
+    return real_->ListRanges(context, span);
+  }
+
+ private:
+  const std::unique_ptr<kv::Database> real_;
+};
+
+TEST_F(LeaseRenewal, TheLeaseIsRenewedWhileASplitWaits) {
+  Run([&](const Context& context) -> Status {
+    db_ = std::make_unique<SlowSplits>(std::move(db_));
+    const auto catalog = StartCatalog(context, 1);
+    RETURN_IF_ERROR(RunDdl(context, *catalog, CreateT()));
+    ASSIGN_OR_RETURN(Session session, Use(context, *catalog));
+    Sleep(context, 2 * kLease);
+    EXPECT_TRUE(Commit(context, session).ok());
+    catalog->Stop();
+    return OkStatus();
+  });
+}
+
 // A lease lives as long as its node: what a schema change waits for beyond that would never be heard of.
 TEST_F(LeaseRenewal, TheLeaseOfANodeThatIsGoneEnds) {
   Run([&](const Context& context) -> Status {
