@@ -105,6 +105,13 @@ enum class PlantedBug : uint8_t {
   // Changes.
   kSplitLosesChanges,  // W34: a split empties the list of recent writes, which still counts as complete
   kResolvesEarly,      // W34: a store reports a span as resolved although an intent may still commit in the interval
+  // The pipeline of writes.
+  kAcksBeforeSync,     // B2: entries count as durable while their write is still in progress
+  kAppliesOutOfOrder,  // A3: later entries of a range are applied before earlier ones
+  kTruncatesEarly,     // A3: the log is truncated beyond the entries whose effects are written
+  // Reports.
+  kStaleColumnFile,  // a scan uses a column file without the changes since its timestamp
+  kBucketReadTwice,  // a shuffle counts the rows of a repeated span twice
 };
 
 struct PlantedBugName {
