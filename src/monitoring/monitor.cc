@@ -7,6 +7,7 @@
 
 #include "orrery/kv/store/transaction_records.h"
 #include "orrery/monitoring/health_report.h"
+#include "orrery/runtime/serial_work.h"
 
 namespace orrery::monitoring {
 namespace {
@@ -14,6 +15,15 @@ namespace {
 constexpr Duration kMonitorTick = 10s;
 
 // A least-squares line through the free space, with each point weighted by its interval.
+// Most mutexes are hardly used, and would only fill the history.
+std::vector<observability::Sample> SampleSerialWork() {
+  std::vector<observability::Sample> samples;
+  for (const runtime::SerialWork& work : runtime::ReadSerialWork()) {
+    if (work.time >= 10ms) samples.push_back({{{"name", work.name}}, double(work.time.count()) / 1e9});
+  }
+  return samples;
+}
+
 void AddTrends(const std::vector<TimeSeries>& history, double cpus, NodeVitals& vitals) {
   double weight = 0, x = 0, y = 0, xx = 0, xy = 0;
   int64_t first = 0;
@@ -77,6 +87,9 @@ void Monitor::RegisterMetrics() {
   metrics.AddCallbackFamily("orrery_node_cpu_seconds_total", "CPU time of the process.", kCounter, [this] {
     return Samples{{{}, sources_.usage().cpu_seconds}};
   });
+  metrics.AddCallbackFamily("orrery_node_serial_seconds_total",
+                            "Estimated CPU time under the busiest mutex of each name, and in engine writes.", kCounter,
+                            SampleSerialWork);
   metrics.AddCallbackGauge("orrery_node_cpus", "CPUs that the process may use.",
                            [this] { return sources_.usage().cpus; });
 }

@@ -12,12 +12,14 @@
 #include "runtime/sync_backend.h"
 #include "runtime/threads/blocking.h"
 #include "runtime/threads/parker.h"
+#include "runtime/timed_mutex.h"
 
 namespace orrery::runtime {
 namespace {
 
 using internal::Parker;
 using internal::RawMutex;
+using internal::TimedMutex;
 
 // The one piece of process-wide state: which world this process lives in (style.md section 3, "One binary").
 struct ProcessState {
@@ -71,10 +73,10 @@ struct CondVarState {
   }
 };
 
-static_assert(sizeof(RawMutex) <= internal::kSyncStateBytes);
+static_assert(sizeof(TimedMutex) <= internal::kSyncStateBytes);
 static_assert(sizeof(CondVarState) <= internal::kSyncStateBytes);
 
-RawMutex& Raw(unsigned char* state) { return *std::launder(reinterpret_cast<RawMutex*>(state)); }
+TimedMutex& Raw(unsigned char* state) { return *std::launder(reinterpret_cast<TimedMutex*>(state)); }
 CondVarState& Cond(unsigned char* state) { return *std::launder(reinterpret_cast<CondVarState*>(state)); }
 
 internal::SyncBackend& Backend() {
@@ -114,11 +116,11 @@ KernelWait::~KernelWait() { internal::EndBlocking(observer_); }
 Mutex::Mutex(const char* name) : name_(name) {
   MarkInUse();
   if (process.simulation) std::memset(state_, 0, sizeof state_);
-  else new (state_) RawMutex;
+  else new (state_) TimedMutex;
 }
 
 Mutex::~Mutex() {
-  if (!process.simulation) Raw(state_).~RawMutex();
+  if (!process.simulation) Raw(state_).~TimedMutex();
 }
 
 void Mutex::Lock() {
@@ -141,7 +143,7 @@ void Mutex::Unlock() {
     if (process.backend) process.backend->MutexUnlock(state_, name_);
     return;
   }
-  Raw(state_).Unlock();
+  Raw(state_).Unlock(name_);
 }
 
 void Mutex::AssertHeld() const {
@@ -175,7 +177,7 @@ Status CondVar::Wait(const Context& context, Mutex& mutex) {
   const bool registered = scope && scope->Register(waiter);
   const bool cancelled_early = scope && !registered;
   if (!cancelled_early) {
-    Raw(mutex.state_).Unlock();
+    Raw(mutex.state_).Unlock(mutex.name_);
     waiter.parker.ParkUntil(context.deadline());
     if (registered) scope->Unregister(waiter);
   }

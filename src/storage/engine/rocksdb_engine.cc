@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/runtime/kernel_wait.h"
+#include "orrery/runtime/serial_work.h"
 #include "orrery/runtime/sync.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
@@ -660,6 +661,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   rocksdb::Status Put(rocksdb::WriteBatch& batch, SyncMode sync) {
     rocksdb::WriteOptions options;
     options.sync = sync == SyncMode::kSync;
+    const runtime::SerialStage::Pass pass(writes_);
     if (!options.sync) return db_->Write(options, &batch);
     const runtime::KernelWait wait;
     return db_->Write(options, &batch);
@@ -712,6 +714,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
   DurableCall durable_;
+  runtime::SerialStage writes_{"engine writes"};
   const std::shared_ptr<SeekerPool> seekers_ = std::make_shared<SeekerPool>();
   std::atomic<uint64_t> next_load_{1};
   KeyIndex locks_;

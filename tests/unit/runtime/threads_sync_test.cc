@@ -2,8 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <ctime>
+#include <map>
 #include <vector>
 
+#include "orrery/runtime/serial_work.h"
 #include "orrery/runtime/threads_runtime.h"
 
 namespace orrery::runtime {
@@ -33,6 +36,31 @@ TEST_F(ThreadsSync, MutexExcludes) {
   EXPECT_TRUE(mutex.TryLock());
   mutex.AssertHeld();
   mutex.Unlock();
+}
+
+// By the thread's CPU clock, which other load does not affect.
+TEST_F(ThreadsSync, SerialWorkIsTheCpuTimeUnderTheBusiestMutexOfAName) {
+  constexpr int kPasses = 1004;
+  constexpr Duration kWork = std::chrono::microseconds(20);
+  const auto work = [&] {
+    const auto now = [] {
+      timespec time{};
+      clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+      return Duration(time.tv_sec * 1'000'000'000 + time.tv_nsec);
+    };
+    for (const Duration end = now() + kWork; now() < end;) {
+    }
+  };
+  Mutex busy("measured shard"), idle("measured shard"), other("measured other");
+  for (int i = 0; i < kPasses; ++i) {
+    for (Mutex* mutex : {&idle, &other}) MutexLock lock(*mutex);
+    MutexLock lock(busy);
+    work();
+  }
+  std::map<std::string, Duration> times;
+  for (const SerialWork& serial : ReadSerialWork()) times[serial.name] = serial.time;
+  EXPECT_GE(times.at("measured shard"), kPasses * kWork * 9 / 10);
+  EXPECT_TRUE(times.contains("measured other"));
 }
 
 TEST_F(ThreadsSync, ChannelHandsOverEverythingInOrder) {
