@@ -557,6 +557,9 @@ static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--max-memory", s.max_memory_mib,
                  "Memory limit in MiB, including caches (default: three quarters of the machine's or container's "
                  "memory)");
+  app.add_option_function<size_t>("--cpus", runtime::SetProcessorCount,
+                                  "Size the pools of threads for this many CPUs (default: those that it may use)")
+      ->check(CLI::Range(1, 1024));
 }
 
 static void AddClusterOptions(CLI::App& app, StartSettings& s) {

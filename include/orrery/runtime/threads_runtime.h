@@ -68,5 +68,7 @@ Status TellServiceManager(std::string_view state);
 
 // The CPUs that this process may run on.
 size_t ProcessorCount();
+// Replaces that number, by which all pools are sized. Call it before any pool exists.
+void SetProcessorCount(size_t count);
 
 }  // namespace orrery::runtime

@@ -138,7 +138,12 @@ std::unique_ptr<ThreadsRuntime> ThreadsRuntime::Create(ThreadsRuntimeOptions opt
   return std::make_unique<ThreadsRuntimeImpl>(options);
 }
 
+static std::atomic<size_t> given_processor_count{0};
+
+void SetProcessorCount(size_t count) { given_processor_count = count; }
+
 size_t ProcessorCount() {
+  if (const size_t given = given_processor_count; given > 0) return given;
   cpu_set_t set;
   return sched_getaffinity(0, sizeof set, &set) == 0 ? size_t(std::max(1, CPU_COUNT(&set))) : 1;
 }
