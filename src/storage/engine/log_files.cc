@@ -1,6 +1,7 @@
 #include "storage/engine/log_files.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
 #include <new>
 #include <optional>
@@ -75,10 +76,34 @@ class Window {
   // Both within the window; offsets are the file's.
   void Put(uint64_t offset, const Slice& data) { std::memcpy(bytes_ + (offset - begin_), data.data(), data.size()); }
   Slice Between(uint64_t from, uint64_t to) const { return {bytes_ + (from - begin_), to - from}; }
+  // Replaces its first pages with the data, filled up with zeros.
+  Slice CopyPages(const Slice& data) {
+    const size_t size = (data.size() + kPageBytes - 1) / kPageBytes * kPageBytes;
+    std::memcpy(bytes_, data.data(), data.size());
+    std::memset(bytes_ + data.size(), 0, size - data.size());
+    return {bytes_, size};
+  }
 
  private:
   char* const bytes_;
   uint64_t begin_ = 0;
+};
+
+// Mutual exclusion across writes of the disk, during which no Mutex may be held.
+class Turn {
+ public:
+  explicit Turn(std::atomic<int>& is_taken) : is_taken_(is_taken) {
+    while (is_taken_.exchange(1) != 0) is_taken_.wait(1);
+  }
+  ~Turn() {
+    is_taken_.store(0);
+    is_taken_.notify_all();
+  }
+  Turn(const Turn&) = delete;
+  Turn& operator=(const Turn&) = delete;
+
+ private:
+  std::atomic<int>& is_taken_;
 };
 
 uint64_t PageBegin(uint64_t offset) { return offset / kPageBytes * kPageBytes; }
@@ -91,6 +116,9 @@ uint64_t PageEnd(uint64_t offset) { return PageBegin(offset + kPageBytes - 1); }
 //
 // A page is written again with what it has held, and more behind it: torn, it still has what was synced.
 // After a failure nothing is written any more (B53, B54).
+//
+// One thread at a time appends, while others sync. An append waits for the disk only at the end of the zeros. Syncs take
+// turns, because the kernel reports a failure to only one of them.
 class LogFile final : public FSWritableFile {
  public:
   LogFile(rocksdb::FileSystem& files, std::string name, std::unique_ptr<FSRandomRWFile> file)
@@ -98,16 +126,19 @@ class LogFile final : public FSWritableFile {
   ~LogFile() override { Close(IOOptions(), nullptr).PermitUncheckedError(); }
 
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
-    for (Slice rest = data; failure_.ok() && !rest.empty();) {
+    for (Slice rest = data; !has_failed_ && !rest.empty();) {
       const Slice part(rest.data(), std::min<uint64_t>(rest.size(), window_.end() - size_));
       window_.Put(size_, part);
       size_ += part.size();
       rest.remove_prefix(part.size());
       if (size_ < window_.end()) continue;
-      failure_ = WriteTo(size_, options, debug);
+      const Turn turn(is_writing_);
+      if (!has_failed_ && written_ < size_) NoteResult(WriteTo(size_, options, debug));
       window_.Begin(size_);
     }
-    if (failure_.ok() && size_ > zeroed_) failure_ = WriteWithZeros(options, debug);
+    if (!has_failed_ && size_ <= zeroed_) return IOStatus::OK();
+    const Turn turn(is_writing_);
+    if (!has_failed_) NoteResult(WriteWithZeros(options, debug));
     return failure_;
   }
   using FSWritableFile::Append;
@@ -115,18 +146,16 @@ class LogFile final : public FSWritableFile {
   // RocksDB flushes behind each record. It promises nothing before the sync, nor does anybody else.
   IOStatus Flush(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
-    if (file_ && Write(options, debug)) failure_ = file_->Sync(options, debug);
-    return failure_;
+    return SyncBy(&FSRandomRWFile::Sync, options, debug);
   }
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override {
-    if (file_ && Write(options, debug)) failure_ = file_->Fsync(options, debug);
-    return failure_;
+    return SyncBy(&FSRandomRWFile::Fsync, options, debug);
   }
-  // RocksDB syncs a log by the thread that appends, or when it appends no more.
-  bool IsSyncThreadSafe() const override { return false; }
+  bool IsSyncThreadSafe() const override { return true; }
   uint64_t GetFileSize(const IOOptions&, IODebugContext*) override { return size_; }
 
   IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
+    const Turn turn(is_syncing_);
     if (!file_) return IOStatus::OK();
     const bool whole = Write(options, debug);
     IOStatus status = file_->Close(options, debug);
@@ -137,20 +166,47 @@ class LogFile final : public FSWritableFile {
   }
 
  private:
-  // What is not written yet; false after a failure, be it an earlier one.
-  bool Write(const IOOptions& options, IODebugContext* debug) {
-    if (failure_.ok() && written_ < size_) failure_ = WriteTo(PageEnd(size_), options, debug);
-    return failure_.ok();
+  using SyncMethod = IOStatus (FSRandomRWFile::*)(const IOOptions&, IODebugContext*);
+  IOStatus SyncBy(SyncMethod sync, const IOOptions& options, IODebugContext* debug) {
+    const Turn syncing(is_syncing_);
+    const IOStatus status = file_ && Write(options, debug) ? (file_.get()->*sync)(options, debug) : IOStatus::OK();
+    if (status.ok() && !has_failed_) return status;
+    const Turn writing(is_writing_);
+    NoteResult(status);
+    return failure_;
   }
 
-  // `end`: of a page of the window, behind what was appended.
+  // What is not written yet; false after a failure, be it an earlier one. It writes a copy, because appends continue
+  // in the last page.
+  bool Write(const IOOptions& options, IODebugContext* debug) {
+    const Turn turn(is_writing_);
+    const uint64_t size = size_;
+    if (has_failed_ || written_ == size) return !has_failed_;
+    const uint64_t begin = PageBegin(written_);
+    NoteResult(WritePages(copy_.CopyPages(window_.Between(begin, size)), size, options, debug));
+    return !has_failed_;
+  }
+
+  // The rest requires the turn to write.
+  void NoteResult(const IOStatus& status) {
+    if (status.ok() || has_failed_) return;
+    failure_ = status;
+    has_failed_ = true;
+  }
+
+  // By the thread that appends. `end`: of a page of the window, behind what was appended.
   IOStatus WriteTo(uint64_t end, const IOOptions& options, IODebugContext* debug) {
+    return WritePages(window_.Between(PageBegin(written_), end), size_, options, debug);
+  }
+
+  // The pages begin with that of `written_`, and hold the file up to `size`.
+  IOStatus WritePages(const Slice& pages, uint64_t size, const IOOptions& options, IODebugContext* debug) {
     const runtime::KernelWait wait;
     const uint64_t begin = PageBegin(written_);
-    const IOStatus status = file_->Write(begin, window_.Between(begin, end), options, debug);
+    const IOStatus status = file_->Write(begin, pages, options, debug);
     if (!status.ok()) return status;
-    written_ = size_;
-    zeroed_ = std::max(zeroed_, end);
+    written_ = size;
+    zeroed_ = std::max<uint64_t>(zeroed_, begin + pages.size());
     return status;
   }
 
@@ -165,7 +221,7 @@ class LogFile final : public FSWritableFile {
   void KeepRoom(const IOOptions& options, IODebugContext* debug) {
     if (window_.end() + kLogRoomBytes <= room_) return;
     const runtime::KernelWait wait;
-    const uint64_t begin = std::max(room_, zeroed_);
+    const uint64_t begin = std::max<uint64_t>(room_, zeroed_);
     const uint64_t end = window_.end() + 2 * kLogRoomBytes;
     std::unique_ptr<FSWritableFile> file;
     IOStatus status = files_.ReopenWritableFile(name_, rocksdb::FileOptions(), &file, debug);
@@ -177,11 +233,15 @@ class LogFile final : public FSWritableFile {
   rocksdb::FileSystem& files_;
   const std::string name_;
   std::unique_ptr<FSRandomRWFile> file_;
-  Window window_;         // it holds size_, and the page of written_
-  uint64_t size_ = 0;     // of what was appended
-  uint64_t written_ = 0;  // of that, on disk
-  uint64_t zeroed_ = 0;   // up to here the file is long enough
-  uint64_t room_ = 0;     // up to here the disk's blocks are the file's
+  Window window_;                   // it holds size_, and the page of written_
+  std::atomic<uint64_t> size_{0};   // of what was appended
+  std::atomic<int> is_syncing_{0};  // taken before is_writing_
+  std::atomic<int> is_writing_{0};  // for changes of the following, and of the window's position
+  Window copy_;
+  uint64_t written_ = 0;             // of what was appended, on disk
+  std::atomic<uint64_t> zeroed_{0};  // up to here the file is long enough
+  uint64_t room_ = 0;                // up to here the disk's blocks are the file's
+  std::atomic<bool> has_failed_{false};
   IOStatus failure_;
 };
 

@@ -29,8 +29,7 @@ constexpr uint64_t kLogZerosBytes = 128 * 1024;
 constexpr uint64_t kLogRoomBytes = 8ull << 20;
 
 // The files of `base`, but "*.log" are written over zeros. Thread-safe as `base` is; but logs are of one store, made one
-// after the other, and synced, each, never beside an append to it. That is how RocksDB does it as long as nobody calls
-// SyncWAL, which fails.
+// after the other. A log may be synced while another thread appends to it.
 std::shared_ptr<rocksdb::FileSystem> MakeLogFileSystem(std::shared_ptr<rocksdb::FileSystem> base);
 
 // Cuts each log of the store in folder `path` where its records end; a folder that is not there has none. Call before

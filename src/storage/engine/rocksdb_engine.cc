@@ -340,12 +340,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     if (health_->refuses_writes()) return health_->error();
     const uint64_t start_ns = sync == SyncMode::kSync ? env_->NowNanos() : 0;
     const rocksdb::Status written = WriteIndexed(batch, sync);
-    if (sync == SyncMode::kSync) {
-      const uint64_t took_ns = env_->NowNanos() - start_ns;
-      log_priority_->NoteSync(took_ns);
-      sync_ns_ += took_ns;
-      ++syncs_;
-    }
+    if (sync == SyncMode::kSync) NoteSync(start_ns);
     LookAtRuns();
     return AfterWrite(written, "writing to the store");
   }
@@ -487,7 +482,13 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   Status SyncAll() override {
     if (health_->refuses_writes()) return health_->error();
-    return AfterWrite(WriteMark(), "syncing the store");
+    const runtime::KernelWait wait;
+    const uint64_t start_ns = env_->NowNanos();
+    log_priority_->BeginWrite();
+    const rocksdb::Status synced = db_->SyncWAL();
+    log_priority_->EndWrite();
+    NoteSync(start_ns);
+    return AfterWrite(synced, "syncing the store");
   }
 
   Status Flush() override {
@@ -501,7 +502,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   Status Close() override {
     if (!db_) return OkStatus();
-    if (!health_->refuses_writes()) (void)AfterWrite(WriteMark(), "syncing the store");
+    (void)SyncAll();
     health_->Fail(FailedPreconditionError("store is closed"));
     seekers_->Clear();
     default_family_.reset();
@@ -651,11 +652,11 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
     return true;
   }
 
-  // A log record without effect, synced: unlike SyncWAL it shares its sync with concurrent writers.
-  rocksdb::Status WriteMark() {
-    rocksdb::WriteBatch mark;
-    mark.PutLogData("sync");
-    return Put(mark, SyncMode::kSync);
+  void NoteSync(uint64_t start_ns) {
+    const uint64_t took_ns = env_->NowNanos() - start_ns;
+    log_priority_->NoteSync(took_ns);
+    sync_ns_ += took_ns;
+    ++syncs_;
   }
 
   rocksdb::Status Put(rocksdb::WriteBatch& batch, SyncMode sync) {

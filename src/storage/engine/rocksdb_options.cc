@@ -64,7 +64,7 @@ rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options)
   db.manual_wal_flush = false;
   db.two_write_queues = false;
   db.unordered_write = false;
-  db.allow_concurrent_memtable_write = false;  // memtable.h; raft's cycle is nearly all that writes
+  db.allow_concurrent_memtable_write = false;  // memtable.h
   db.enable_pipelined_write = false;  // DurableCall counts on it, too
   db.allow_mmap_writes = false;
   // A background error is fatal: no second try behind our back (B53, B54).

@@ -7,8 +7,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <random>
 #include <string_view>
+#include <thread>
 
 #include "unit/storage_engine/faulty_env.h"
 #include "unit/storage_engine/folder.h"
@@ -79,6 +81,32 @@ class LogFilesTest : public testing::TestWithParam<Direct> {
   FaultyEnv env;
 };
 INSTANTIATE_TEST_SUITE_P(Ways, LogFilesTest, testing::Values(Direct::kNo, Direct::kOpenOnly, Direct::kYes));
+
+// On real files, whose writes are thread-safe.
+TEST(LogFilesOnDisk, ASyncCoversEarlierAppendsWhileOthersContinue) {
+  const Folder folder;
+  const std::string name = folder.path() + kLogName;
+  const auto files = MakeLogFileSystem(rocksdb::FileSystem::Default());
+  const auto log = NewLog(*files, name);
+  std::mt19937_64 random(1);
+  const std::string data = RandomBytes(random, 8 * kLogZerosBytes);
+  std::atomic<size_t> appended{0};
+  std::thread appender([&] {
+    while (appended < data.size()) {
+      const std::string record = data.substr(appended, 1 + random() % 300);
+      EXPECT_TRUE(Append(*log, record).ok());
+      appended += record.size();
+    }
+  });
+  for (size_t before = 0; before < data.size();) {
+    before = appended;
+    EXPECT_TRUE(Sync(*log).ok());
+    EXPECT_TRUE(OnDisk(*files, name).starts_with(std::string_view(data).substr(0, before))) << before;
+  }
+  appender.join();
+  EXPECT_TRUE(Close(*log).ok());
+  EXPECT_TRUE(OnDisk(*files, name) == data);
+}
 
 // A killed process leaves what is on disk: all that was synced, and a part of the rest with no hole in it. And no write
 // could tear what was synced, nor does a sync need blocks of the disk that are not there.
