@@ -303,10 +303,10 @@ struct alignas(64) CachedEngine::Shard {
   }
 
   // A write of this key is over. Two writes of one shard at once: which of them came first only the engine knows, so both keys
-  // are forgotten.
+  // are forgotten, unless the write has promised that no other changes its keys.
   void EndWriteOf(const MvccOp& op, const Probe& probe, bool is_written, bool promised, Room& room)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
-    if (is_written && writers == 1) return Apply(op, probe, promised, room);
+    if (is_written && (promised || writers == 1)) return Apply(op, probe, promised, room);
     if (Entry* const entry = Find(probe)) Erase(entry);
   }
 

@@ -239,11 +239,12 @@ uint64_t ScanCache::BeginWrite() {
   return ended_writes_;
 }
 
-// Two writes at once: which of them came first only the engine knows, so what both touch is forgotten.
+// Two writes at once: which of them came first only the engine knows, so what both touch is forgotten. One that
+// promises the newest versions shares no key with the other.
 void ScanCache::EndWrite(uint64_t began, const MvccOps& ops, Outcome outcome) {
   MutexLock lock(mutex_);
   ORRERY_ASSERT(writers_ > 0, "a write ends once");
-  if (writers_ > 1 || ended_writes_ != began) outcome = Outcome::kUnknown;
+  if (!ops.batch().has_newest_versions() && (writers_ > 1 || ended_writes_ != began)) outcome = Outcome::kUnknown;
   --writers_;
   ++ended_writes_;
   if (blocks_.empty() && learning_.empty()) return;
