@@ -243,7 +243,8 @@ struct KeyWalk {
 }  // namespace
 
 std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& base, const BatchRequest& batch) {
-  constexpr size_t kKeysMin = 16;           // fewer are looked up one by one, with the help of filters
+  // Fewer are looked up one by one: those of an ordinary commit are scattered, and in the version cache.
+  constexpr size_t kKeysMin = 128;
   constexpr size_t kStepsPerBackwardMin = 8;
   const EndTxnRequest* end =
       batch.requests.empty() ? nullptr : std::get_if<EndTxnRequest>(&batch.requests.back());
