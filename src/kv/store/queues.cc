@@ -4,6 +4,7 @@
 
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
 
@@ -112,6 +113,22 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
                                                                (stats.key_bytes + stats.version_bytes) / 2));
   if (!key) return OkStatus();
   return store().changer().AdminSplit(context, replica, *key, Boundary::kMergeable);
+}
+
+void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica,
+                              const InsertManyRequest& block) {
+  if (!store().limits().IsLargeLoad(block.rows.bytes()) || !replica->IsLeaseholder()) return;
+  const auto range = replica->descriptor();
+  const std::string& key = block.span.start;
+  if (std::string_view(range->start) < kTableDataStart || key <= range->start || key >= range->end) return;
+  // An index that fits in one range stays there. A larger one gets ranges half full, as the queue would leave them.
+  const uint64_t eighths = IndexOfKey(range->start) == IndexOfKey(key) ? 4 : 7;
+  if (replica->applied_state().stats.TotalBytes() < int64_t(options().range_bytes_max / 8 * eighths)) return;
+  const auto rest = storage::MvccComputeStatsUpTo(deps().engine, key, range->end, options().versions_counted_max);
+  if (!rest.ok() || !*rest || !store().changer().BeginChange(range->range)) return;
+  ORRERY_PROBE(context.runtime(), "store: a range is split ahead of a load");
+  (void)store().changer().AdminSplit(context, replica, key, Boundary::kMergeable).ok();
+  store().changer().EndChange(range->range);
 }
 
 PlacementQuestion ReplicateQueue::Describe(const Replica& replica, const RangeDescriptor& descriptor) const {

@@ -13,11 +13,15 @@
 
 namespace orrery::kv {
 
-// Splits a range that is too large or has several placement rules. The caller has begun a change of the range.
+// Splits a range that is too large or has several placement rules.
 class SplitQueue : public StorePart {
  public:
   using StorePart::StorePart;
+  // The caller has begun a change of the range.
   Status MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica);
+  // Splits before a block of a load that appends to a range which is full enough. A later split would have to read the
+  // range twice, for its middle and for its statistics. If this fails, that one follows.
+  void SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica, const InsertManyRequest& block);
 };
 
 // Repairs ranges as the PlacementPolicy decides, several at a time.

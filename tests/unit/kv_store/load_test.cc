@@ -87,6 +87,30 @@ TEST(Load, OneCommandARowOneVersionAndNoLocks) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+TEST(Load, SplitsAheadOfItsBlocksWithExactStatistics) {
+  constexpr int64_t kRangeBytes = 8000;
+  constexpr int kBlocks = 40;
+  Cluster cluster({.range_bytes_max = kRangeBytes, .versions_counted_max = 10});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, "\x10k", "0"));
+    for (int block = 0; block < kBlocks;) {
+      const auto response = cluster.Send(context, LoadOf(cluster, block, kRows));
+      const Status sent = response.error ? ToStatus(*response.error) : OkStatus();
+      if (!GetError<TxnRetryError>(sent) && !GetError<RangeKeyMismatchError>(sent)) RETURN_IF_ERROR(sent);
+      if (sent.ok()) ++block;
+      for (const auto& range : cluster.store(NodeId(1))->ListRanges()) {
+        if (range.descriptor.start < kTableDataStart) continue;
+        CLUSTER_CHECK(range.stats.TotalBytes() <= kRangeBytes && !range.stats_estimated);
+      }
+    }
+    CLUSTER_CHECK(cluster.store(NodeId(1))->ListRanges().size() > 4);
+    ASSIGN_OR_RETURN(const auto rows, cluster.Scan(context, {RowKey(0, 0), RowKey(kBlocks, 0)}));
+    CLUSTER_CHECK(rows.size() == kBlocks * kRows);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // Entries of an index are not taken for rows that somebody will ask for, whatever their values hold.
 TEST(Load, RowsAndEntriesAreToldApart) {
   const auto first_key = [](uint64_t index) {
