@@ -295,6 +295,9 @@ void NodeImpl::RegisterMetrics() {
                               "Transactions over several ranges whose writes and record left this node together.",
                               [this] { return client_->sender().commits_staged(); });
   total("orrery_kv_loads_ingested_total", "Replicated commands whose rows were ingested as a file.", &kv::StoreMetrics::loads_ingested);
+  total("orrery_raft_cycles_total", "Iterations of the Raft Ready loop.", &kv::StoreMetrics::raft_cycles);
+  total("orrery_raft_concurrent_cycles_total", "Iterations that began while another was running.",
+        &kv::StoreMetrics::raft_cycles_concurrent);
   total("orrery_raft_synced_batches_total", "Synced writes of the log: one may hold entries of many ranges.",
         &kv::StoreMetrics::raft_groups_synced);
   total("orrery_raft_synced_entries_total", "Log entries in those writes.", &kv::StoreMetrics::entries_synced);

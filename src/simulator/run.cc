@@ -129,6 +129,8 @@ class Run {
     cluster.store.lend_after = lending.Percent(80) ? lending.Between(0ms, 100ms) : 1s;
     cluster.store.joint_entries = !options.spread && Rng(options.seed, "joint entries").Percent(80);
     if (options.spread) cluster.parallel_commits = true;
+    constexpr uint64_t kCpus[] = {2, 6, 32};  // for one, two and eleven workers of the Raft driver
+    cluster.store.cpus = kCpus[Rng(options.seed, "cpus").Below(std::size(kCpus))];
     // Every load is a small one here: mostly all are ingested, else only the larger ones, or none.
     constexpr uint64_t kLoadBytesMin[] = {1, 1, 1'000, 2'500, 0};
     cluster.store.load_bytes_min = kLoadBytesMin[Rng(options.seed, "ingest").Below(std::size(kLoadBytesMin))];

@@ -17,6 +17,7 @@ struct Inbox {
   std::vector<std::shared_ptr<Proposal>> proposals;
   std::vector<std::function<void(Replica&, CycleOutput&)>> actions;
   bool tick = false;
+  bool has_snapshot = false;  // among the messages: installing it needs an exclusive cycle
   bool empty() const { return messages.empty() && proposals.empty() && actions.empty() && !tick; }
 };
 

@@ -52,20 +52,6 @@ Fate Replica::Joint::FateOf(const Command& command) {
   return state.open.empty() ? Fate::kCommitted : Fate::kOpen;
 }
 
-// What is applied the log may have dropped, what is not it still has.
-Fate Replica::Joint::FateOf(raft::EntryId entry) const {
-  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return Fate::kOpen;
-  const RaftIndex known = std::min(entry.index, replica_.raft_->CommitIndex());
-  if (replica_.Planted(PlantedBug::kTrustsIndexes) && known == entry.index) return Fate::kCommitted;
-  if (known == replica_.applier_.state().index) return kv::FateOf(entry, {replica_.applier_.state().term, known});
-  if (known < replica_.applier_.state().index) {
-    const auto term = replica_.joint_.terms.TermAt(known);
-    return term ? kv::FateOf(entry, {*term, known}) : Fate::kOpen;
-  }
-  const auto term = replica_.log_.Term(known);
-  return term.ok() ? kv::FateOf(entry, {*term, known}) : Fate::kOpen;
-}
-
 CommittedTerms Replica::Joint::Tell() const {
   CommittedTerms told;
   told.range = replica_.range_;
@@ -81,20 +67,24 @@ CommittedTerms Replica::Joint::Tell() const {
   return told;
 }
 
-void Replica::Joint::AwaitCommits(const std::shared_ptr<Replica>& other) {
+void Replica::Joint::Publish() {
+  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return;
   JointState& state = replica_.joint_;
-  if (state.others.empty() && replica_.raft_) state.told = replica_.raft_->CommitIndex();
-  const bool known = std::any_of(state.others.begin(), state.others.end(),
-                                 [&](const auto& waiting) { return waiting.lock() == other; });
-  if (!known) state.others.push_back(other);
-}
-
-void Replica::Joint::TellCommits(RaftIndex commit) {
-  JointState& state = replica_.joint_;
-  if (state.others.empty() || commit <= state.told) return;
-  for (const auto& waiting : std::exchange(state.others, {})) {
-    if (auto other = waiting.lock()) replica_.host_.driver().Enqueue(std::move(other));
+  const RaftIndex commit = replica_.raft_->CommitIndex();
+  if (commit <= state.published.index) return;
+  CommittedLog::Waiting waiting;
+  if (const auto term = replica_.log_.Term(commit); term.ok() && *term == state.published.term) {
+    state.published.index = commit;
+    waiting = state.committed.AdvanceTo(commit);
+  } else {
+    CommittedTerms terms = Tell();
+    state.published = terms.last;
+    waiting = state.committed.AdvanceTo(std::move(terms));
   }
+  for (const auto& range : waiting) {
+    if (auto other = range.lock()) replica_.host_.driver().Enqueue(std::move(other));
+  }
+  if (!waiting.empty()) replica_.host_.driver().Nudge();
 }
 
 void Replica::Joint::TakeHeld(std::vector<raft::Entry>& committed) {
@@ -129,9 +119,15 @@ void Replica::Joint::NoteApplied(const raft::Entry& entry, storage::WriteBatch& 
 }
 
 Status Replica::Joint::Load() {
-  replica_.joint_ = JointState{.others = std::move(replica_.joint_.others), .told = replica_.joint_.told};
-  const auto found = ReadRecord(replica_.host_.engine(), ColumnFamily::kState, local_keys::TermStarts(replica_.range_),
-                                replica_.joint_.terms);
+  JointState& state = replica_.joint_;
+  state.terms = {};
+  state.held.clear();
+  state.first.reset();
+  state.open.clear();
+  state.held_since.reset();
+  state.published = {};
+  const auto found =
+      ReadRecord(replica_.host_.engine(), ColumnFamily::kState, local_keys::TermStarts(replica_.range_), state.terms);
   return found.status();
 }
 

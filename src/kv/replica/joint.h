@@ -19,16 +19,14 @@ class Replica::Joint {
   bool KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const;
   void DropLocks(const Transaction& committed, const std::vector<Span>& spans);
 
+  CommittedLog& committed() { return replica_.joint_.committed; }
+
   // ---- Inside a cycle.
   // Of the next command, by the siblings that it names.
   Fate FateOf(const Command& command);
-  // Of an entry of this range, as far as this replica knows.
-  Fate FateOf(raft::EntryId entry) const;
   CommittedTerms Tell() const;
-  // A range of this store waits for an entry here that is open yet: it is driven when more is committed.
-  void AwaitCommits(const std::shared_ptr<Replica>& other);
-  // After a cycle: drives who waits, if there is news.
-  void TellCommits(RaftIndex commit);
+  // Publishes what the log has committed, and enqueues the ranges that wait for it.
+  void Publish();
   // Committed entries that an undecided one held back come first, and are held back again from the `applied`-th on.
   void TakeHeld(std::vector<raft::Entry>& committed);
   void Hold(std::vector<raft::Entry>& committed, size_t applied);

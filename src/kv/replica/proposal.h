@@ -101,10 +101,28 @@ std::shared_ptr<PendingRequest> NewPendingRequest(const BatchRequest& batch, Tim
                                                   EndTxnLatches end_latches = EndTxnLatches::kOwn,
                                                   Timestamp writes_from = {});
 
-// Wakes its waiter when the outcome is known. Guarded by the RaftDriver's mutex.
-struct Waiter {
-  bool done = false;
-  runtime::CondVar cv;
+// Wakes the proposer when the outcome is known. Thread-safe.
+class Waiter {
+ public:
+  void Notify() {
+    {
+      runtime::MutexLock lock(mutex_);
+      is_done_ = true;
+    }
+    done_.NotifyOne();
+  }
+  // Cancelled / DeadlineExceeded, unless it is done.
+  Status Wait(const runtime::Context& context) {
+    runtime::MutexLock lock(mutex_);
+    const Status status =
+        WaitUntil(context, mutex_, done_, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return is_done_; });
+    return is_done_ ? OkStatus() : status;
+  }
+
+ private:
+  runtime::Mutex mutex_{"proposal"};
+  runtime::CondVar done_;
+  bool is_done_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 // Filled in by the proposer; from Submit on it belongs to the driver until the waiter is done; if that
@@ -117,7 +135,7 @@ struct Proposal {
   eval::LocalEffects local;
   std::unique_ptr<storage::PreparedLoad> load;  // of the command's rows, if they are to be ingested here
   RangeGeneration cut_at;                   // a CommitPart's: of the descriptor by which the whole was cut
-  Status status;                            // set before `waiter.done`
+  Status status;                            // set before the waiter is notified
   bool is_answered = false;                 // ahead of its effects (T32)
   Waiter waiter;
 };

@@ -87,8 +87,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void MaybeStall(const runtime::Context& context);
   bool MayProposeTogether(const Proposal& proposal) const override;  // DrivenRange, as all overrides
   std::optional<Sibling> NextPlace() const override;
-  void ProposeTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) override;
-  void RefuseTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) override;
+  void ProposeTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) override;
+  void RefuseTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) override;
   void Collect(CycleOutput& out) override;
   bool ApplyAwaited(CycleOutput& out) override;
   void AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) override;
@@ -96,7 +96,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void ApplyAlone(CycleOutput& out) override;
   void Persisted(CycleOutput& out) override;
   void Apply(CycleOutput& out) override;
-  bool Finish(CycleOutput& out) override;
+  Next Finish(CycleOutput& out) override;
   void OnStoreFailure(const Status& status, CycleOutput& out) override;
   // ---- Inside a cycle, to InheritFromLeftHalf.
   raft::RawNode* raft() { return raft_.get(); }
@@ -279,6 +279,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::vector<raft::Entry> committed_;
   std::vector<raft::Entry> alone_;  // of this cycle: what ApplyAlone is to apply
   bool applied_alone_ = false;      // it did
+  bool needs_exclusive_ = false;    // for the first held entry
   JointState joint_;
   std::vector<ToldCommit> told_commits_;  // by what was applied, for recent_commits_
   raft::SoftState soft_state_;

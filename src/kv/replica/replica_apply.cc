@@ -54,8 +54,9 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
         Quarantine(status, out);
         return false;
       }
-      if (!ReplicaMerge(*this).CheckRightRange(command, out)) return false;
-      const Fate fate = Joint(*this).FateOf(command);  // T31
+      needs_exclusive_ = (command.split || command.merge) && !out.is_exclusive;  // they change another replica
+      if (!needs_exclusive_ && !ReplicaMerge(*this).CheckRightRange(command, out)) return false;
+      const Fate fate = needs_exclusive_ ? Fate::kOpen : Joint(*this).FateOf(command);  // T31
       if (fate == Fate::kOpen) {
         if (!own) joint_.first = std::make_unique<Command>(std::move(decoded));
         return false;
@@ -129,6 +130,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   }
   StageLoad(command, *effects, own, out);
   if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
+  if (Planted(PlantedBug::kAppliesOutOfOrder) && !out.is_exclusive) std::swap(out.effects, *effects);
   out.effects.Append(*effects);
   applier_.Apply(command, entry.index);
   HearCommits(command, applier_.state().write_ts_max, told_commits_);
@@ -170,6 +172,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
 
 // A4, R3. The right half's state goes into the same batch; its replica is made when that is written.
 void Replica::ApplySplit(const Command& command, CycleOutput& out) {
+  ORRERY_ASSERT(out.is_exclusive, "a split changes the replica of its right half");
   const SplitTrigger& split = *command.split;
   host_.StageRightHalf(command, current_lease_, applier_.state(), out.effects);
   const bool ours = soft_state_.role == raft::Role::kLeader && current_lease_.holder.replica == id_;

@@ -135,6 +135,7 @@ MonoTime Replica::last_leader_contact() const {
 }
 void Replica::PostMessage(RaftEnvelope envelope) {
   MutexLock lock(inbox_mutex_);
+  inbox_.has_snapshot = inbox_.has_snapshot || envelope.message.type == raft::MessageType::kSnap;
   inbox_.messages.push_back(std::move(envelope));
 }
 std::vector<RaftEnvelope> Replica::TakeMessages() {
@@ -164,8 +165,7 @@ void Replica::Collect(CycleOutput& out) {
   Inbox inbox;
   {
     MutexLock lock(inbox_mutex_);
-    inbox = std::move(inbox_);
-    inbox_ = Inbox{};
+    if (out.is_exclusive || !inbox_.has_snapshot) inbox = std::exchange(inbox_, {});
   }
   if (raft_ && !(inbox.actions.empty() && inbox.proposals.empty())) raft_->Wake(out.now);
   for (auto& action : inbox.actions) action(*this, out);
@@ -209,6 +209,7 @@ void Replica::Collect(CycleOutput& out) {
   MaybeProposeLease(out);
   TakeReady(out);
   UpdateServing(out.now);
+  Joint(*this).Publish();
 }
 
 void Replica::TakeReady(CycleOutput& out) {
@@ -253,6 +254,8 @@ void Replica::TakeReady(CycleOutput& out) {
   out.sync = out.sync || ready.must_sync;
   Route(std::move(ready.messages_after_persist), out.messages_after_persist);
   committed_ = std::move(ready.committed_entries);
+  if (Planted(PlantedBug::kTruncatesEarly) && !committed_.empty())
+    log_.StageTruncation(out.log, {committed_.back().index, committed_.back().term});
   persist_token_ = ready.token;
   out.read_promise.Forward(raft_->ReadPromise());
 }
@@ -269,6 +272,7 @@ void Replica::Persisted(CycleOutput& out) {
   auto more = raft_->TakeCommitted();
   if (!more.ok()) return Quarantine(more.status(), out);
   std::move(more->begin(), more->end(), std::back_inserter(committed_));
+  Joint(*this).Publish();
 }
 
 void Replica::Apply(CycleOutput& out) {
@@ -333,13 +337,13 @@ void Replica::PublishApplied(CycleOutput& out) {
   }
 }
 
-bool Replica::Finish(CycleOutput& out) {
-  if (dead_ || quarantined_) return false;
+DrivenRange::Next Replica::Finish(CycleOutput& out) {
+  if (dead_ || quarantined_) return Next::kNone;
   PublishApplied(out);
-  if (installing_) return false;
+  if (installing_) return Next::kNone;
   bool leaving_may_go_on = false;
   raft::GroupStatus raft_status = raft_->GetStatus();
-  Joint(*this).TellCommits(raft_status.commit);
+  Joint(*this).Publish();
   {
     MutexLock lock(mutex_);
     raft_status_ = std::move(raft_status);
@@ -353,7 +357,10 @@ bool Replica::Finish(CycleOutput& out) {
   MaybeOpenAdmission(out.now);
   const bool woken = NoteQuiet(out);
   MutexLock lock(inbox_mutex_);
-  return woken || raft_->HasReady() || !inbox_.empty() || WaitingMayGoOn() || leaving_may_go_on || LeaseIsDue(out.now);
+  if (std::exchange(needs_exclusive_, false) || inbox_.has_snapshot) return Next::kExclusive;
+  const bool has_work =
+      woken || raft_->HasReady() || !inbox_.empty() || WaitingMayGoOn() || leaving_may_go_on || LeaseIsDue(out.now);
+  return has_work ? Next::kShared : Next::kNone;
 }
 
 void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {

@@ -90,14 +90,14 @@ std::optional<Sibling> Replica::NextPlace() const {
   return Sibling{range_, current_descriptor_->start, next.index, next.term};
 }
 
-void Replica::ProposeTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) {
+void Replica::ProposeTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) {
   raft_->Wake(out.now);
   const Status status = ProposeOne(*proposal);
   ORRERY_ASSERT(status.ok(), "a part of a commit over several ranges is proposed with the others");
-  in_flight_.emplace(proposal->entry, std::move(proposal));
+  in_flight_.emplace(proposal->entry, proposal);
 }
 
-void Replica::RefuseTogether(std::shared_ptr<Proposal> proposal, CycleOutput& out) {
+void Replica::RefuseTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) {
   Complete(proposal, NotTogether(), out);
 }
 

@@ -51,9 +51,9 @@ void StoreImpl::OnFitnessChanged(const Replica& replica, const Status& why) {
   TellDamage();
 }
 
-// By the driver's task, or before there is one.
 void StoreImpl::TellDamage() {
   if (!deps_.on_damage) return;
+  const MutexLock reporting(damage_mutex_);
   std::vector<DamagedReplica> all;
   {
     MutexLock lock(mutex_);

@@ -19,11 +19,12 @@ constexpr Duration kLookUpTimeout = 5s;
 Fate StoreImpl::FateOf(const Sibling& sibling, const std::shared_ptr<Replica>& asker) {
   const ReplicaPtr replica = Find(sibling.range);
   if (replica) {
-    const Fate fate = Replica::Joint(*replica).FateOf(sibling.entry());
+    CommittedLog& log = Replica::Joint(*replica).committed();
+    if (options_.planted == PlantedBug::kTrustsIndexes && log.last_index() >= sibling.index) return Fate::kCommitted;
+    const Fate fate = log.FateOf(sibling.entry(), asker);
     if (fate == Fate::kLost) ORRERY_PROBE(*runtime_, "store: a part of a joint entry is void");
     if (fate != Fate::kOpen) return fate;
     ORRERY_PROBE(*runtime_, "store: a part of a joint entry waits for its sibling");
-    Replica::Joint(*replica).AwaitCommits(asker);
   }
   MutexLock lock(mutex_);
   const auto told = told_terms_.find(sibling.range);

@@ -440,6 +440,7 @@ StatusOr<bool> SnapshotTransfer::Install(Replica& replica, const raft::SnapshotM
     staged_.erase(incoming.snapshot);
   }
   if (!incoming.installing) {
+    ORRERY_ASSERT(out.is_exclusive, "B22: an installation may remove the replicas that it overlaps");
     InstallJob job{replica.shared_from_this(), {incoming.staged_chunks, replica.id(), meta}};
     if (incoming.versions) job.marker.staged = incoming.snapshot;
     PutRecord(job.begin, ColumnFamily::kState, local_keys::InstallMarker(range), job.marker);

@@ -15,6 +15,9 @@ namespace {
 
 constexpr Duration kSilentAfter = 20ms;  // who has said nothing for so long may be gone
 constexpr size_t kHeldBytesMax = size_t{256} << 10;
+// Waiting batches of so many messages, each at most this large, are sent as one.
+constexpr size_t kJoinedMessagesMax = 128;
+constexpr size_t kJoinedBytesMax = size_t{16} << 10;
 constexpr int kWaitsMax = 4;
 // Raft makes no more appends for a follower that has 128 to answer, and then nothing here would tell of a commit that
 // waits.
@@ -96,7 +99,33 @@ void SpareAppends::Send(NodeId to, RaftMessageBatch batch, MonoTime now) {
     batch.messages = std::move(at_once);
     if (!held.messages.empty()) held_[to] = std::move(held);
   }
-  if (!batch.empty()) transmit_(to, std::move(batch));
+  if (batch.empty()) return;
+  PostLocked(to, std::move(batch));
+  DrainLocked(to);
+}
+
+void SpareAppends::PostLocked(NodeId to, RaftMessageBatch batch) {
+  std::vector<RaftMessageBatch>& batches = outboxes_[to].batches;
+  if (!batches.empty() && batches.back().messages.size() + batch.messages.size() <= kJoinedMessagesMax) {
+    const auto is_small = [](const RaftEnvelope& envelope) { return BytesOf(envelope.message) <= kJoinedBytesMax; };
+    if (std::ranges::all_of(batch.messages, is_small) && std::ranges::all_of(batches.back().messages, is_small)) {
+      std::ranges::move(batch.messages, std::back_inserter(batches.back().messages));
+      batch.messages.clear();
+    }
+  }
+  if (!batch.empty()) batches.push_back(std::move(batch));
+}
+
+void SpareAppends::DrainLocked(NodeId to) {
+  Outbox& outbox = outboxes_[to];
+  if (std::exchange(outbox.is_transmitting, true)) return;
+  while (!outbox.batches.empty()) {
+    std::vector<RaftMessageBatch> batches = std::exchange(outbox.batches, {});
+    mutex_.Unlock();
+    for (RaftMessageBatch& batch : batches) transmit_(to, std::move(batch));
+    mutex_.Lock();
+  }
+  outbox.is_transmitting = false;
 }
 
 void SpareAppends::Hear(NodeId from, std::span<const RaftEnvelope> messages, MonoTime now) {
@@ -137,6 +166,7 @@ void SpareAppends::Run(const runtime::Context& context) {
     const Status slept = context.runtime().scheduler().SleepUntil(context, look);
     mutex_.Lock();
     if (!slept.ok()) return;
+    std::vector<NodeId> due;
     for (auto it = held_.begin(); it != held_.end();) {
       if (DueAt(it->second) > look) {
         ++it;
@@ -144,9 +174,11 @@ void SpareAppends::Run(const runtime::Context& context) {
       }
       RaftMessageBatch batch;
       batch.messages = std::move(it->second.messages);
-      transmit_(it->first, std::move(batch));
+      PostLocked(it->first, std::move(batch));
+      due.push_back(it->first);
       it = held_.erase(it);
     }
+    for (const NodeId node : due) DrainLocked(node);
   }
 }
 

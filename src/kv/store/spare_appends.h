@@ -11,7 +11,7 @@
 #include <span>
 #include <vector>
 
-#include "kv/replica/raft_driver.h"
+#include "kv/replica/raft_messages.h"
 #include "orrery/base/time.h"
 #include "orrery/runtime/context.h"
 #include "orrery/runtime/sync.h"
@@ -49,6 +49,15 @@ class SpareAppends {
     MonoTime latest;
   };
 
+  // Batches for one node, in order. The task that finds no other transmitting sends them all, outside the mutex.
+  struct Outbox {
+    std::vector<RaftMessageBatch> batches;
+    bool is_transmitting = false;
+  };
+
+  void PostLocked(NodeId to, RaftMessageBatch batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Releases the mutex while it transmits.
+  void DrainLocked(NodeId to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool MayWait(const RaftEnvelope& envelope, MonoTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Hold(Held& held, RaftEnvelope envelope, MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // When they have to go, if nothing more happens.
@@ -58,7 +67,8 @@ class SpareAppends {
   const Transmit transmit_;
   runtime::Mutex mutex_{"spare_appends"};
   runtime::CondVar held_cv_;
-  std::map<NodeId, Held> held_ ABSL_GUARDED_BY(mutex_);  // none without messages
+  std::map<NodeId, Held> held_ ABSL_GUARDED_BY(mutex_);        // none without messages
+  std::map<NodeId, Outbox> outboxes_ ABSL_GUARDED_BY(mutex_);  // never erased
   std::map<NodeId, MonoTime> heard_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -16,8 +16,6 @@ using storage::ColumnFamily;
 
 namespace {
 
-// How far ahead of the present need the bound on read promises is written: one sync in this time at most.
-constexpr Duration kPromiseBoundAhead = 1s;
 constexpr size_t kSnapshotInstallers = 2;
 constexpr size_t kDigestsQueued = 16;  // each holds a snapshot of the store; an audit beyond them comes to nothing
 
@@ -46,7 +44,7 @@ const StoreOptions& StorePart::options() const { return store_.options(); }
 const StoreDeps& StorePart::deps() const { return store_.deps(); }
 MonoTime StorePart::Now() const { return store_.mono_clock().MonoNow(); }
 
-// Runs posted actions inside a cycle.
+// Runs posted actions inside an exclusive cycle.
 class StoreImpl::Agent final : public DrivenRange {
  public:
   void Post(std::function<void(CycleOutput&)> action) {
@@ -54,6 +52,7 @@ class StoreImpl::Agent final : public DrivenRange {
     actions_.push_back(std::move(action));
   }
   void Collect(CycleOutput& out) override {
+    ORRERY_ASSERT(out.is_exclusive, "the store's actions may use any range");
     std::vector<std::function<void(CycleOutput&)>> actions;
     {
       MutexLock lock(mutex_);
@@ -63,10 +62,7 @@ class StoreImpl::Agent final : public DrivenRange {
     for (auto& action : actions) action(out);
   }
   void Apply(CycleOutput&) override {}
-  bool Finish(CycleOutput&) override {
-    MutexLock lock(mutex_);
-    return !actions_.empty();
-  }
+  Next Finish(CycleOutput&) override { return Next::kNone; }  // each Post is followed by an EnqueueExclusive
   void OnStoreFailure(const Status&, CycleOutput&) override {}
 
  private:
@@ -104,15 +100,12 @@ StoreImpl::~StoreImpl() = default;
 Status StoreImpl::Start(const runtime::Context& context) {
   runtime_ = &context.runtime();
   agent_ = std::make_shared<Agent>();
-  RaftDriver::Hooks hooks;
-  hooks.send = [this](NodeId to, RaftMessageBatch batch) { SendMessages(to, std::move(batch)); };
-  hooks.cover_promise = [this](Timestamp promise, CycleOutput& out) { return CoverPromise(promise, out); };
-  if (options_.planted == PlantedBug::kNoSync) hooks.log_sync = storage::SyncMode::kNoSync;
-  hooks.effects_later = options_.planted == PlantedBug::kEffectsAfterCommit;
-  if (runtime_->probes().enabled()) hooks.after_answers = [this] { MaybeStallAfterAnswers(*context_); };
-  driver_ = std::make_unique<RaftDriver>(deps_.engine, runtime_->clock(), std::move(hooks));
   ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(deps_.engine, storage::kReadPromiseName));
-  if (bound) initial_read_promise_ = promise_bound_ = *bound;
+  if (bound) initial_read_promise_ = *bound;
+  RaftDriver::Options driver{RaftWorkersFor(options_.cpus), initial_read_promise_, {.planted = options_.planted}};
+  driver.hooks.send = [this](NodeId to, RaftMessageBatch batch) { SendMessages(to, std::move(batch)); };
+  if (runtime_->probes().enabled()) driver.hooks.after_answers = [this] { MaybeStallAfterAnswers(*context_); };
+  driver_ = std::make_unique<RaftDriver>(deps_.engine, runtime_->clock(), std::move(driver));
   RETURN_IF_ERROR(snapshots_.FinishInstalls());
   RETURN_IF_ERROR(LoadReplicas());
   tasks_ = std::make_unique<runtime::TaskGroup>(context, "store");
@@ -124,7 +117,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
       return OkStatus();
     });
   };
-  spawn("raft driver", driver_.get(), &RaftDriver::Run);
+  driver_->Start(*tasks_);
   spawn("spare appends", &spare_appends_, &SpareAppends::Run);
   spawn("raft ticks", this, &StoreImpl::RunTicks);
   spawn("range queues", this, &StoreImpl::RunQueues);
@@ -336,15 +329,7 @@ bool StoreImpl::Follows(std::string_view key) const {
 
 void StoreImpl::RunInCycle(std::function<void(CycleOutput&)> action) {
   agent_->Post(std::move(action));
-  driver_->Enqueue(agent_);
-}
-
-bool StoreImpl::CoverPromise(Timestamp promise, CycleOutput& out) {
-  if (promise <= promise_bound_) return false;
-  promise_bound_ = {promise.wall_ns + kPromiseBoundAhead.count(), 0};
-  storage::PutBound(out.log, storage::kReadPromiseName, promise_bound_);
-  out.sync = true;
-  return true;
+  driver_->EnqueueExclusive(agent_);
 }
 
 // A replica gets its data, and with it its place: a range's first key never changes.
@@ -407,8 +392,11 @@ StoreMetrics StoreImpl::GetMetrics() const {
   metrics.commands_applied = counters_.commands_applied;
   metrics.loads_ingested = counters_.loads_ingested;
   metrics.commits_together = counters_.commits_together;
-  metrics.raft_groups_synced = driver_->metrics().groups_synced;
-  metrics.entries_synced = driver_->metrics().entries_synced;
+  const DriverMetrics driven = driver_->metrics();
+  metrics.raft_groups_synced = driven.groups_synced;
+  metrics.entries_synced = driven.entries_synced;
+  metrics.raft_cycles = driven.cycles;
+  metrics.raft_cycles_concurrent = driven.cycles_concurrent;
   metrics.splits = counters_.splits;
   metrics.merges = counters_.merges;
   metrics.locks_inherited = counters_.locks_inherited;

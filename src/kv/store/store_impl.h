@@ -115,7 +115,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   MvccGcQueue& mvcc_gc() { return mvcc_gc_; }
   RestSurvey& rest_survey() { return rest_survey_; }
   void Transmit(NodeId to, RaftMessageBatch batch);  // immediately
-  void RunInCycle(std::function<void(CycleOutput&)> action);
+  void RunInCycle(std::function<void(CycleOutput&)> action);  // an exclusive one
   std::vector<ReplicaPtr> AllReplicas() const;  // in order of range id, as the next
   std::vector<ReplicaPtr> AwakeReplicas() const;
   // The initialised replica whose range begins nearest below the key: the only one that may hold it.
@@ -144,7 +144,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   // Whether a tombstone bars the replica from this store (B21).
   StatusOr<bool> IsBuried(RangeId range, ReplicaId replica) const;
   void AddDescriptorOf(std::string_view key, std::vector<RangeDescriptor>& descriptors) const;
-  bool CoverPromise(Timestamp promise, CycleOutput& out);
   void SendMessages(NodeId to, RaftMessageBatch batch);
   void LoseOneRange(RaftMessageBatch& batch);
 
@@ -221,6 +220,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   SyncWatch sync_watch_;                                                       // of that task
   std::atomic<ReplicaHealth> store_health_{ReplicaHealth::kSound};             // written by that task
 
+  runtime::Mutex damage_mutex_{"store.damage"};  // orders the calls of on_damage; before mutex_
   mutable runtime::Mutex mutex_{"store"};
   absl::flat_hash_map<uint64_t, ReplicaPtr> replicas_ ABSL_GUARDED_BY(mutex_);
   absl::btree_map<std::string, ReplicaPtr, std::less<>> by_start_ ABSL_GUARDED_BY(mutex_);  // the initialised ones
@@ -237,9 +237,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::deque<std::pair<ReplicaPtr, WakeReason>> to_wake_;
   size_t wakes_per_tick_ = 0;
 
-  // These belong to the driver's cycle.
-  Timestamp promise_bound_;  // on disk
-  RangeId unheard_;          // LoseOneRange
+  RangeId unheard_;  // LoseOneRange, which only a simulation calls
   MonoTime unheard_until_;
 };
 

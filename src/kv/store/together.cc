@@ -180,7 +180,7 @@ BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const 
     return Merge(request, parts);
   }
   parts.front().replica->MaybeStall(context);
-  std::vector<RaftDriver::Part> together;
+  std::vector<JointPart> together;
   for (const CommitPart& part : parts) {
     if (!part.writes) continue;
     part.proposal->cut_at = part.descriptor->generation;

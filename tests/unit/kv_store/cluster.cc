@@ -151,6 +151,7 @@ void Cluster::Main(const Context& context, NodeId id) {
   options.node = id;
   options.store = node.store_id;
   options.seed = options_.seed;
+  options.cpus = (options_.seed + id.value()) % 2 == 0 ? 2 : 32;
   options.range_bytes_max = options_.range_bytes_max;
   options.raft_log_bytes_max = options_.raft_log_bytes_max;
   options.raft_log_entries_min = options_.raft_log_entries_min;

@@ -1,4 +1,4 @@
-// The task that drives the raft groups of a store, on ranges without raft (docs/design/replica.md, "The driver has a thread of its own").
+// The task that drives the raft groups of a store, on ranges without raft (docs/design/replica.md, "The Raft driver").
 #include "kv/replica/raft_driver.h"
 
 #include <gtest/gtest.h>
@@ -6,6 +6,7 @@
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/store_records.h"
 
 namespace orrery::kv {
 namespace {
@@ -31,16 +32,20 @@ class SlowRange final : public DrivenRange {
     }
     groups.push_back(taken_.size());
     out.sync = true;
+    out.read_promise.Forward(promise);
+    if (!key.empty()) out.log.Put(storage::ColumnFamily::kRaft, key, std::to_string(groups.size()));
     (void)context_.runtime().scheduler().SleepFor(context_, kCycle).ok();
   }
   void Apply(CycleOutput&) override {}
-  bool Finish(CycleOutput& out) override {
-    out.finished = std::exchange(taken_, {});
+  Next Finish(CycleOutput& out) override {
+    for (auto& proposal : std::exchange(taken_, {})) out.finished.push_back(proposal);
     if (!finished.IsSet()) out.after.push_back([this] { finished.Set(true); });
-    return false;
+    return Next::kNone;
   }
   void OnStoreFailure(const Status&, CycleOutput&) override {}
 
+  std::string key;  // of the log, to which each cycle writes its number
+  Timestamp promise;
   std::vector<size_t> groups;  // proposals a cycle
   runtime::OneShot<bool> finished;  // the first cycle is
 
@@ -52,8 +57,8 @@ class SlowRange final : public DrivenRange {
 };
 
 struct World {
-  explicit World(const Context& context)
-      : driver(engine, context.runtime().clock(), {.send = {}, .cover_promise = [](Timestamp, CycleOutput&) { return false; }}),
+  explicit World(const Context& context, size_t workers = 1)
+      : driver(engine, context.runtime().clock(), {.workers = workers}),
         range(std::make_shared<SlowRange>(context)),
         tasks(context, "world") {}
   ~World() {
@@ -61,12 +66,7 @@ struct World {
     tasks.Cancel();
     (void)tasks.Join().ok();
   }
-  void StartDriver() {
-    tasks.Spawn({.name = "driver"}, [this](const Context& c) {
-      driver.Run(c);
-      return OkStatus();
-    });
-  }
+  void StartDriver() { driver.Start(tasks); }
   Status Write(const Context& context) {
     const auto proposal = range->Propose();
     driver.Enqueue(range);
@@ -108,7 +108,7 @@ TEST(RaftDriver, WhatComesDuringACycleIsTheNextGroup) {
     }
     CHECK_THAT(written == 11);
     CHECK_THAT(cycles <= 3);
-    CHECK_THAT(world.driver.metrics().groups_synced.load() >= cycles);
+    CHECK_THAT(world.driver.metrics().groups_synced >= cycles);
     return OkStatus();
   });
 }
@@ -154,19 +154,37 @@ TEST(RaftDriver, NoCycleBeginsAfterStop) {
   });
 }
 
-// The owner of the raft state is one task: raft has no mutex.
-TEST(RaftDriverDeathTest, ASecondDriverIsRefused) {
-  EXPECT_DEATH(InSimulations([](const Context& context) -> Status {
-                 World world(context);
-                 world.StartDriver();
-                 world.StartDriver();
-                 runtime::TaskGroup writers(context, "writers");
-                 for (int i = 0; i < 10; ++i) {
-                   writers.Spawn({.name = "writer"}, [&world](const Context& c) { return world.Write(c); });
-                 }
-                 return writers.Join();
-               }),
-               "one task drives");
+// B2, B29: whatever was acknowledged survives a crash at that moment, although the cycles share syncs.
+TEST(RaftDriver, WorkersDriveRangesConcurrentlyAndDurably) {
+  InSimulations([](const Context& context) -> Status {
+    constexpr int kRanges = 16;
+    constexpr int kWrites = 5;
+    World world(context, kRanges);
+    world.StartDriver();
+    runtime::TaskGroup writers(context, "writers");
+    for (int i = 0; i < kRanges; ++i) {
+      writers.Spawn({.name = "writer"}, [&, i](const Context& c) -> Status {
+        const auto range = std::make_shared<SlowRange>(context);
+        range->key = std::to_string(i);
+        for (int write = 0; write < kWrites; ++write) {
+          range->promise = {Duration(700ms * (i + 3 * write + 1)).count(), 0};
+          const auto proposal = range->Propose();
+          world.driver.Enqueue(range);
+          RETURN_IF_ERROR(world.driver.Wait(c, proposal->waiter));
+          const storage::MemEngine recovered(
+              world.engine.CrashImage({.unsynced = storage::CrashPolicy::Unsynced::kLost}));
+          ASSIGN_OR_RETURN(const auto stored, recovered.Get(storage::ColumnFamily::kRaft, range->key));
+          CHECK_THAT(stored == std::to_string(range->groups.size()));
+          ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(recovered, storage::kReadPromiseName));
+          CHECK_THAT(bound >= range->promise);
+        }
+        return OkStatus();
+      });
+    }
+    RETURN_IF_ERROR(writers.Join());
+    CHECK_THAT(world.driver.metrics().cycles_concurrent > 0);
+    return OkStatus();
+  });
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ struct StoreOptions {
   uint64_t snapshot_chunk_bytes = 512ull << 10;
   uint64_t snapshots_outgoing_max = 4;
   uint64_t range_memory_bytes = 256ull << 20;  // of all replicas with their caches
-  uint64_t cpus = 2;
+  uint64_t cpus = 2;                           // size the pools of the Raft driver and of garbage collection
   Duration proposal_timeout = 5s;               // then its outcome is ambiguous (R15)
   Duration push_delay = 50ms;                   // a waiter pushes a lock's holder after this
   Duration slow_sync = 1s;                      // a disk that takes so long over a synced write loses its leases (B57)
@@ -153,6 +153,8 @@ struct StoreMetrics {
   uint64_t commits_together = 0;  // transactions over several ranges in one phase
   uint64_t raft_groups_synced = 0;     // synced batches
   uint64_t entries_synced = 0;         // entries in them: the ratio is the group commit's size
+  uint64_t raft_cycles = 0;
+  uint64_t raft_cycles_concurrent = 0;  // began while another was running
   uint64_t splits = 0;
   uint64_t merges = 0;
   uint64_t locks_inherited = 0;        // from former leaseholders and left halves of splits (B44)
