@@ -14,6 +14,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "cluster": "both on three nodes beside PostgreSQL with two synchronous standbys",
          "tpcc": "a TPC-C-like load and orders, on one node and on three, beside PostgreSQL",
          "scale": "projected capacity of 3, 6 and 9 nodes",
+         "cores": "the cores that a node could use, projected from its serial work",
          "zones": "reads in distant regions, and the capacity that SQL nodes add",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "databases": "copying a database, and schema changes and logins among 500, beside PostgreSQL",
@@ -36,7 +37,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "repair": "how fast a replaced node catches up, and what clients notice",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak", "overload",
+UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak", "overload",
               "repair", "changes")
 
 

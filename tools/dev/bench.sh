@@ -33,7 +33,7 @@ case ${1:-} in
     fi ;;
   redis) extra+=(redis-server redis-tools) ;;
   catalog) extra+=(python3-django python3-psycopg2 python3-sqlalchemy) ;;
-  oltp | tpcc | scale | routines | apps | copy | index | tls | failover | idle | backup) ;;
+  oltp | tpcc | scale | cores | routines | apps | copy | index | tls | failover | idle | backup) ;;
   *) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;;
 esac
 ensure_packages "${HARNESS_PACKAGES[@]}" "${extra[@]}"

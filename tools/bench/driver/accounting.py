@@ -75,6 +75,8 @@ def summarise(measurements):
     return {"rate": median_of(measurements, "rate"), "clean": all(m["clean"] for m in measurements),
             "latency_us": {p: median_of(measurements, "latency_us", p) for p, _ in SHARES},
             "cpu_us": median_of(measurements, "cpu_us"),
+            "serial": {key: median_of(measurements, "serial", key)
+                       for key in ("thread_share", "mutex_share", "engine_share", "cores")},
             "syncs_per_transaction": median_of(measurements, "syncs_per_transaction"), "runs": measurements}
 
 

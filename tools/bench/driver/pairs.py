@@ -3,7 +3,7 @@
 import contextlib
 import time
 
-from . import accounting, durability
+from . import accounting, durability, serial
 from .sides import Orrery, Postgres
 
 SETTLED_SHARE = 0.1  # of a core: what a side may still use when the next measurement begins
@@ -40,7 +40,10 @@ def beside(run, sides, **facts):
 
 def _measure(run, side, load):
     meter = accounting.Meter(side)
+    before = serial.read(side.cluster) if isinstance(side, Orrery) else None
     sample = load.run(side, run.options.seconds)
+    if before:
+        sample.more["serial"] = serial.shares(before, serial.read(side.cluster))
     if load.settles:
         settle(side)
     cpu, syncs = meter.read()

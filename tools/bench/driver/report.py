@@ -20,6 +20,13 @@ def _milliseconds(side):
     return "-" if None in values else "/".join(show(v / 1000, 2) for v in values)
 
 
+def _serial(side):
+    serial = side.get("serial", {})
+    if serial.get("cores") is None:
+        return "-"
+    return f"{100 * serial['thread_share']:.0f}/{100 * serial['mutex_share']:.1f} %: {serial['cores']:.0f} cores"
+
+
 def _pair_lines(document):
     ours, peer = document["sides"]
     for r in document["results"]:
@@ -27,7 +34,7 @@ def _pair_lines(document):
         yield (*r["cell"].values(), show(a["rate"]) + ("" if a["clean"] else " !"), show(b["rate"]) + ("" if b["clean"] else " !"),
                show(r["ratio"]["of_medians"], 2), f"{show(r['ratio']['min'], 2)}–{show(r['ratio']['max'], 2)}",
                _milliseconds(a), _milliseconds(b), show(a["cpu_us"], 1), show(b["cpu_us"], 1),
-               show(a["syncs_per_transaction"], 2), show(b["syncs_per_transaction"], 2))
+               show(a["syncs_per_transaction"], 2), show(b["syncs_per_transaction"], 2), _serial(a))
 
 
 def pairs_text(document):
@@ -37,9 +44,11 @@ def pairs_text(document):
     peer, unit, work = document["sides"][1], document["unit"], document["work"]
     cell = list(document["results"][0]["cell"])
     titles = (*cell, f"ours {unit}", f"{peer} {unit}", "ratio", "spread", "ours p50/p95/p99 ms", f"{peer} p50/p95/p99 ms",
-              "ours cpu", f"{peer} cpu", "ours syncs", f"{peer} syncs")
+              "ours cpu", f"{peer} cpu", "ours syncs", f"{peer} syncs", "ours serial")
     notes = [f"{unit}: medians of {document['pairs']} measurements; ratio: ours / {peer}, spread over the pairs; "
-             f"cpu: µs of all server processes a {work}; syncs: of the log, a {document.get('sync_unit', 'transaction')}."]
+             f"cpu: µs of all server processes a {work}; syncs: of the log, a {document.get('sync_unit', 'transaction')}.",
+             "serial: the shares of the busiest serial thread and mutex in our CPU time, and the cores that a node could "
+             "use with these pools."]
     if not all(r[side]["clean"] for r in document["results"] for side in document["sides"]):
         notes.append("!: transactions failed or clients gave up; the number means little.")
     if document.get("noise"):
