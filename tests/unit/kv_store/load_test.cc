@@ -96,7 +96,7 @@ TEST(Load, SplitsAheadOfItsBlocksWithExactStatistics) {
     for (int block = 0; block < kBlocks;) {
       const auto response = cluster.Send(context, LoadOf(cluster, block, kRows));
       const Status sent = response.error ? ToStatus(*response.error) : OkStatus();
-      if (!GetError<TxnRetryError>(sent) && !GetError<RangeKeyMismatchError>(sent)) RETURN_IF_ERROR(sent);
+      if (!GetError<TxnRetryError>(sent)) RETURN_IF_ERROR(sent);
       if (sent.ok()) ++block;
       for (const auto& range : cluster.store(NodeId(1))->ListRanges()) {
         if (range.descriptor.start < kTableDataStart) continue;
@@ -104,8 +104,10 @@ TEST(Load, SplitsAheadOfItsBlocksWithExactStatistics) {
       }
     }
     CLUSTER_CHECK(cluster.store(NodeId(1))->ListRanges().size() > 4);
-    ASSIGN_OR_RETURN(const auto rows, cluster.Scan(context, {RowKey(0, 0), RowKey(kBlocks, 0)}));
-    CLUSTER_CHECK(rows.size() == kBlocks * kRows);
+    for (int block = 0; block < kBlocks; ++block) {
+      ASSIGN_OR_RETURN(const auto rows, cluster.Scan(context, {RowKey(block, 0), RowKey(block, kRows)}));
+      CLUSTER_CHECK(rows.size() == kRows);
+    }
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();
