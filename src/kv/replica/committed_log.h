@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/driven_range.h"
+#include "kv/replica/driver/driven_range.h"
 #include "kv/replica/joint_entry.h"
 #include "orrery/runtime/sync.h"
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "kv/replica/raft_driver.h"
+#include "kv/replica/driver/raft_driver.h"
 #include "kv/replica/raft_log.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/lock_claims.h"

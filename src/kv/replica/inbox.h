@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
+#include "kv/replica/driver/raft_driver.h"
 #include "kv/replica/proposal.h"
-#include "kv/replica/raft_driver.h"
 
 namespace orrery::kv {
 

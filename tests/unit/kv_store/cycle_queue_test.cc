@@ -1,5 +1,5 @@
 // The invariants of CycleQueue, under random work for several workers.
-#include "kv/replica/cycle_queue.h"
+#include "kv/replica/driver/cycle_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The task that drives the raft groups of a store, on ranges without raft (docs/design/replica.md, "The Raft driver").
-#include "kv/replica/raft_driver.h"
+#include "kv/replica/driver/raft_driver.h"
 
 #include <gtest/gtest.h>
 

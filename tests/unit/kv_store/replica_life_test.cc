@@ -1,7 +1,7 @@
 // A store that loses its replica of a range and gets another one: the younger finds its place free.
 #include <gtest/gtest.h>
 
-#include "kv/replica/raft_driver.h"
+#include "kv/replica/driver/raft_driver.h"
 #include "orrery/base/wire.h"
 #include "unit/kv_store/cluster.h"
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/answer_gate.h"
+#include "kv/replica/driver/answer_gate.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_messages.h"
 #include "orrery/base/time.h"

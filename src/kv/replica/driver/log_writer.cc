@@ -1,4 +1,4 @@
-#include "kv/replica/log_writer.h"
+#include "kv/replica/driver/log_writer.h"
 
 #include <utility>
 

@@ -13,7 +13,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/replica/driven_range.h"
+#include "kv/replica/driver/driven_range.h"
 
 namespace orrery::kv {
 

@@ -1,4 +1,4 @@
-#include "kv/replica/cycle_queue.h"
+#include "kv/replica/driver/cycle_queue.h"
 
 #include <algorithm>
 #include <utility>

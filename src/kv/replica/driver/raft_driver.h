@@ -10,11 +10,11 @@
 #include <memory>
 #include <vector>
 
-#include "kv/replica/cycle_queue.h"
-#include "kv/replica/driven_range.h"
-#include "kv/replica/log_writer.h"
-#include "kv/replica/raft_cycle.h"
-#include "kv/replica/write_watch.h"
+#include "kv/replica/driver/cycle_queue.h"
+#include "kv/replica/driver/driven_range.h"
+#include "kv/replica/driver/log_writer.h"
+#include "kv/replica/driver/raft_cycle.h"
+#include "kv/replica/driver/write_watch.h"
 #include "orrery/runtime/clock.h"
 #include "orrery/runtime/context.h"
 #include "orrery/runtime/scheduler.h"

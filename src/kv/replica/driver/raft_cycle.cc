@@ -1,4 +1,4 @@
-#include "kv/replica/raft_cycle.h"
+#include "kv/replica/driver/raft_cycle.h"
 
 #include <algorithm>
 #include <iterator>

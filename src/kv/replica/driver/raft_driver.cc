@@ -1,4 +1,4 @@
-#include "kv/replica/raft_driver.h"
+#include "kv/replica/driver/raft_driver.h"
 
 #include <algorithm>
 #include <utility>
