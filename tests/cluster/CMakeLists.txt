@@ -62,6 +62,9 @@ if(TARGET dbserver AND TARGET dbctl)
   set_tests_properties(cluster_led_together PROPERTIES RUN_SERIAL ON LABELS "cluster;full")
   cluster_test(copy_load 240 copy_load)
   cluster_test(fault_suite 240 fault_suite --nodes 3 --faults kill-all,pause,isolate,full-disk,schema-change)
+  # With the pools of a large machine, whatever this one has.
+  set_tests_properties(cluster_kill_one cluster_copy_load cluster_fault_suite
+    PROPERTIES ENVIRONMENT "${cluster_environment};ORRERY_CPUS=32")
   cluster_test(fault_suite_controls 180 fault_suite_controls)
   cluster_test(fault_suite_all 400 fault_suite)
   cluster_test(large_history 180 large_history)

@@ -30,10 +30,11 @@ std::vector<char*> NullTerminated(std::vector<std::string>& words) {
 }
 
 StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::string& log) {
-  // The settings of the user's own nodes must not reach these.
+  // The settings of the user's own nodes must not reach these, except for two that select what is tested.
   std::vector<std::string> variables = Environment();
   std::erase_if(variables, [](const std::string& v) {
-    return (v.starts_with("ORRERY_") && !v.starts_with("ORRERY_ENCRYPTION_KEY_")) || v.starts_with("NOTIFY_");
+    if (v.starts_with("ORRERY_ENCRYPTION_KEY_") || v.starts_with("ORRERY_CPUS=")) return false;
+    return v.starts_with("ORRERY_") || v.starts_with("NOTIFY_");
   });
   const std::vector<char*> arguments = NullTerminated(command);
   const std::vector<char*> environment = NullTerminated(variables);
