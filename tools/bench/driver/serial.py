@@ -30,7 +30,8 @@ def _threads(pid: int) -> dict[tuple[str, str], float]:
     found = {}
     for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
         try:
-            found[(task / "comm").read_text().strip(), task.name] = int((task / "schedstat").read_text().split()[0]) / 1e9
+            name = (task / "comm").read_text().strip()
+            found[name, task.name] = int((task / "schedstat").read_text().split()[0]) / 1e9
         except OSError:  # the thread has ended
             continue
     return found
@@ -54,9 +55,9 @@ def shares(before: list[Reading], after: list[Reading]) -> dict[str, Any]:
     mutexes: dict[str, float] = {}
     for start, end in zip(before, after):
         busiest: dict[str, float] = {}
-        for thread, seconds in end.threads.items():
-            if thread in start.threads and not POOLED_THREADS.match(thread[0]):
-                busiest[thread[0]] = max(busiest.get(thread[0], 0), seconds - start.threads[thread])
+        for (name, number), seconds in end.threads.items():
+            if (name, number) in start.threads and not POOLED_THREADS.match(name):
+                busiest[name] = max(busiest.get(name, 0), seconds - start.threads[name, number])
         for name, seconds in busiest.items():
             threads[name] = threads.get(name, 0) + seconds / cpu
         for name, seconds in end.sections.items():

@@ -6,6 +6,7 @@ servers divided by that of the busiest serial thread, the longest-held mutex or 
 # mypy: allow-untyped-calls
 
 import argparse
+import collections
 import statistics
 from typing import Any
 
@@ -38,7 +39,7 @@ def measure(run: Any, side: Any, load: Any) -> dict[str, Any]:
     found = serial.shares(before, serial.read(side.cluster))
     started, concurrent = (end - start for start, end in zip(cycles_before, cycles()))
     for kind in ("threads", "mutexes"):
-        largest = sorted(found[kind].items(), key=lambda item: -item[1])[:5]
+        largest = collections.Counter(found[kind]).most_common(5)
         run.say(f"{kind}: " + ", ".join(f"{name} {100 * share:.1f} %" for name, share in largest))
     return {"tps": round(sample.rate), "cpu µs": round(1e6 * meter.read()[0] / sample.transactions),
             "concurrent %": 100 * concurrent / started, "thread": found["thread"],
@@ -68,5 +69,6 @@ def project(run: Any, cpus: int) -> dict[str, Any]:
 def bench(run: Any) -> Any:
     results = [project(run, cpus) for cpus in run.options.cpus]
     return {"columns": list(results[0]), "results": results,
-            "notes": ["Medians. cpu µs: of all servers, for an update. concurrent: Raft cycles that began while another "
-                      "was running. thread, mutex, engine: shares of the servers' CPU time. cores: a projection."]}
+            "notes": ["Medians. cpu µs: of all servers, for an update. concurrent: Raft cycles that began while "
+                      "another was running. thread, mutex, engine: shares of the servers' CPU time. cores: a "
+                      "projection."]}
