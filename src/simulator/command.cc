@@ -29,6 +29,7 @@ struct SimSettings : WorkloadChoice {
   bool grow = false;
   bool spread = false;
   int pace_ms = 0;
+  uint64_t cpus = 0;
   std::string backend = "fiber";
   std::string stack = "server";
   std::string format = "text";
@@ -58,6 +59,7 @@ std::string ReplayCommand(const SimSettings& s, uint64_t seed) {
                         " --nodes=" + std::to_string(s.nodes) + ReplayOptions(s);
   if (s.grow) command += " --grow";
   if (s.spread) command += " --spread";
+  if (s.cpus > 0) command += " --cpus=" + std::to_string(s.cpus);
   if (s.pace_ms > 0) command += " --pace=" + std::to_string(s.pace_ms);
   if (s.duration_s != SimSettings().duration_s)
     command += " --duration=" + nlohmann::json(s.duration_s).dump();
@@ -93,6 +95,7 @@ RunResult RunSeed(const SimSettings& s, RunOptions options, uint64_t seed) {
   options.nodes = s.nodes;
   options.grow = s.grow;
   options.spread = s.spread;
+  options.cpus = s.cpus;
   if (s.pace_ms > 0) options.pace = s.pace_ms * 1ms;
   options.backend = s.backend == "baton" ? runtime::SimBackend::kBaton : runtime::SimBackend::kFiber;
   options.fault_time = Duration(int64_t(s.duration_s * 1e9));
@@ -271,6 +274,8 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_flag("--grow", s->grow, "Begin with node 1 alone: the others join while the workload and the faults go on");
   sim->add_option("--pace", s->pace_ms, "Longest pause of a client between operations, in ms (default: 8 or 60)")
       ->check(CLI::Range(2, 1000));
+  sim->add_option("--cpus", s->cpus, "Size the stores' pools for this many CPUs (default: 2, 6 or 32, by the seed)")
+      ->check(CLI::Range(1, 1024));
   sim->add_flag("--spread", s->spread,
                 "Put rows into ranges of their own, led by different nodes: nearly all commits are parallel ones");
   sim->add_option("--workload", s->workload,

@@ -131,6 +131,7 @@ class Run {
     if (options.spread) cluster.parallel_commits = true;
     constexpr uint64_t kCpus[] = {2, 6, 32};  // for one, two and eleven workers of the Raft driver
     cluster.store.cpus = kCpus[Rng(options.seed, "cpus").Below(std::size(kCpus))];
+    if (options.cpus > 0) cluster.store.cpus = options.cpus;
     // Every load is a small one here: mostly all are ingested, else only the larger ones, or none.
     constexpr uint64_t kLoadBytesMin[] = {1, 1, 1'000, 2'500, 0};
     cluster.store.load_bytes_min = kLoadBytesMin[Rng(options.seed, "ingest").Below(std::size(kLoadBytesMin))];

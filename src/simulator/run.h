@@ -37,6 +37,7 @@ struct RunOptions {
   uint64_t nodes = 3;
   bool grow = false;  // begins with node 1 alone; at least three nodes
   std::optional<Duration> pace;  // the longest pause of a client; by default the seed chooses
+  uint64_t cpus = 0;  // for the pools of the stores; 0: the seed chooses
   bool spread = false;  // rows in ranges of their own, led by different nodes: nearly all commits are parallel ones
   WorkloadKind workload = WorkloadKind::kBank;
   SqlWorkloadOptions sql;  // of WorkloadKind::kSql
