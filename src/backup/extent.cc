@@ -1,6 +1,8 @@
 #include "backup/extent.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
@@ -53,12 +55,27 @@ StoredRelation RelationOf(const sql::TableDescriptor& descriptor, const sql::Acc
       descriptor.kind == sql::RelationKind::kTable || descriptor.kind == sql::RelationKind::kMaterializedView;
   if (has_rows) out.row_prefix = IndexPrefixOf(descriptor.storage, descriptor.primary_index);
   for (const sql::ColumnDescriptor& column : descriptor.columns)
-    out.sequences.insert(out.sequences.end(), column.sequences.begin(), column.sequences.end());
+    out.members.insert(out.members.end(), column.sequences.begin(), column.sequences.end());
+  for (const sql::ChildTable& child : descriptor.children)
+    if (descriptor.is_partitioned()) out.members.push_back(child.id);
   if (const sql::SchemaDescriptor* const schema = access.FindSchema(descriptor.schema)) {
     out.schema = schema->name;
     if (const auto* const database = access.FindDatabase(schema->database)) out.database = database->name;
   }
   return out;
+}
+
+std::set<DescriptorId> WithMembers(const std::vector<StoredRelation>& relations, DescriptorId table) {
+  std::map<DescriptorId, const StoredRelation*> by_id;
+  for (const StoredRelation& relation : relations) by_id[relation.id] = &relation;
+  std::set<DescriptorId> found;
+  for (std::vector<DescriptorId> open{table}; !open.empty();) {
+    const auto next = by_id.find(open.back());
+    open.pop_back();
+    if (next != by_id.end() && found.insert(next->first).second)
+      open.insert(open.end(), next->second->members.begin(), next->second->members.end());
+  }
+  return found;
 }
 
 }  // namespace
@@ -125,11 +142,9 @@ StatusOr<std::vector<kv::Span>> ExtentOf(const std::vector<StoredRelation>& rela
                   "relation \"" + options.schema + "." + options.table + "\" does not exist in database \"" +
                       options.database + "\"");
   }
-  for (const StoredRelation& relation : relations) {
-    const bool belongs =
-        &relation == &*table || std::ranges::find(table->sequences, relation.id) != table->sequences.end();
-    if (belongs) out.push_back(relation.storage);
-  }
+  const std::set<DescriptorId> family = WithMembers(relations, table->id);
+  for (const StoredRelation& relation : relations)
+    if (family.contains(relation.id)) out.push_back(relation.storage);
   return out;
 }
 

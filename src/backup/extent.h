@@ -21,7 +21,7 @@ struct StoredRelation {
   std::string row_prefix;  // of its rows: those of the primary index. Empty: it is no table, nobody counts its rows
   bool is_temporary = false;
   bool has_buckets = false;
-  std::vector<DescriptorId> sequences;  // that belong to its columns
+  std::vector<DescriptorId> members;  // the sequences of its columns, and its partitions
 };
 
 // Every version of the span in the interval, page by page.

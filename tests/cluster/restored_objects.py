@@ -58,6 +58,36 @@ def dropped_beneath_subscriber(run, node, shop, restore):
     expect(subscriber, "SELECT sum(n) FROM shared.heap", "15")
 
 
+def partitioned_table(run, node, shop):
+    """A backup of only that table includes its partitions."""
+    url = f"file://{run.folder}/of_table"
+    shop.query("CREATE TABLE p (id serial PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE INDEX ON p (v);"
+               "CREATE TABLE p_low PARTITION OF p FOR VALUES FROM (0) TO (50);"
+               "CREATE TABLE p_rest PARTITION OF p DEFAULT; INSERT INTO p (v) SELECT generate_series(1, 100)")
+    node.dbctl("backup", "create", url, "--database=shop", "--table=p")
+    shop.query("DELETE FROM p")
+    node.dbctl("restore", "--from", url, "--database=shop", "--table=p", "--as-table=q")
+    expect(shop, "SELECT concat(count(*), ' ', (SELECT count(*) FROM q_low)) FROM q", "100 49")
+    expect(shop, "SELECT count(*) FROM orrery.index_faults", "0")
+
+
+def rules(run, node, shop):
+    """A rule is restored if what it uses is unchanged, but not with a copy."""
+    url = f"file://{run.folder}/with_rules"
+    restore = ("restore", "--from", url, "--database=shop", "--table=ruled")
+    shop.query("""CREATE TABLE ruled (a int); CREATE TABLE kept (a int); CREATE TABLE gone (a int);
+        CREATE RULE keeps AS ON INSERT TO ruled DO ALSO INSERT INTO kept VALUES (NEW.a);
+        CREATE RULE loses AS ON INSERT TO ruled DO ALSO INSERT INTO gone VALUES (NEW.a);
+        CREATE RULE marks AS ON DELETE TO ruled DO INSTEAD UPDATE ruled SET a = -a WHERE a = OLD.a""")
+    node.dbctl("backup", "create", url, "--database=shop", "--table=ruled")
+    shop.query("DROP TABLE ruled, gone")
+    notes(node.dbctl(*restore), "rule loses: a relation that it uses")
+    notes(node.dbctl(*restore, "--as-table=unruled"), "rule keeps: omitted")
+    shop.query("INSERT INTO ruled VALUES (7); DELETE FROM ruled; INSERT INTO unruled VALUES (8)")
+    expect(shop, "SELECT string_agg(concat(r.a, ' ', k.a), ',') FROM ruled r, kept k", "-7 7")
+    expect(shop, "DROP TABLE kept", "2BP01")
+
+
 def test(run):
     url = f"file://{run.folder}/backups"
     restore = ("restore", "--from", url, "--database=shop")
@@ -77,6 +107,8 @@ def test(run):
         connect("twin").query("CREATE TABLE app.later (); GRANT USAGE ON SCHEMA app TO analyst")
         expect(connect("twin", "analyst"), "SELECT count(*) FROM later", "0")
         rescue_copy(node, shop, restore)
+        partitioned_table(run, node, shop)
+        rules(run, node, shop)
         dropped_beneath_subscriber(run, node, shop, restore)
         await_true(run, connect("twin"), "SELECT true FROM pg_stats WHERE tablename = 'c'")
         assessing = node.start_dbctl("dr", "assess", "--archive", f"file://{run.folder}/absent")

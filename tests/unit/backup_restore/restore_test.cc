@@ -212,6 +212,99 @@ TEST_F(RestoreTest, ADroppedTableComesBackWithoutWhatIsGone) {
             "'orders_pkey' 'orders_total_check'");
 }
 
+class PartitionedRestoreTest : public RestoreTest {
+ protected:
+  static constexpr std::string_view kPlaces = "SELECT tableoid::regclass::text, count(*) FROM ";
+  PartitionedRestoreTest() {
+    EXPECT_EQ(from_.Run(R"(
+      CREATE SCHEMA far; CREATE TABLE seen (id int);
+      CREATE TABLE log (id serial, day int, customer int REFERENCES customers, up int, note text CHECK (note <> ''),
+                        PRIMARY KEY (id, day), FOREIGN KEY (up, day) REFERENCES log) PARTITION BY RANGE (day);
+      CREATE TABLE log_old PARTITION OF log FOR VALUES FROM (0) TO (10) PARTITION BY HASH (id);
+      CREATE TABLE log_old_0 PARTITION OF log_old FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+      CREATE TABLE far.odd PARTITION OF log_old FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+      CREATE TABLE log_rest (note text CONSTRAINT log_note_check CHECK (note <> ''), up int, customer int,
+                             day int NOT NULL, id int NOT NULL);
+      ALTER TABLE log ATTACH PARTITION log_rest DEFAULT;
+      CREATE INDEX log_by_note ON log (upper(note)); COMMENT ON TABLE log_rest IS 'the rest';
+      INSERT INTO log (day, customer, note) SELECT i, i, 'n' || i FROM generate_series(1, 20) i;
+      CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (1); RETURN NULL; END';
+      CREATE TRIGGER sees AFTER INSERT ON log FOR EACH ROW EXECUTE FUNCTION see())"),
+              "");
+    backup_.Take(context_, from_.db());
+  }
+  std::string Tree(const std::string& table) {
+    return from_.Run("SELECT string_agg(relid::text, ' ' ORDER BY relid::text) FROM pg_partition_tree('" + table +
+                     "')");
+  }
+  std::string Places(const std::string& table) {
+    return from_.Run(std::string(kPlaces) + table + " GROUP BY 1 ORDER BY 1");
+  }
+};
+
+TEST_F(PartitionedRestoreTest, ADroppedTableComesBackWithItsPartitions) {
+  const std::string tree = Tree("log");
+  const std::string indexes = Tree("log_by_note");
+  const std::string places = Places("log");
+  EXPECT_EQ(from_.Run("DROP TABLE log"), "");
+  const std::string planned = Told(Restore(from_, {.table = "log", .dry_run = true}));
+  EXPECT_EQ(Told(Restore(from_, {.table = "log"})), planned);
+  EXPECT_EQ(Tree("log"), tree);
+  EXPECT_EQ(Tree("log_by_note"), indexes);
+  EXPECT_EQ(Places("log"), places);
+  EXPECT_EQ(from_.Run("SELECT obj_description('log_rest'::regclass)"), "'the rest'");
+  EXPECT_EQ(from_.Run("INSERT INTO log_old (day, customer, note) VALUES (3, 1, 'x') RETURNING id > 20"), "true");
+  EXPECT_EQ(from_.Run("SELECT count(*) FROM seen"), "1");
+  EXPECT_EQ(from_.Run("INSERT INTO log (day, customer) VALUES (30, 99)").substr(0, 5), "23503");
+  EXPECT_EQ(from_.Run("INSERT INTO log (day, up) VALUES (3, 999)").substr(0, 5), "23503");
+  EXPECT_EQ(from_.Run("DELETE FROM orders"), "");
+  EXPECT_EQ(from_.Run("DELETE FROM customers WHERE id = 15").substr(0, 5), "23503");
+  EXPECT_EQ(from_.Run("ALTER TABLE log VALIDATE CONSTRAINT log_customer_fkey"), "");
+  EXPECT_EQ(from_.Run("SELECT count(*) FROM pg_constraint WHERE NOT convalidated"), "0");
+  EXPECT_EQ(
+      from_.Run("ALTER TABLE log DETACH PARTITION log_rest; DROP TABLE log_rest, log; DROP TABLE customers CASCADE"),
+      "");
+}
+
+TEST_F(PartitionedRestoreTest, ValidationFindsOrphansInPartitions) {
+  EXPECT_EQ(from_.Run("DROP TABLE log; DELETE FROM orders; DELETE FROM customers WHERE id = 4"), "");
+  EXPECT_TRUE(Restore(from_, {.table = "log"}).ok());
+  EXPECT_EQ(from_.Run("ALTER TABLE log VALIDATE CONSTRAINT log_customer_fkey").substr(0, 5), "23503");
+}
+
+TEST_F(PartitionedRestoreTest, PartitionsFollowANewNameOrSchema) {
+  const std::string places = Places("log");
+  ASSERT_TRUE(Restore(from_, {.table = "log", .to_name = "was"}).ok());
+  EXPECT_EQ(Tree("was"), "'far.was_odd was was_old was_old_0 was_rest'");
+  ASSERT_TRUE(Restore(from_, {.table = "log", .to_schema = "kept"}).ok());
+  EXPECT_EQ(Tree("kept.log"), "'kept.log kept.log_old kept.log_old_0 kept.log_rest kept.odd'");
+  for (const std::string table : {"was", "kept.log"}) {
+    EXPECT_EQ(from_.Run("SELECT count(*) FROM (TABLE log INTERSECT TABLE " + table + ") t"), "20");
+    EXPECT_EQ(from_.Run("INSERT INTO " + table + " (day, customer) VALUES (3, 99) RETURNING id > 20"), "true");
+    EXPECT_EQ(from_.Run("DROP TABLE " + table), "");
+  }
+  EXPECT_EQ(from_.Run("SELECT count(*) FROM seen"), "0");
+  EXPECT_EQ(Places("log"), places);
+}
+
+TEST_F(PartitionedRestoreTest, ADetachedPartitionKeepsItsName) {
+  EXPECT_EQ(from_.Run("ALTER TABLE log DETACH PARTITION log_rest; DROP TABLE log CASCADE; DROP SCHEMA far"), "");
+  const std::string told = Told(Restore(from_, {.table = "log"}));
+  EXPECT_NE(told.find("partition log_rest: restored as log_rest_1"), std::string::npos) << told;
+  EXPECT_NE(told.find("partition odd: schema far does not exist"), std::string::npos) << told;
+  EXPECT_EQ(Tree("log"), "'log log_old log_old_0 log_rest_1 odd'");
+}
+
+TEST_F(PartitionedRestoreTest, APartitionedPartitionBecomesARoot) {
+  EXPECT_EQ(from_.Run("DROP TABLE log_old CASCADE"), "");
+  const StatusOr<RestoreReport> report = Restore(from_, {.table = "log_old"});
+  ASSERT_TRUE(report.ok()) << report.status().ToString();
+  EXPECT_EQ(Tree("log_old"), "'far.odd log_old log_old_0'");
+  EXPECT_EQ(from_.Run("INSERT INTO log_old (day) VALUES (50); SELECT count(*) FROM log_old"), "10");
+  EXPECT_EQ(from_.Run("SELECT count(*) FROM seen"), "0");
+  EXPECT_EQ(from_.Run("DROP TABLE log_old"), "");
+}
+
 TEST_F(RestoreTest, ADatabaseComesBackUnderAnotherName) {
   EXPECT_EQ(from_.Run("CREATE SCHEMA shop; CREATE TYPE mood AS ENUM ('sad', 'happy'); CREATE SEQUENCE numbers START 5;"
                       "CREATE TABLE shop.moods (m mood PRIMARY KEY, n int DEFAULT nextval('numbers'));"

@@ -38,7 +38,7 @@ struct RestoreCommand {
   std::string to_schema;  // where it goes; empty: as it was
   std::string to_name;    // likewise
   bool dry_run = false;   // looks at everything, and neither writes nor takes ids: `storages` have the old ones
-  // The second call for one table, once its rows are there: foreign keys, and defaults that ask sequences of others.
+  // The second call for one table, once its rows are there: foreign keys, rules, and defaults of other sequences.
   // Nobody else uses the relations that these name from then on, which no load should last for.
   const RestoreResult* made = nullptr;
   // Storages of this cluster, by those of the backup, that an earlier try has begun to fill: they are used again. They
@@ -73,7 +73,8 @@ struct RestoredStorage {
 struct RestoreResult {
   std::vector<RestoredStorage> storages;
   std::vector<std::string> notices;  // what could not come along: "index i: it was not finished"
-  TableDescriptor complete;          // of one table: with what the second call is about
+  // Of one table and its partitions: with the parts that the second call adds.
+  std::vector<TableDescriptor> complete;
 };
 
 // The payload of the error for a table that the image lacks.

@@ -26,6 +26,11 @@ std::vector<std::string_view> ExpressionsOf(const TableDescriptor& table) {
     out.emplace_back(policy.using_sql);
     out.emplace_back(policy.with_check_sql);
   }
+  for (const RuleDescriptor& rule : table.rules) {
+    out.emplace_back(rule.condition_sql);
+    for (const RuleCommand& command : rule.commands) out.emplace_back(command.sql);
+  }
+  for (const IndexPart& part : table.partition_key) out.emplace_back(part.expression_sql);
   out.emplace_back(table.view.query_sql);
   return out;
 }

@@ -22,11 +22,8 @@
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/deparse/definition_forms.h"
-#include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/restore/cluster_restore.h"
-#include "sql/catalog/sequences/sequences.h"
-#include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -84,10 +81,13 @@ StatusOr<CatalogReader::Dependency> TableRestore::FindNeed(const DependencyRecor
   return need;
 }
 
-StatusOr<std::map<DescriptorId, DescriptorId>> TableRestore::FindWhatIsRead(const TableDescriptor& view) {
-  std::map<DescriptorId, DescriptorId> ids;
+Status TableRestore::FindWhatIsRead(const TableDescriptor& view, std::map<DescriptorId, DescriptorId>& ids) {
   for (const DependencyRecord& record : backup_.dependencies) {
     if (record.dependent != view.id || record.columns == std::vector{kRulesPart}) continue;
+    if (family_.Has(record.needed)) {
+      needs_[view.id].push_back({record.needed, {}, record.columns});
+      continue;
+    }
     // A check or a policy may name what has no descriptor: a system catalog, an index.
     if (view.kind == RelationKind::kTable && backup_.Find(record.needed) == nullptr) continue;
     // A table can be restored without what only its defaults or indexes name.
@@ -95,9 +95,10 @@ StatusOr<std::map<DescriptorId, DescriptorId>> TableRestore::FindWhatIsRead(cons
       continue;
     ASSIGN_OR_RETURN(CatalogReader::Dependency need, FindNeed(record, view));
     ids[record.needed] = need.needed;
-    needs_.push_back(std::move(need));
+    need.needed = record.needed;
+    needs_[view.id].push_back(std::move(need));
   }
-  return ids;
+  return OkStatus();
 }
 
 namespace {
@@ -116,12 +117,12 @@ TableDescriptor WithFormerColumnIds(TableDescriptor now, const TableDescriptor& 
 }  // namespace
 
 Status TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& ids, TableDescriptor& relation) {
-  const DescriptorPtr own = std::make_shared<const TableDescriptor>(relation);
   const RelationLookup stored = DefinitionForms(ddl_).LookupWith({});
   const RelationLookup here = [&](const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
     const DescriptorId id = IdOfRelation(name);
     if (!id) return stored(name);
-    if (!ids.contains(id)) return id == own->id ? own : DescriptorPtr();
+    if (family_.Has(id)) return std::make_shared<const TableDescriptor>(*backup_.Find(id));
+    if (!ids.contains(id)) return DescriptorPtr();
     ASSIGN_OR_RETURN(const DescriptorPtr found, stored({.schema = name.schema, .name = ToString(ids.at(id))}));
     if (!found) return found;
     const auto renumbered = std::make_shared<TableDescriptor>(*found);
@@ -146,7 +147,7 @@ Status TableRestore::MatchColumns(const std::map<DescriptorId, DescriptorId>& id
 // ---- names
 
 StatusOr<bool> TableRestore::IsTaken(const std::string& schema, const std::string& name) {
-  if (names_.contains(name)) return true;
+  if (names_.contains({schema, name})) return true;
   ASSIGN_OR_RETURN(const NamespaceRecord found, ddl_.lookup.FindRelation(ddl_.context, schema, name));
   return bool(found.id);
 }
@@ -167,12 +168,53 @@ StatusOr<std::string> TableRestore::ChoosePlace(const TableDescriptor& table, st
   }
   if (access_->FindType(ddl_.schemas.FindSchema(schema), name) != nullptr)
     return Status(Code::kAlreadyExists, "42710", "type \"" + name + "\" already exists");
+  names_.emplace(schema, name);
   return schema;
+}
+
+// A partition follows the root's new name and schema. Its own name may be taken, if it has been detached since.
+StatusOr<TableRestore::Place> TableRestore::PlacePartition(const TableDescriptor& partition, const Place& root) {
+  const TableDescriptor& source = family_.tables.front();
+  const SchemaDescriptor* const former = backup_.access->FindSchema(partition.schema);
+  Place place{root.schema, partition.name};
+  if (root.schema == command_.schema && former != nullptr && partition.schema != source.schema) {
+    if (ddl_.schemas.FindSchema(former->name)) {
+      ASSIGN_OR_RETURN(place.schema, SchemaLocks(ddl_).SchemaForCreation(former->name));
+    } else {
+      Note("partition " + partition.name + ": schema " + former->name + " does not exist, so it is in " + root.schema);
+    }
+  }
+  if (root.name != source.name) {
+    const std::string prefix = source.name + "_";
+    const bool is_derived = partition.name.starts_with(prefix) && partition.name != prefix;
+    place.name = MakeObjectName(root.name, partition.name.substr(is_derived ? prefix.size() : 0), "");
+  }
+  const std::string wanted = place.name;
+  for (int attempt = 1;; ++attempt) {
+    ASSIGN_OR_RETURN(const bool is_taken, IsTaken(place.schema, place.name));
+    if (!is_taken && access_->FindType(ddl_.schemas.FindSchema(place.schema), place.name) == nullptr) break;
+    place.name = MakeObjectName(wanted, "", std::to_string(attempt));
+  }
+  if (place.name != wanted) Note("partition " + wanted + ": restored as " + place.name + ", because its name is taken");
+  names_.emplace(place.schema, place.name);
+  return place;
+}
+
+Status TableRestore::ChoosePlaces() {
+  Place root;
+  ASSIGN_OR_RETURN(root.schema, ChoosePlace(family_.tables.front(), root.name));
+  for (const TableDescriptor& table : family_.tables) {
+    Place& place = places_[table.id] = root;
+    if (&table != &family_.tables.front()) {
+      ASSIGN_OR_RETURN(place, PlacePartition(table, root));
+    }
+    if (place.name != table.name) RETURN_IF_ERROR(CheckPoliciesOfRenamed(table));
+  }
+  return OkStatus();
 }
 
 // Indexes keep their names unless others have them: the table may be here as well.
 Status TableRestore::ChooseNames(const std::string& schema, TableDescriptor& table) {
-  names_.insert(table.name);
   if (!table.primary_key_name.empty()) {
     ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, table.primary_key_name));
     if (is_taken) {
@@ -181,7 +223,7 @@ Status TableRestore::ChooseNames(const std::string& schema, TableDescriptor& tab
       RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(schema, table, key));
       table.primary_key_name = key.name;
     }
-    names_.insert(table.primary_key_name);
+    names_.emplace(schema, table.primary_key_name);
   }
   for (IndexDescriptor& index : table.indexes) {
     ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, index.name));
@@ -191,75 +233,42 @@ Status TableRestore::ChooseNames(const std::string& schema, TableDescriptor& tab
       RETURN_IF_ERROR(IndexDdl(ddl_).NameIndex(schema, table, renamed));
       index.name = renamed.name;
     }
-    names_.insert(index.name);
+    names_.emplace(schema, index.name);
   }
   return OkStatus();
 }
 
-Status TableRestore::ChooseSequenceName(const std::string& schema, const TableDescriptor& table,
-                                        TableDescriptor& sequence) {
+Status TableRestore::ChooseSequenceName(const TableDescriptor& table, TableDescriptor& sequence) {
+  const auto& [schema, name] = places_.at(table.id);
   std::string column;
   for (const ColumnDescriptor& candidate : table.columns)
     if (candidate.id == sequence.sequence.owner_column) column = candidate.name;
   for (int attempt = 0;; ++attempt) {
     ASSIGN_OR_RETURN(const bool is_taken, IsTaken(schema, sequence.name));
     if (!is_taken) break;
-    sequence.name = MakeObjectName(table.name, column, "seq" + (attempt > 0 ? std::to_string(attempt) : ""));
+    sequence.name = MakeObjectName(name, column, "seq" + (attempt > 0 ? std::to_string(attempt) : ""));
   }
-  names_.insert(sequence.name);
+  names_.emplace(schema, sequence.name);
   return OkStatus();
 }
 
 // ---- the table
 
-std::vector<TableDescriptor> TableRestore::FamilyOf(const TableDescriptor& table) {
-  std::vector<TableDescriptor> out{table};
-  if (!table.parents.empty() || !table.children.empty())
-    Note("links to parents and children: the table is restored by itself");
-  out.front().parents.clear();
-  out.front().children.clear();
-  AdoptInheritedParts(out.front(), {});
-  out.front().sequence.owner_table = {};  // a sequence is restored alone when its table is not there
-  out.front().sequence.owner_column = 0;
-  out.front().sequence.identity = false;
-  for (const IndexDescriptor& index : DropUnfinishedIndexes(out.front()))
-    Note("index " + index.name + ": it was not finished");
-  for (const RuleDescriptor& rule : std::exchange(out.front().rules, {}))
-    Note("rule " + rule.name + ": rules are restored only with their database");
-  std::erase_if(out.front().referenced_by, [&](const ReferenceDescriptor& r) { return r.child != table.id; });
-  for (ColumnDescriptor& column : out.front().columns)
-    std::erase_if(column.sequences, [&](DescriptorId id) { return backup_.Find(id) == nullptr; });
-  for (const ColumnDescriptor& column : table.columns) {
-    for (const DescriptorId id : column.sequences) {
-      const TableDescriptor* const sequence = backup_.Find(id);
-      if (sequence == nullptr) continue;
-      out.push_back(*sequence);
-      out.back().referenced_by.clear();  // by defaults of other tables
-    }
-  }
-  return out;
-}
-
 // Tables that refer to this one refer to the one that is there, or have lost their keys with it.
 void TableRestore::NoteReferences(const TableDescriptor& table) {
   for (const ReferenceDescriptor& reference : table.referenced_by) {
     const TableDescriptor* const child = backup_.Find(reference.child);
-    if (child == nullptr || child->id == table.id) continue;
+    if (child == nullptr || family_.Has(child->id)) continue;
     for (const ForeignKeyDescriptor& key : child->foreign_keys)
       if (key.id == reference.foreign_key)
         Note("foreign key " + key.name + " of table " + child->name + ": it does not refer to the restored table");
   }
 }
 
-bool TableRestore::IsCopy() const {
-  return (!command_.to_name.empty() && command_.to_name != command_.table) ||
-         (!command_.to_schema.empty() && command_.to_schema != command_.schema);
-}
-
 void TableRestore::DisableTriggers(TableDescriptor& table) {
   if (table.kind != RelationKind::kTable) return;  // those of a view could not be enabled again
   for (TriggerDescriptor& trigger : table.triggers) {
-    if (std::exchange(trigger.firing, TriggerFiring::kNever) != TriggerFiring::kNever)
+    if (std::exchange(trigger.firing, TriggerFiring::kNever) != TriggerFiring::kNever && trigger.copy_of == 0)
       Note("trigger " + trigger.name + ": disabled, because the table is restored under another name");
   }
 }
@@ -318,11 +327,10 @@ Status TableRestore::Publish(const TableDescriptor& from, TableDescriptor to) {
   return OkStatus();
 }
 
-Status TableRestore::CopyComments(const std::vector<TableDescriptor>& family, const Renumbering& copy) {
+Status TableRestore::CopyComments(const Renumbering& copy) {
   kv::Batch write;
   for (CommentRecord comment : backup_.comments) {
-    const auto is_its = [&](const TableDescriptor& relation) { return relation.id == comment.owner; };
-    if (std::none_of(family.begin(), family.end(), is_its) || !copy.Has(comment.object)) continue;
+    if (!family_.Has(comment.owner) || !copy.Has(comment.object)) continue;
     comment.object = copy.New(comment.object);
     comment.owner = copy.New(comment.owner);
     comment.database = ddl_.scope.database();
@@ -332,202 +340,93 @@ Status TableRestore::CopyComments(const std::vector<TableDescriptor>& family, co
   return write.requests.empty() ? OkStatus() : ddl_.scope.txn()->Run(ddl_.context, write);
 }
 
-namespace {
-
-// What touches other relations than the family waits for the second call. `source`: the table as the backup has it, as
-// ids of this cluster may be others there.
-bool AsksOthers(const TableDescriptor& source, const ColumnDescriptor& column) {
-  if (!column.default_sql) return false;
-  const auto is_own = [&](DescriptorId id) {
-    if (id.value() < kFirstUserDescriptorId) return true;  // a system catalog
-    return std::any_of(source.columns.begin(), source.columns.end(), [&](const ColumnDescriptor& owner) {
-      return std::find(owner.sequences.begin(), owner.sequences.end(), id) != owner.sequences.end();
-    });
-  };
-  const std::vector<DescriptorId> asked = RelationsIn(*column.default_sql);
-  return !std::all_of(asked.begin(), asked.end(), is_own);
+Status TableRestore::Prepare(TableDescriptor& table, std::map<DescriptorId, DescriptorId>& ids) {
+  rights_->AddOwner(OwnerOf(table));
+  std::vector<RuleDescriptor> rules = std::exchange(table.rules, {});
+  RETURN_IF_ERROR(rights_->CheckTypes(table));
+  RETURN_IF_ERROR(CheckRoutines(table));
+  for (RuleDescriptor& rule : rules) {
+    const TableDescriptor holder{.rules = {rule}};
+    if (rights_->CheckTypes(holder).ok() && CheckRoutines(holder).ok()) table.rules.push_back(std::move(rule));
+    else Note("rule " + rule.name + ": a type or routine that it uses has been dropped or changed");
+  }
+  NoteReferences(*backup_.Find(table.id));
+  if (IsCopy()) DisableTriggers(table);
+  RETURN_IF_ERROR(FindWhatIsRead(table, ids));
+  return MatchColumns(ids, table);
 }
 
-TableDescriptor WithoutOthers(const TableDescriptor& source, const TableDescriptor& complete) {
-  TableDescriptor out = complete;
-  out.foreign_keys.clear();
-  for (size_t i = 0; i < source.foreign_keys.size(); ++i)
-    if (source.foreign_keys[i].parent == source.id) out.foreign_keys.push_back(complete.foreign_keys[i]);
-  for (size_t i = 0; i < source.columns.size(); ++i)
-    if (AsksOthers(source, source.columns[i])) out.columns[i].default_sql.reset();
-  return out;
+Status TableRestore::PublishSequence(const TableDescriptor& source, const Renumbering& copy) {
+  const auto owner = std::ranges::find(family_.tables, source.sequence.owner_table, &TableDescriptor::id);
+  const TableDescriptor& table = owner != family_.tables.end() ? *owner : family_.tables.front();
+  TableDescriptor sequence = source;
+  copy.Apply(sequence);
+  sequence.schema = ddl_.schemas.FindSchema(places_.at(table.id).schema);
+  rights_->Settle(sequence);
+  RETURN_IF_ERROR(ChooseSequenceName(table, sequence));
+  return Publish(source, std::move(sequence));
 }
 
-}  // namespace
+Status TableRestore::PublishTable(const TableDescriptor& source, const Renumbering& copy) {
+  const Place& place = places_.at(source.id);
+  TableDescriptor table = source;
+  copy.Apply(table);
+  table.schema = ddl_.schemas.FindSchema(place.schema);
+  table.name = place.name;
+  RETURN_IF_ERROR(Settle(place.schema, table));
+  RETURN_IF_ERROR(ChooseStatisticsNames(table));
+  // Subscribers may still have the rows of a former table of this name.
+  if (table.kind == RelationKind::kTable && ddl_.scope.catalog().has_partitions()) ++table.truncations;
+  std::vector<CatalogReader::Dependency>& needs = needs_[source.id];
+  for (CatalogReader::Dependency& need : needs) need.needed = copy.New(need.needed);
+  if (!needs.empty()) RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(table.id, needs));
+  RETURN_IF_ERROR(Publish(source, WithoutLinks(family_, source, table)));
+  result_.complete.push_back(std::move(table));
+  return OkStatus();
+}
 
 Status TableRestore::Make() {
   ASSIGN_OR_RETURN(access_, ddl_.schemas.FindAccess(ddl_.context));
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
-  if (source->is_partitioned()) {
-    return UnsupportedError("restoring a partitioned table by itself")
-        .WithHint("Restore its partitions one by one, or the whole database under a new name.");
-  }
+  ASSIGN_OR_RETURN(family_, FamilyOf(backup_, *source));
+  for (const std::string& notice : family_.notices) Note(notice);
   rights_.emplace(backup_, access_, ddl_.scope.role(), result_);
-  rights_->AddOwner(OwnerOf(*source));
-  RETURN_IF_ERROR(rights_->CheckTypes(*source));
-  RETURN_IF_ERROR(CheckRoutines(*source));
-  std::string name;
-  ASSIGN_OR_RETURN(const std::string schema, ChoosePlace(*source, name));
-  std::vector<TableDescriptor> family = FamilyOf(*source);
-  if (name != source->name) RETURN_IF_ERROR(CheckPoliciesOfRenamed(family.front()));
-  NoteReferences(*source);
+  RETURN_IF_ERROR(ChoosePlaces());
+  const std::string& schema = places_.at(source->id).schema;
   NotePublications(*source, schema);
-  if (IsCopy()) DisableTriggers(family.front());
-  ASSIGN_OR_RETURN(auto ids, FindWhatIsRead(*source));
-  RETURN_IF_ERROR(MatchColumns(ids, family.front()));
+  std::map<DescriptorId, DescriptorId> ids;
+  for (TableDescriptor& table : family_.tables) RETURN_IF_ERROR(Prepare(table, ids));
   if (command_.dry_run) {
-    for (const TableDescriptor& relation : family)
-      AddStorage(relation, MakeTable(relation, schema), command_.database, result_);
-    result_.complete = family.front();
+    for (const TableDescriptor& table : family_.tables)
+      AddStorage(table, MakeTable(table, places_.at(table.id).schema), command_.database, result_);
+    for (const TableDescriptor& sequence : family_.sequences)
+      AddStorage(sequence, MakeTable(sequence, schema), command_.database, result_);
+    result_.complete = family_.tables;
     return OkStatus();
   }
   ids[source->schema] = ddl_.schemas.FindSchema(schema);
   std::set<DescriptorId> own;
-  for (const TableDescriptor& relation : family) CollectIds(relation, own);
+  for (const TableDescriptor& table : family_.tables) CollectIds(table, own);
+  for (const TableDescriptor& sequence : family_.sequences) CollectIds(sequence, own);
   ASSIGN_OR_RETURN(const DescriptorId first, ddl_.scope.NewId(ddl_.context, own.size()));
   Renumbering copy(std::move(ids));
   copy.Assign(own, first);
-  TableDescriptor table = family.front();
-  copy.Apply(table);
-  table.name = name;
-  RETURN_IF_ERROR(Settle(schema, table));
-  RETURN_IF_ERROR(ChooseStatisticsNames(table));
-  // Subscribers may still have the rows of a former table of this name.
-  if (table.kind == RelationKind::kTable && ddl_.scope.catalog().has_partitions()) ++table.truncations;
-  if (!needs_.empty()) RETURN_IF_ERROR(DependencyGraph(ddl_).WriteNeeds(table.id, needs_));
-  RETURN_IF_ERROR(Publish(family.front(), WithoutOthers(*source, table)));
-  for (size_t i = 1; i < family.size(); ++i) {
-    TableDescriptor sequence = family[i];
-    copy.Apply(sequence);
-    RETURN_IF_ERROR(Settle(schema, sequence));
-    RETURN_IF_ERROR(ChooseSequenceName(schema, table, sequence));
-    RETURN_IF_ERROR(Publish(family[i], std::move(sequence)));
-  }
-  result_.complete = std::move(table);
-  return CopyComments(family, copy);
-}
-
-// ---- what touches others
-
-StatusOr<TablePtr> TableRestore::FindNow(DescriptorId relation) {
-  if (!command_.dry_run) return ddl_.lookup.LoadById(ddl_.context, relation);
-  kv::Batch read;
-  read.Get(DescriptorKey(relation));
-  RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
-  const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
-  if (!bytes) return TablePtr();
-  ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
-  return MakeTable(std::move(descriptor), "");
-}
-
-namespace {
-
-const ColumnDescriptor* FindColumn(const TableDescriptor& table, uint32_t id) {
-  for (const ColumnDescriptor& column : table.columns)
-    if (column.id == id) return &column;
-  return nullptr;
-}
-
-std::vector<uint32_t> KeyColumnsOf(const TableDescriptor& table, DescriptorId index_id) {
-  std::vector<uint32_t> out;
-  if (!index_id && !table.primary_key_name.empty())
-    for (const KeyColumn& part : table.primary_key) out.push_back(part.column_id);
-  for (const IndexDescriptor& index : table.indexes)
-    if (index.id == index_id && index.unique)
-      for (const IndexPart& part : index.parts) out.push_back(part.column_id);
-  return out;
-}
-
-// Whether the key's other table is the one that the backup knows, as far as the key looks at it.
-bool IsSameParent(const ForeignKeyDescriptor& key, const TableDescriptor& before, const TableDescriptor& now) {
-  if (before.name != now.name || now.kind != RelationKind::kTable) return false;
-  for (const uint32_t id : key.parent_columns) {
-    const ColumnDescriptor* const old_column = FindColumn(before, id);
-    const ColumnDescriptor* const column = FindColumn(now, id);
-    if (old_column == nullptr || column == nullptr || old_column->type != column->type) return false;
-  }
-  const std::vector<uint32_t> columns = KeyColumnsOf(now, key.parent_index);
-  return !columns.empty() && columns == KeyColumnsOf(before, key.parent_index);
-}
-
-}  // namespace
-
-// Rows of another time may refer to what is gone: nobody has looked yet.
-StatusOr<bool> TableRestore::AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table) {
-  if (IsCopy()) {
-    Note("foreign key " + key.name + ": omitted, because the table is restored under another name");
-    return false;
-  }
-  const TableDescriptor* const before = backup_.Find(key.parent);
-  ASSIGN_OR_RETURN(const TablePtr now, FindNow(key.parent));
-  if (before == nullptr || !now || !IsSameParent(key, *before, now->descriptor)) {
-    Note("foreign key " + key.name + ": the table that it refers to is not here as it was");
-    return false;
-  }
-  Note("foreign key " + key.name + ": NOT VALID until ALTER TABLE … VALIDATE CONSTRAINT has looked at the rows");
-  if (table == nullptr) return true;
-  table->foreign_keys.push_back(key);
-  table->foreign_keys.back().not_valid = true;
-  const ReferenceDescriptor reference{table->id, key.id};
-  RETURN_IF_ERROR(DescriptorWriter(ddl_).ChangeOther(
-      key.parent, [&](TableDescriptor& parent) { parent.referenced_by.push_back(reference); }));
-  return true;
-}
-
-Status TableRestore::AddForeignKeys(const TableDescriptor& source, const TableDescriptor& complete,
-                                    TableDescriptor* table) {
-  for (size_t i = 0; i < source.foreign_keys.size(); ++i) {
-    if (source.foreign_keys[i].parent == source.id) continue;
-    const ForeignKeyDescriptor& key = complete.foreign_keys[i];
-    ASSIGN_OR_RETURN(const bool is_added, AddForeignKey(key, table));
-    if (is_added || table == nullptr) continue;
-    const auto is_its = [&](const CommentId& id) { return id.object == key.id; };
-    RETURN_IF_ERROR(CommentStore(ddl_).ForgetComments(table->id, is_its));
-  }
-  return OkStatus();
-}
-
-Status TableRestore::AddDefaults(const TableDescriptor& source, const TableDescriptor& complete,
-                                 TableDescriptor* table) {
-  for (size_t i = 0; i < source.columns.size(); ++i) {
-    const ColumnDescriptor& column = source.columns[i];
-    if (!AsksOthers(source, column)) continue;
-    bool are_here = true;
-    for (const DescriptorId id : RelationsIn(*column.default_sql)) {
-      const TableDescriptor* const before = backup_.Find(id);
-      if (before != nullptr && before->sequence.owner_table == source.id) continue;
-      ASSIGN_OR_RETURN(const TablePtr now, FindNow(id));
-      are_here = are_here && before != nullptr && now && now->is_sequence() && now->name() == before->name;
-    }
-    if (!are_here) Note("default of column " + column.name + ": the sequence that it asks is not here");
-    else if (table != nullptr) table->columns[i].default_sql = complete.columns[i].default_sql;
-  }
-  return OkStatus();
+  // First, because a sequence lists the partitions whose defaults use it.
+  for (const TableDescriptor& sequence : family_.sequences) RETURN_IF_ERROR(PublishSequence(sequence, copy));
+  for (const TableDescriptor& table : family_.tables) RETURN_IF_ERROR(PublishTable(table, copy));
+  return CopyComments(copy);
 }
 
 Status TableRestore::Complete(const RestoreResult& made) {
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
-  if (command_.dry_run) {
-    RETURN_IF_ERROR(AddForeignKeys(*source, made.complete, nullptr));
-    return AddDefaults(*source, made.complete, nullptr);
-  }
-  ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, made.complete.id));
-  if (!table) return InternalError("the restored table is missing");
-  TableDescriptor after = table->descriptor;
-  RETURN_IF_ERROR(AddForeignKeys(*source, made.complete, &after));
-  RETURN_IF_ERROR(AddDefaults(*source, made.complete, &after));
-  if (wire::Encode(after) == wire::Encode(table->descriptor)) return OkStatus();
-  return DescriptorWriter(ddl_).Replace(table, std::move(after)).status();
+  ASSIGN_OR_RETURN(family_, FamilyOf(backup_, *source));
+  RestoredLinks links(ddl_, backup_, command_, family_, result_);
+  for (size_t i = 0; i < family_.tables.size(); ++i) RETURN_IF_ERROR(links.Add(family_.tables[i], made.complete.at(i)));
+  return OkStatus();
 }
 
 // The table is restored without routines, so those that it uses must still exist.
 Status TableRestore::CheckRoutines(TableDescriptor table) {
-  table.rules.clear();
   std::vector<Oid> used;
   for (const TriggerDescriptor& trigger : table.triggers) used.push_back(trigger.function);
   for (const ColumnDescriptor& column : table.columns) used.push_back(column.type);

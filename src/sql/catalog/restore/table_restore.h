@@ -1,5 +1,5 @@
-// TableRestore: one table of a backup comes back beside what is there, with ids of its own, its indexes, the sequences
-// that its columns own, its policies, rights and comments; or a sequence, or a view where what it reads is. Not
+// TableRestore restores one table into a cluster that is in use. The table gets new ids, and brings its partitions,
+// indexes, sequences, policies, privileges and comments. A sequence or a view is restored in the same way. Not
 // thread-safe.
 #pragma once
 
@@ -15,6 +15,8 @@
 #include "sql/catalog/ddl/ddl_context.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
+#include "sql/catalog/restore/restored_family.h"
+#include "sql/catalog/restore/restored_links.h"
 #include "sql/catalog/restore/restored_rights.h"
 
 namespace orrery::sql {
@@ -31,36 +33,38 @@ class TableRestore {
   Status Complete(const RestoreResult& made);
 
  private:
+  struct Place {
+    std::string schema;
+    std::string name;
+  };
+
+  // Checks what the table uses, and adapts its definitions to this cluster.
+  Status Prepare(TableDescriptor& table, std::map<DescriptorId, DescriptorId>& ids);
   Status CheckRoutines(TableDescriptor table);
   StatusOr<const TableDescriptor*> FindSource() const;
   // What a view reads, by its ids in the backup: the relations of these names here. In use until the end.
-  StatusOr<std::map<DescriptorId, DescriptorId>> FindWhatIsRead(const TableDescriptor& view);
+  Status FindWhatIsRead(const TableDescriptor& view, std::map<DescriptorId, DescriptorId>& ids);
   StatusOr<CatalogReader::Dependency> FindNeed(const DependencyRecord& record, const TableDescriptor& view);
   // Queries refer to the columns that have, here, the names that theirs had in the backup. `ids`: FindWhatIsRead's.
   Status MatchColumns(const std::map<DescriptorId, DescriptorId>& ids, TableDescriptor& relation);
-  // The table, then the sequences of its columns, without what others have to do with them.
-  std::vector<TableDescriptor> FamilyOf(const TableDescriptor& table);
   StatusOr<std::string> ChoosePlace(const TableDescriptor& table, std::string& name);
+  StatusOr<Place> PlacePartition(const TableDescriptor& partition, const Place& root);
+  Status ChoosePlaces();
   // All that goes by roles and names here, for one of the family that has its ids.
   Status Settle(const std::string& schema, TableDescriptor& relation);
   StatusOr<bool> IsTaken(const std::string& schema, const std::string& name);
   Status ChooseNames(const std::string& schema, TableDescriptor& table);
-  Status ChooseSequenceName(const std::string& schema, const TableDescriptor& table, TableDescriptor& sequence);
+  Status ChooseSequenceName(const TableDescriptor& table, TableDescriptor& sequence);
   Status Publish(const TableDescriptor& from, TableDescriptor to);
-  Status CopyComments(const std::vector<TableDescriptor>& family, const Renumbering& copy);
+  Status PublishSequence(const TableDescriptor& source, const Renumbering& copy);
+  Status PublishTable(const TableDescriptor& source, const Renumbering& copy);
+  Status CopyComments(const Renumbering& copy);
 
   void NoteReferences(const TableDescriptor& table);
-  // Under another name, the table is a copy that must neither act on the live tables nor change with them.
-  bool IsCopy() const;
+  bool IsCopy() const { return IsRestoredAsCopy(command_); }
   void DisableTriggers(TableDescriptor& table);
   Status ChooseStatisticsNames(TableDescriptor& table);
   void NotePublications(const TableDescriptor& source, const std::string& schema);
-
-  // False: it cannot come along. `table` is null in a dry run.
-  StatusOr<bool> AddForeignKey(const ForeignKeyDescriptor& key, TableDescriptor* table);
-  Status AddForeignKeys(const TableDescriptor& source, const TableDescriptor& complete, TableDescriptor* table);
-  Status AddDefaults(const TableDescriptor& source, const TableDescriptor& complete, TableDescriptor* table);
-  StatusOr<TablePtr> FindNow(DescriptorId relation);
   void Note(std::string notice) { result_.notices.push_back(std::move(notice)); }
 
   const DdlContext ddl_;
@@ -69,8 +73,11 @@ class TableRestore {
   RestoreResult& result_;
   AccessPtr access_;
   std::optional<RestoredRights> rights_;
-  std::vector<CatalogReader::Dependency> needs_;  // of a view, here
-  std::set<std::string, std::less<>> names_;      // that the family has taken
+  RestoredFamily family_;
+  // Both are by the tables' ids in the backup. So are the needed relations, but their columns have the ids of here.
+  std::map<DescriptorId, Place> places_;
+  std::map<DescriptorId, std::vector<CatalogReader::Dependency>> needs_;
+  std::set<std::pair<std::string, std::string>> names_;  // that the family has taken, with their schemas
 };
 
 }  // namespace orrery::sql
