@@ -20,7 +20,7 @@ class StandbyJob {
         primary_(std::move(primary)),
         record_(std::move(record)) {}
 
-  // Returns only errors. One of them is that somebody else has changed the record.
+  // Returns only errors. One of them is that another task has changed the record.
   Status Run();
 
  private:

@@ -1,5 +1,5 @@
 // RecentWrites remembers the keys that a store's ranges have written lately, so that an export of a short interval
-// need not search for them. It records only while somebody reads. Thread-safe.
+// need not search for them. It records only while it has a reader. Thread-safe.
 //
 // Invariant: a range's list has every version above its floor. It may also have versions that were never committed.
 #pragma once
