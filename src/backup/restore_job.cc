@@ -221,6 +221,7 @@ Status RestoreJob::CopyRows() {
   if (progress_) limit = [this] { return progress_->OwnedUntil(); };
   RestoredRows rows(context_, deps_.database, goes_on ? Before::kSome : Before::kNothing, limit);
   if (progress_) RETURN_IF_ERROR(NoteStorages());
+  LogStep("storage IDs recorded");
   next_note_ = deps_.runtime.clock().MonoNow() + deps_.noted_every;
   for (const kv::Span& span : spans)
     if (span.end > reached) RETURN_IF_ERROR(CopySpan({std::max(span.start, reached), span.end}, rows));
@@ -260,18 +261,42 @@ Status RestoreJob::CopySpan(const kv::Span& span, RestoredRows& rows) {
 
 // ---- how far it is, for whoever goes on
 
-Status RestoreJob::BeginProgress() {
+std::string RestoreJob::Describe(Timestamp to) const {
   RestoreOptions what = options_;  // without secrets, and without what makes no difference to the rows
   what.place = {.address = {.url = options_.place.address.url}, .passphrase = {}};
-  what.to = to_;
+  what.to = to;
   what.verify = true;
   const Manifest& last = chain_.back();
   // Older releases load the rows of a database without translating them, so neither can continue the other's work.
-  const std::string history = " of " + last.cluster_id + " " + std::to_string(last.timeline) +
-                              (options_.to_database.empty() ? "" : " translated");
+  return wire::Encode(what) + " of " + last.cluster_id + " " + std::to_string(last.timeline) +
+         (options_.to_database.empty() ? "" : " translated");
+}
+
+Status RestoreJob::UseInterruptedTime() {
+  if (!options_.to.IsZero() || options_.dry_run) return OkStatus();
+  ASSIGN_OR_RETURN(const auto all, ListUnfinished<UnfinishedRestore>(context_, deps_.database));
+  const std::string command = Describe({});
+  for (const UnfinishedRestore& other : all) {
+    if (other.command != command || other.owner.empty() || other.to == to_) continue;
+    ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(context_, deps_.database, other));
+    StatusOr<std::vector<Manifest>> chain = repository_.FindChain(context_, other.to);
+    if (chain.status().code() == Code::kUnavailable) return chain.status();
+    if (is_abandoned || !chain.ok()) continue;  // its backup may have been deleted
+    chain_ = *std::move(chain);
+    to_ = other.to;
+    made_notices_.push_back("an interrupted restore was resumed, so the data is as of " + ShownTime(to_) +
+                            " although the location has newer data");
+    break;
+  }
+  return OkStatus();
+}
+
+Status RestoreJob::BeginProgress() {
+  UnfinishedRestore wanted{
+      .url = options_.place.address.url, .what = Describe(to_), .command = Describe(options_.to), .to = to_};
   const auto wait = [this] { Tell("waiting for a node that restores the same"); };
-  ASSIGN_OR_RETURN(progress_,
-                   RestoreProgress::Begin(context_, deps_, what.place.address.url, wire::Encode(what) + history, wait));
+  ASSIGN_OR_RETURN(progress_, RestoreProgress::Begin(context_, deps_, std::move(wanted), wait));
+  LogStep("recorded");
   for (const UnfinishedRestore::Storage& storage : progress_->restore().storages)
     command_.storages[storage.from] = storage.to;
   return OkStatus();
@@ -400,7 +425,7 @@ Status RestoreJob::CompleteTable(RestoreChange& change) {
   if (failure.ok()) made_.notices.insert(made_.notices.end(), result.notices.begin(), result.notices.end());
   // Hours of loading do not depend on a table that somebody else uses just now.
   if (!failure.ok())
-    made_.notices.push_back("foreign keys, and defaults of other sequences: " + std::string(failure.message()));
+    made_.notices.push_back("foreign keys, rules, and defaults of other sequences: " + std::string(failure.message()));
   return OkStatus();
 }
 
@@ -419,6 +444,7 @@ Status RestoreJob::Publish(RestoreChange& change) {
   if (!command_.table.empty()) RETURN_IF_ERROR(CompleteTable(change));
   // Last, as others who restore read this record, too.
   RETURN_IF_ERROR(change.Run([&] { return progress_->Finish(context_, change.txn()); }));
+  LogStep("ready to commit");
   return change.Commit();
 }
 
@@ -426,6 +452,7 @@ StatusOr<RestoreReport> RestoreJob::RestoreAll() {
   const bool makes_database = !command_.to_database.empty() && progress_ && progress_->restore().database.empty();
   if (makes_database) RETURN_IF_ERROR(MakeDatabase());
   if (!command_.table.empty()) RETURN_IF_ERROR(ProvideSchema());
+  LogStep("database and schema exist");
   RestoreChange change(context_, deps_);
   return Fill(change);
 }
@@ -433,7 +460,9 @@ StatusOr<RestoreReport> RestoreJob::RestoreAll() {
 StatusOr<RestoreReport> RestoreJob::Fill(RestoreChange& change) {
   RETURN_IF_ERROR(MakeObjects(change));
   if (progress_) change.KeepStorages();
+  LogStep("tables created");
   RETURN_IF_ERROR(CopyRows());
+  LogStep("rows loaded");
   if (options_.verify) RETURN_IF_ERROR(WithWayOut(CheckSource()));
   if (options_.dry_run) {
     if (!command_.table.empty()) RETURN_IF_ERROR(CompleteTable(change));
@@ -441,6 +470,7 @@ StatusOr<RestoreReport> RestoreJob::Fill(RestoreChange& change) {
   }
   if (options_.verify) RETURN_IF_ERROR(WithWayOut(CheckResult(change)));
   RETURN_IF_ERROR(Publish(change));
+  LogStep("committed");
   return Report();
 }
 
@@ -467,6 +497,7 @@ StatusOr<RestoreReport> RestoreJob::Run() {
   const runtime::Clock& clock = deps_.runtime.clock();
   const MonoTime started = clock.MonoNow();
   RETURN_IF_ERROR(FindChain());
+  RETURN_IF_ERROR(UseInterruptedTime());
   RETURN_IF_ERROR(ReadCatalog());
   repository_.SetPatience(kPatience);
   SetCommand();
@@ -507,6 +538,10 @@ void RestoreJob::CountObjects(const std::vector<kv::Span>& spans) {
 void RestoreJob::NoteRead(std::string_view key) {
   for (; objects_read_ < objects_.size() && objects_[objects_read_].first <= key; ++objects_read_)
     shown_.bytes_done += objects_[objects_read_].second;
+}
+
+void RestoreJob::LogStep(std::string_view step) const {
+  if (progress_) deps_.log.Info("a restore has completed a step", {{"step", step}});
 }
 
 void RestoreJob::Tell(std::string phase) {

@@ -37,6 +37,10 @@ class RestoreJob {
   };
 
   Status FindChain();
+  // Identifies the restore of the chain as of `to`, without secrets.
+  std::string Describe(Timestamp to) const;
+  // Without a requested time, an interrupted restore keeps its own, although the archive has advanced since.
+  Status UseInterruptedTime();
   // Whether this cluster's archive knows that nothing was written from its `end` to that moment, and has not told the
   // store yet.
   StatusOr<bool> IsQuietUntil(Timestamp to, Timestamp& end) const;
@@ -77,6 +81,7 @@ class RestoreJob {
   // Everything before `key` has been read.
   void NoteRead(std::string_view key);
   void Tell(std::string phase);
+  void LogStep(std::string_view step) const;
 
   const runtime::Context& context_;
   const ServiceDeps& deps_;

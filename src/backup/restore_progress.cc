@@ -12,7 +12,14 @@ namespace {
 
 using runtime::Context;
 
-constexpr Duration kTakeOverLook = 1s;
+constexpr Duration kTakeOverLook = 250ms;
+// As long as a job's lease, so that the node that adopts the job need not wait again.
+constexpr Duration kRestoreLease = 10s;
+constexpr int kRenewalsPerLease = 5;
+
+Duration LeaseOf(const UnfinishedRestore& restore, const ServiceDeps& deps) {
+  return restore.lease_ns > 0 ? Duration(restore.lease_ns) : deps.lost_after;
+}
 
 StatusOr<bool> IsDatabaseThere(const Context& context, const ServiceDeps& deps, const UnfinishedRestore& restore) {
   ASSIGN_OR_RETURN(const sql::AccessPtr access, deps.catalog.FindAccess(context));
@@ -90,39 +97,43 @@ Status DiscardAbandonedRestores(const Context& context, const ServiceDeps& deps)
 }
 
 StatusOr<std::unique_ptr<RestoreProgress>> RestoreProgress::Begin(const Context& context, const ServiceDeps& deps,
-                                                                  const std::string& url, const std::string& what,
+                                                                  UnfinishedRestore wanted,
                                                                   const std::function<void()>& wait) {
   const Status cleaned = DiscardAbandonedRestores(context, deps);
   if (!cleaned.ok()) deps.log.Warning("what an unfinished restore has left stays for now", {{"cause", cleaned}});
   const std::string number = std::to_string(deps.runtime.random().Next());
-  UnfinishedRestore own;
+  UnfinishedRestore own = std::move(wanted);
   own.name = number;
-  own.url = url;
   own.owner = "restore " + number;
-  own.what = what;
+  own.lease_ns = std::min(deps.lost_after, kRestoreLease).count();
   bool goes_on = false;
   while (!goes_on) {
     ASSIGN_OR_RETURN(const auto all, ListUnfinished<UnfinishedRestore>(context, deps.database));
     const auto same = std::ranges::find_if(
-        all, [&](const UnfinishedRestore& other) { return other.what == what && !other.owner.empty(); });
+        all, [&](const UnfinishedRestore& other) { return other.what == own.what && !other.owner.empty(); });
     if (same == all.end()) break;
-    ASSIGN_OR_RETURN(goes_on, TakeOver(context, deps.database, *same, own.owner, deps.lost_after));
+    ASSIGN_OR_RETURN(goes_on, TakeOver(context, deps.database, *same, own.owner, LeaseOf(*same, deps)));
     if (goes_on) {
       const std::string owner = std::exchange(own, *same).owner;
       own.owner = owner;
-      deps.log.Info("a restore goes on that was interrupted", {{"place", url}});
+      deps.log.Info("a restore goes on that was interrupted", {{"place", own.url}});
       break;
     }
     wait();
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, std::min(kTakeOverLook, deps.lost_after)));
   }
   std::unique_ptr<RestoreProgress> progress(new RestoreProgress(deps, std::move(own)));
-  ASSIGN_OR_RETURN(progress->protection_,
-                   kv::HeldProtection::Begin(context, deps.database, progress->restore_.owner, Timestamp::Max(),
-                                             UnfinishedRestore::kKeptFor, deps.lost_after / 3));
+  ASSIGN_OR_RETURN(
+      progress->protection_,
+      kv::HeldProtection::Begin(context, deps.database, progress->restore_.owner, Timestamp::Max(),
+                                UnfinishedRestore::kKeptFor, LeaseOf(progress->restore_, deps) / kRenewalsPerLease));
   if (goes_on) RETURN_IF_ERROR(progress->ReadReached(context));
   else RETURN_IF_ERROR(NoteBegun(context, deps.database, progress->restore_));
   return progress;
+}
+
+Timestamp RestoreProgress::OwnedUntil() const {
+  return {protection_->renewed_at().wall_ns + LeaseOf(restore_, deps_).count(), 0};
 }
 
 // As far as the portions follow each other: a node that was only slow may have noted one of them once more.

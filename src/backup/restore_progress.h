@@ -16,11 +16,10 @@ namespace orrery::backup {
 
 class RestoreProgress {
  public:
-  // `what` says which restore it is: the same one is taken over, or waited for while its node works. `wait`: called
-  // meanwhile.
+  // `wanted` has `url`, `what`, `command` and `to`. A restore with the same `what` is taken over, or awaited while its
+  // node works; `wait` is called meanwhile.
   static StatusOr<std::unique_ptr<RestoreProgress>> Begin(const runtime::Context& context, const ServiceDeps& deps,
-                                                          const std::string& url, const std::string& what,
-                                                          const std::function<void()>& wait);
+                                                          UnfinishedRestore wanted, const std::function<void()>& wait);
 
   const UnfinishedRestore& restore() const { return restore_; }
   // Every key of the backup before this one is there, and these are the totals of its rows.
@@ -37,7 +36,7 @@ class RestoreProgress {
   // A part of the transaction that makes all of it visible. Aborted: another node has gone on with it.
   Status Finish(const runtime::Context& context, kv::Txn& txn);
   // Until then nobody else goes on with it. What it writes has to be committed before.
-  Timestamp OwnedUntil() const { return {protection_->renewed_at().wall_ns + deps_.lost_after.count(), 0}; }
+  Timestamp OwnedUntil() const;
   // Whoever wants the same goes on from here.
   void Leave() { protection_->Leave(); }
   // It has failed for good, unless it is finished or another node's: nothing stays.

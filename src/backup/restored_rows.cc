@@ -3,12 +3,14 @@
 #include <utility>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/runtime/runtime.h"
 
 namespace orrery::backup {
 
 namespace {
 
 constexpr size_t kWrittenBytes = 4 << 20;  // at once
+constexpr int kLeaseAttemptsMax = 30;
 
 }  // namespace
 
@@ -28,19 +30,31 @@ Status RestoredRows::Write() {
   return loader_->Write(context_, std::move(full));
 }
 
-// Whoever has written some of them before has written the same.
+// A late renewal delays the restore, and one that fails leaves it to be resumed.
+Status RestoredRows::Commit(const runtime::Context& context, kv::Batch& batch) const {
+  for (int attempt = 0; attempt < kLeaseAttemptsMax; ++attempt) {
+    if (!limit_ || database_.Now() < limit_()) {
+      const Status status = kv::RunAloneBefore(context, database_, "restore", batch, limit_);
+      if (kv::GetError<kv::TxnRetryError>(status) == nullptr) return status;
+    }
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+  }
+  return UnavailableError("the restore could not renew its lease");
+}
+
+// An earlier attempt has written the same values.
 Status RestoredRows::WriteBlock(const runtime::Context& context, KvBlock rows) const {
   kv::Batch inserted;
   if (before_ == Before::kNothing) {
     inserted.InsertMany(std::move(rows));
-    return kv::RunAloneBefore(context, database_, "restore", inserted, limit_);
+    return Commit(context, inserted);
   }
   inserted.InsertMany(rows);
-  const Status status = kv::RunAloneBefore(context, database_, "restore", inserted, limit_);
+  const Status status = Commit(context, inserted);
   if (kv::GetError<kv::ConditionFailedError>(status) == nullptr) return status;
   kv::Batch written;
   for (auto row = rows.Begin(); row.Next();) written.Put(row.key(), row.value());
-  return kv::RunAloneBefore(context, database_, "restore", written, limit_);
+  return Commit(context, written);
 }
 
 Status RestoredRows::Flush() {

@@ -25,6 +25,7 @@ class RestoredRows {
 
  private:
   Status Write();
+  Status Commit(const runtime::Context& context, kv::Batch& batch) const;
   Status WriteBlock(const runtime::Context& context, KvBlock rows) const;
 
   const runtime::Context& context_;

@@ -56,6 +56,11 @@ struct UnfinishedRestore {
   DescriptorId database_id;
   std::vector<Storage> storages;  // none: they are not made yet
   DescriptorId schema_id;         // of the schema that was created for a table; none: it existed
+  // Its owners commit nothing this long after their last renewal, so it may then be taken over. Zero, from earlier
+  // releases: ServiceDeps::lost_after.
+  int64_t lease_ns = 0;
+  std::string command;  // as `what`, but with the time that was requested, which may be none
+  Timestamp to;         // the time that is restored
   const std::string& id() const { return name; }
   template <class V>
   void Visit(V& v) {
@@ -67,6 +72,9 @@ struct UnfinishedRestore {
     v(6, database_id);
     v(7, storages);
     v(8, schema_id);
+    v(9, lease_ns);
+    v(10, command);
+    v(11, to);
   }
 };
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""dbctl dr run is killed at each step, and a restoring node at points all over a restore. Each command then runs twice,
-and ends with equal data or with a refusal that changes nothing."""
+"""dbctl dr run and a restoring node are killed after each step. Each command then runs twice, and
+ends with equal data or with a refusal that changes nothing."""
 
 import contextlib
 import subprocess
@@ -9,11 +9,17 @@ import time
 from harness import run as run_module, suite
 from harness.backup_node import BackupNode
 from harness.run import check
+from harness.wire import NotConnected, ServerError, Session
 from harness.zones import ZonedCluster, expect, outcome
 
 CREATE = ("CREATE TABLE t (id int PRIMARY KEY, v text UNIQUE);"
           "INSERT INTO t SELECT g, md5(g::text) FROM generate_series(1, 50000) g")
 TOTALS = "SELECT count(*) || ' ' || sum(hashtext(v || id)) FROM "
+STEP = "a restore has completed a step"
+# The options, the database and name of the restored table, and the refusal of a second restore.
+RESTORES = {"table": (["--table=t", "--as-schema=rescued"], "postgres", "rescued.t", "already exists"),
+            "database": (["--database=postgres", "--as-database=twin"], "twin", "t", "already exists"),
+            "cluster": ([], "postgres", "t", "the cluster is not new")}
 
 
 def killed_recovery(run):
@@ -40,33 +46,62 @@ def killed_recovery(run):
     cluster.stop(1)
 
 
-def killed_restores(run):
-    node, place = BackupNode(run, "node"), f"file://{run.folder}/backups"
-    restore = ["restore", "--from", place, "--table", "t", "--as-table"]
+def kill_after(run, node, words, step):
+    """Kills the node when its log reports that many steps of the restore."""
     with node:
-        node.sql(CREATE)
-        totals = node.sql(TOTALS + "t")
-        node.dbctl("backup", "create", place)
+        tool = node.start_dbctl(*words)
+        run.wait_until(lambda: node.cluster.log(1).count(STEP) >= step, 60, f"step {step} is complete", 0.001)
+    tool.kill()
+    tool.communicate()
+
+
+def repeat_restore(node, words, database, table, totals, refusal):
+    def read():
+        try:
+            with Session(node.cluster.base_port, database=database, timeout=60) as session:
+                return outcome(session, TOTALS + table), outcome(session, "SELECT count(*) FROM orrery.index_faults")
+        except (NotConnected, ServerError) as error:
+            check("does not exist" in str(error), str(error))
+            return "42P01", None
+
+    found = read()[0]
+    check(found in (totals, "42P01"), f"a part of the table is visible: {found}")
+    again = node.start_dbctl(*words)
+    errors = again.communicate(timeout=120)[1]
+    check(again.returncode == 0 or refusal in errors, errors)
+    node.refuses(refusal, *words)
+    check(read() == (totals, "0"), f"the restored table or its index differs: {read()}")
+
+
+def killed_restores(run):
+    """Each step has a node of its own, so that their leases expire at the same time."""
+    source, place = BackupNode(run, "source"), f"file://{run.folder}/backups"
+    with source:
+        source.sql(CREATE)
+        totals = source.sql(TOTALS + "t")
+        source.dbctl("backup", "create", place)
+        source.dbctl("restore", "--from", place, "--table=t", "--as-table=whole")
+        steps = source.cluster.log(1).count(STEP)
+        check(steps >= 7, f"a restore logs only {steps} steps")
+        source.sql("DROP TABLE whole")
+        for kind, (options, *expected) in RESTORES.items():
+            words = ["restore", "--from", place, *options]
+            nodes = [BackupNode(run, f"{kind}{step}") for step in range(steps)]
+            for step, node in enumerate(nodes, 1):
+                kill_after(run, node, words, step)
+            source.dbctl("backup", "create", place, "--incremental")  # the newest time changes, as with an archive
+            with contextlib.ExitStack() as running:
+                for node in nodes:
+                    running.enter_context(node)
+                for node in nodes:
+                    repeat_restore(node, words, *expected[:2], totals, expected[2])
+            run.say(f"restore of a {kind}: {steps} kills")
+    node, words = BackupNode(run, "alone"), ["restore", "--from", place, "--table=t"]
+    kill_after(run, node, words, 4)
+    with node:
         begin = time.monotonic()
-        node.dbctl(*restore, "whole")
-        seconds = time.monotonic() - begin
-    for part in range(5):
-        name = f"t{part}"
-        with node, contextlib.suppress(subprocess.TimeoutExpired):
-            tool = node.start_dbctl(*restore, name)
-            tool.wait(seconds * (part + run.random.random()) / 5)
-        tool.kill()
-        tool.communicate()
-        with node:
-            found = outcome(node.cluster.session(1, 60), TOTALS + name)
-            check(found in (totals, "42P01"), f"a part of the table is visible: {found}")
-            again = node.start_dbctl(*restore, name)
-            errors = again.communicate(timeout=180)[1]
-            check(again.returncode == 0 or "already exists" in errors, errors)
-            node.refuses("already exists", *restore, name)
-            check(node.sql(TOTALS + name) == totals, "the restored table differs")
-            check(node.sql("SELECT count(*) FROM orrery.index_faults") == "0", "an index differs from its table")
-        run.say(f"restore killed in part {part + 1} of 5: {found}")
+        repeat_restore(node, words, "postgres", "t", totals, "already exists")
+        run.say(f"a restore that is repeated immediately has taken {time.monotonic() - begin:.0f} s")
 
 
 def test(run):
