@@ -190,6 +190,17 @@ void Backups::RegisterMetrics(observability::Registry& metrics) {
       failed);
   add(rehearsals_, "orrery_rehearsal_duration_seconds", "Duration of the last successful restore rehearsal.",
       FamilyKind::kGauge, [](const BackupSchedule& schedule) { return double(schedule.duration_ns) / 1e9; });
+  using Counts = jobs::SpanWorkers::Counts;
+  const auto add_count = [&](const char* name, const char* help, uint64_t Counts::*count) {
+    metrics.AddCallbackFamily(name, help, FamilyKind::kCounter, [&workers = jobs_.registry().workers(), count] {
+      std::vector<Sample> samples;
+      for (const auto& [kind, counts] : workers.counts()) samples.push_back({{{"kind", kind}}, double(counts.*count)});
+      return samples;
+    });
+  };
+  add_count("orrery_span_work_bytes_total", "Bytes that this node has processed for large jobs.", &Counts::bytes);
+  add_count("orrery_span_work_failures_total", "Pieces of this node's jobs that failed on another node.",
+            &Counts::failures);
   archive_.RegisterMetrics(metrics, runtime_.clock());
 }
 

@@ -32,7 +32,10 @@ StatusOr<std::vector<Record>> ScanRecords(const runtime::Context& context, kv::D
 }  // namespace
 
 Registry::Registry(const runtime::Context& context, kv::Database& database, RegistryOptions options)
-    : scope_(context.WithCancel()), database_(database), options_(std::move(options)) {}
+    : scope_(context.WithCancel()),
+      database_(database),
+      options_(std::move(options)),
+      workers_(options_.node, database, options_.span_work) {}
 
 void Registry::Start() {
   runtime::Scheduler& scheduler = scope_.context.runtime().scheduler();
@@ -47,6 +50,7 @@ void Registry::Start() {
 
 void Registry::Stop() {
   scope_.Cancel();
+  workers_.Stop(scope_.context);
   if (adopter_) std::exchange(adopter_, nullptr)->Join();
   std::vector<std::unique_ptr<runtime::Task>> tasks;
   {

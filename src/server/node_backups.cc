@@ -24,6 +24,10 @@ void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreRepo
     statistics.NoteChanges(DescriptorId(table.id), {.inserted = table.rows});
 }
 
+void LogFailedNode(observability::Logger& log, NodeId node, const Status& cause) {
+  log.Info("a job continues without a node", {{"node", node.value()}, {"cause", cause}});
+}
+
 }  // namespace
 
 void NodeImpl::RegisterBackupHandlers() {
@@ -51,6 +55,9 @@ void NodeImpl::RegisterBackupHandlers() {
     return wire::Encode(response);
   };
   ServeAdministration(kInheritanceMethod, decide);
+  runtime_.transport().Serve(jobs::kSpanWorkMethod, [this](const Context& c, NodeId from, std::string_view b) {
+    return ready_ ? jobs_->workers().Serve(c, from, b) : StatusOr<std::string>(Unready());
+  });
   runtime_.transport().Serve(
       services::kResolveChangesMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();
@@ -114,9 +121,15 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
     });
   };
   const auto may_downgrade = [this] { return !version_.IsActive(kv::Feature::kOnlineChanges); };
+  const jobs::SpanWorkersOptions span_work{
+      .helpers =
+          [this] { return version_.IsActive(kv::Feature::kSpanWork) ? OtherLiveNodes() : std::vector<NodeId>(); },
+      .ranges = std::bind_front(&NodeImpl::AdministerRanges, this),
+      .on_failed_node = std::bind_front(&LogFailedNode, std::ref(log_)),
+      .shared_bytes_min = options_.store.range_bytes_max / 256};
   jobs_ = std::make_unique<jobs::Registry>(
       context, client_->database(),
-      jobs::RegistryOptions{self_.node, is_strained, options_.store.planted, may_downgrade});
+      jobs::RegistryOptions{self_.node, is_strained, options_.store.planted, may_downgrade, span_work});
   services.jobs = jobs_.get();
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();

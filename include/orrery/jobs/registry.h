@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/jobs/record.h"
+#include "orrery/jobs/span_workers.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/runtime.h"
@@ -25,6 +26,7 @@ struct RegistryOptions {
   kv::PlantedBug planted = kv::PlantedBug::kNone;
   // Whether nodes may still run, or return to, a release that knows no job records. May be empty.
   std::function<bool()> may_downgrade = {};
+  SpanWorkersOptions span_work = {};
 };
 
 class Registry {
@@ -62,6 +64,7 @@ class Registry {
   // The owner obeys within a second. Returns the record afterwards; a job that has ended is unchanged.
   StatusOr<Record> Control(const runtime::Context& context, uint64_t id, Request request);
 
+  SpanWorkers& workers() { return workers_; }
   kv::Database& database() const { return database_; }
   const RegistryOptions& options() const { return options_; }
 
@@ -72,6 +75,7 @@ class Registry {
   const runtime::Context::Cancellable scope_;
   kv::Database& database_;
   const RegistryOptions options_;
+  SpanWorkers workers_;
   std::map<std::string, Resumer> resumers_;
   std::unique_ptr<runtime::Task> adopter_;
 
