@@ -6,19 +6,8 @@
 #include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
-namespace {
 
 using runtime::Context;
-
-class CopyingSink final : public PortionSink {
- public:
-  Status Take(const Context&, const KvBlock& page, Timestamp, KvBlock& out) override {
-    out.AppendBlock(page);
-    return OkStatus();
-  }
-};
-
-}  // namespace
 
 StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const ServiceDeps& deps,
                                                  Repository& repository, const SegmentWork& work) {
@@ -39,10 +28,9 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
                       .versions = kv::ExportedVersions::kAll,
                       .resolved = &resolved};
   exported.start_of = [&](const kv::Span&) { return since; };
-  exported.make_sink = [] { return std::make_unique<CopyingSink>(); };
   bool is_published = true;
   const auto finish = [&]() -> Status {
-    ASSIGN_OR_RETURN(segment.objects, ExportToObjects(context, deps.database, repository, exported));
+    ASSIGN_OR_RETURN(segment.objects, ExportToObjects(context, deps, repository, exported));
     // What others may remove from now on was read.
     bool has_all = true;
     if (deps.planted != PlantedBug::kForgetsProtection) {

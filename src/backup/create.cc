@@ -42,7 +42,7 @@ class Creation {
   Status Publish(const Context& context);
   void AddTables();
   Timestamp StartOf(const kv::Span& piece) const;
-  class CountingSink;
+  Status AddSums(const FinishedPortion& portion);
 
   const ServiceDeps& deps_;
   const CreateOptions& options_;
@@ -58,34 +58,15 @@ class Creation {
   std::vector<RowSum> sums_;  // by relation; guarded while tasks export
 };
 
-class Creation::CountingSink final : public PortionSink {
- public:
-  explicit CountingSink(Creation& creation)
-      : creation_(creation), counter_(creation.deps_.database, creation.relations_) {}
-  Status Take(const Context& context, const KvBlock& page, Timestamp from, KvBlock& out) override {
-    return counter_.Take(context, page, from, out);
+Status Creation::AddSums(const FinishedPortion& portion) {
+  const runtime::MutexLock lock(mutex_);
+  for (const TableTotals& sum : portion.sums) {
+    const auto relation = std::ranges::find(relations_, DescriptorId(sum.id), &StoredRelation::id);
+    if (relation == relations_.end()) return DataLossError("a part of the backup has rows of an unknown table");
+    sums_[size_t(relation - relations_.begin())].Add({sum.rows, sum.checksum});
   }
-  Status Finish(const Context& context, const Portion& portion, const std::vector<DataObject>& objects) override {
-    FinishedPortion finished{.spans = portion, .objects = objects, .sums = {}};
-    const std::vector<RowSum> sums = counter_.TakeSums();
-    {
-      const runtime::MutexLock lock(creation_.mutex_);
-      for (size_t i = 0; i < sums.size(); ++i) {
-        if (sums[i].rows == 0 && sums[i].checksum == 0) continue;
-        creation_.sums_[i].Add(sums[i]);
-        finished.sums.push_back(
-            {.id = creation_.relations_[i].id.value(), .rows = sums[i].rows, .checksum = sums[i].checksum});
-      }
-    }
-    // What is not noted would be read again.
-    (void)NotePortion(context, creation_.deps_.database, creation_.manifest_.id, finished).ok();
-    return OkStatus();
-  }
-
- private:
-  Creation& creation_;
-  RowCounter counter_;
-};
+  return OkStatus();
+}
 
 Status Creation::WaitUntilPast(const Context& context, Timestamp to) {
   const Duration left = Duration(to.wall_ns - deps_.database.Now().wall_ns) + ExportDelay(deps_);
@@ -154,8 +135,13 @@ Status Creation::Export(const Context& context, kv::HeldProtection& protection) 
   ExportWork work{.manifest_id = manifest_.id, .spans = rest_, .to = manifest_.to, .observer = observer_};
   work.has_objects_between = !manifest_.objects.empty();
   work.start_of = [this](const kv::Span& piece) { return StartOf(piece); };
-  work.make_sink = [this] { return std::make_unique<CountingSink>(*this); };
-  ASSIGN_OR_RETURN(std::vector<DataObject> objects, ExportToObjects(context, deps_.database, repository_, work));
+  work.relations = &relations_;
+  work.place = &options_.place;
+  work.on_finished = [this](const Context& c, const FinishedPortion& portion) {
+    (void)NotePortion(c, deps_.database, manifest_.id, portion).ok();  // what is not recorded would be read again
+    return AddSums(portion);
+  };
+  ASSIGN_OR_RETURN(std::vector<DataObject> objects, ExportToObjects(context, deps_, repository_, work));
   std::ranges::move(objects, std::back_inserter(manifest_.objects));
   std::ranges::sort(manifest_.objects, {}, [](const DataObject& object) { return object.span.start; });
   RETURN_IF_ERROR(protection.Check(context));
@@ -197,18 +183,12 @@ Status Creation::Run(const Context& context, const Manifest* parent, kv::HeldPro
 
 // What the lost node has written counts as if this one had.
 Status Creation::TakeFinished(const Context& context) {
-  ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps_.database, manifest_.id));
+  ASSIGN_OR_RETURN(std::vector<FinishedPortion> portions, ReadPortions(context, deps_.database, manifest_.id));
   std::vector<kv::Span> finished;
-  for (const FinishedPortion& portion : portions) {
-    // A node that was only slow has divided the same spans by other range boundaries. No row may count twice.
-    if (WithoutSpans(portion.spans, finished) != WithoutSpans(portion.spans, {})) continue;
+  for (const FinishedPortion& portion : WithoutOverlaps(std::move(portions))) {
     std::ranges::copy(portion.spans, std::back_inserter(finished));
     std::ranges::copy(portion.objects, std::back_inserter(manifest_.objects));
-    for (const TableTotals& sum : portion.sums) {
-      const auto relation = std::ranges::find(relations_, DescriptorId(sum.id), &StoredRelation::id);
-      if (relation == relations_.end()) return DataLossError("an unfinished backup has rows of an unknown table");
-      sums_[size_t(relation - relations_.begin())].Add({sum.rows, sum.checksum});
-    }
+    RETURN_IF_ERROR(AddSums(portion));
   }
   rest_ = WithoutSpans(manifest_.spans, std::move(finished));
   return OkStatus();

@@ -4,8 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "backup/extent.h"
+#include "backup/row_counter.h"
 #include "orrery/backup/objects.h"
+#include "orrery/base/wire.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::backup {
@@ -13,126 +14,136 @@ namespace {
 
 using runtime::Context;
 
-constexpr size_t kTasksMax = 4;
-constexpr size_t kPortionsPerTask = 8;  // so that all tasks end together
-constexpr size_t kPortionRangesMax = 256;
+constexpr size_t kExportTasks = 4;
 
-class Exporter {
- public:
-  Exporter(kv::Database& database, Repository& repository, const ExportWork& work)
-      : database_(database), repository_(repository), work_(work) {}
-
-  StatusOr<std::vector<DataObject>> Run(const Context& context) {
-    RETURN_IF_ERROR(CutIntoPortions(context));
-    runtime::TaskGroup tasks(context, "export");
-    for (size_t i = 0; i < std::min(kTasksMax, portions_.size()); ++i) {
-      tasks.Spawn({}, [this](const Context& task) { return ExportPortions(task); });
+// The payload of a piece (docs/formats/admin_messages.md).
+struct ExportSpec {
+  struct Part {
+    kv::Span span;
+    Timestamp from;
+    template <class V>
+    void Visit(V& v) {
+      v(1, span);
+      v(2, from);
     }
-    RETURN_IF_ERROR(tasks.Join());
-    std::ranges::sort(objects_, {}, [](const DataObject& object) { return object.span.start; });
-    return std::move(objects_);
+  };
+  std::string manifest_id;
+  std::vector<Part> parts;
+  Timestamp to;
+  kv::ExportedVersions versions = kv::ExportedVersions::kNewest;
+  std::vector<StoredRelation> relations;
+  bool has_objects_between = false;
+  int64_t checkpoint_ns = 0;
+  Place place;
+  DataObject witness;  // an object that the coordinator has just written
+  template <class V>
+  void Visit(V& v) {
+    v(1, manifest_id);
+    v(2, parts);
+    v(3, to);
+    v(4, versions);
+    v(5, relations);
+    v(6, has_objects_between);
+    v(7, checkpoint_ns);
+    v(8, place);
+    v(9, witness);
+  }
+};
+
+// Exports one piece. Its results are FinishedPortions without spans.
+class PieceExport {
+ public:
+  PieceExport(const Context& context, kv::Database& database, Repository& repository, const ExportSpec& spec,
+              jobs::SpanAttempt& attempt)
+      : context_(context),
+        repository_(repository),
+        spec_(spec),
+        attempt_(attempt),
+        counter_(database, spec.relations) {}
+
+  StatusOr<std::string> Run(const kv::ResolvedInterval& source) {
+    std::string_view reached;
+    for (const ExportSpec::Part& part : spec_.parts) {
+      const kv::Span& span = part.span;
+      if (std::exchange(reached, span.end) != span.start && spec_.has_objects_between) RETURN_IF_ERROR(Write());
+      RETURN_IF_ERROR(ExportAll(context_, source, span, {.from = part.from, .to = spec_.to, .versions = spec_.versions},
+                                [&](const KvBlock& page) { return Take(page, part.from); }));
+    }
+    RETURN_IF_ERROR(Write());
+    return TakeResult();
   }
 
  private:
-  Status CutIntoPortions(const Context& context);
-  Status ExportPortions(const Context& context);
-  Status ExportPortion(const Context& context, const Portion& portion, PortionSink& sink);
-  Status Write(const Context& context, KvBlock& versions, std::vector<DataObject>& objects);
-  void Tell(uint64_t bytes);
+  MonoTime Now() const { return context_.runtime().clock().MonoNow(); }
 
-  kv::Database& database_;
+  Status Take(const KvBlock& page, Timestamp from) {
+    RETURN_IF_ERROR(counter_.Take(context_, page, from, versions_));
+    RETURN_IF_ERROR(attempt_.Report(context_, {.bytes = page.bytes(), .rows = page.count()}));
+    if (versions_.bytes() < kObjectBytes) return OkStatus();
+    RETURN_IF_ERROR(Write());
+    if (Now() - checkpoint_at_ < Duration(spec_.checkpoint_ns)) return OkStatus();
+    checkpoint_at_ = Now();
+    std::string end = objects_.back().span.end;
+    return attempt_.Checkpoint(context_, std::move(end), TakeResult());
+  }
+
+  Status Write() {
+    auto version = versions_.Begin();
+    if (!version.Next()) return OkStatus();
+    kv::Span span = {std::string(version.key()), ""};
+    std::string_view last = version.key();
+    while (version.Next()) last = version.key();
+    span.end = std::string(last) + '\0';
+    ASSIGN_OR_RETURN(DataObject object, repository_.Write(context_, spec_.manifest_id, span, versions_));
+    versions_.Clear();
+    objects_.push_back(std::move(object));
+    return OkStatus();
+  }
+
+  std::string TakeResult() {
+    FinishedPortion portion{.objects = std::exchange(objects_, {})};
+    const std::vector<RowSum> sums = counter_.TakeSums();
+    for (size_t i = 0; i < sums.size(); ++i) {
+      if (sums[i].rows != 0 || sums[i].checksum != 0)
+        portion.sums.push_back(
+            {.id = spec_.relations[i].id.value(), .rows = sums[i].rows, .checksum = sums[i].checksum});
+    }
+    return wire::Encode(portion);
+  }
+
+  const Context& context_;
   Repository& repository_;
-  const ExportWork& work_;
-  std::vector<Portion> portions_;
-  runtime::Mutex mutex_{"backup_exporter"};
-  size_t next_portion_ ABSL_GUARDED_BY(mutex_) = 0;
-  Progress progress_ ABSL_GUARDED_BY(mutex_) = {.phase = "reading"};
-  std::vector<DataObject> objects_;  // guarded while tasks run
+  const ExportSpec& spec_;
+  jobs::SpanAttempt& attempt_;
+  RowCounter counter_;
+  KvBlock versions_;
+  std::vector<DataObject> objects_;  // since the last checkpoint
+  MonoTime checkpoint_at_ = Now();
 };
 
-Status Exporter::CutIntoPortions(const Context& context) {
-  Portion pieces;
-  for (const kv::Span& span : work_.spans) {
-    ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, span));
-    std::string start = span.start;
-    for (const kv::RangeDescriptor& range : ranges) {
-      std::string end = std::min(range.end, span.end);
-      if (end <= start) continue;
-      pieces.push_back({start, end});
-      start = std::move(end);
-    }
-    if (start < span.end) pieces.push_back({start, span.end});  // ranges split and merge meanwhile
-  }
-  const size_t size = std::clamp<size_t>(pieces.size() / (kTasksMax * kPortionsPerTask), 1, kPortionRangesMax);
-  for (size_t i = 0; i < pieces.size(); i += size) {
-    portions_.emplace_back(pieces.begin() + ptrdiff_t(i),
-                           pieces.begin() + ptrdiff_t(std::min(pieces.size(), i + size)));
-  }
-  return OkStatus();
+ExportSpec SpecOf(const ServiceDeps& deps, const ExportWork& work, const std::vector<kv::Span>& spans) {
+  ExportSpec spec{.manifest_id = work.manifest_id,
+                  .to = work.to,
+                  .versions = work.versions,
+                  .has_objects_between = work.has_objects_between,
+                  .checkpoint_ns = deps.noted_every.count()};
+  for (const kv::Span& span : spans) spec.parts.push_back({span, work.start_of(span)});
+  if (work.relations == nullptr) return spec;
+  const kv::Span all{spans.front().start, spans.back().end};
+  std::ranges::copy_if(*work.relations, std::back_inserter(spec.relations),
+                       [&](const StoredRelation& relation) { return relation.storage.Overlaps(all); });
+  return spec;
 }
 
-Status Exporter::ExportPortions(const Context& context) {
-  const auto sink = work_.make_sink();
-  while (true) {
-    size_t mine = 0;
-    {
-      runtime::MutexLock lock(mutex_);
-      if (next_portion_ >= portions_.size()) return OkStatus();
-      mine = next_portion_++;
-    }
-    const Status status = ExportPortion(context, portions_[mine], *sink);
-    if (status.ok()) continue;
-    runtime::MutexLock lock(mutex_);
-    next_portion_ = portions_.size();  // the others need not go on
-    return status;
-  }
-}
-
-Status Exporter::ExportPortion(const Context& context, const Portion& portion, PortionSink& sink) {
-  KvBlock versions;
-  std::vector<DataObject> objects;
-  std::string_view reached;
-  const kv::ResolvedInterval from_ranges(database_);
-  for (const kv::Span& piece : portion) {
-    if (std::exchange(reached, piece.end) != piece.start && work_.has_objects_between)
-      RETURN_IF_ERROR(Write(context, versions, objects));
-    const Timestamp from = work_.start_of(piece);
-    const kv::ExportOptions options = {.from = from, .to = work_.to, .versions = work_.versions};
-    RETURN_IF_ERROR(ExportAll(context, work_.resolved != nullptr ? *work_.resolved : from_ranges, piece, options,
-                              [&](const KvBlock& page) -> Status {
-                                RETURN_IF_ERROR(sink.Take(context, page, from, versions));
-                                Tell(page.bytes());
-                                return versions.bytes() < kObjectBytes ? OkStatus() : Write(context, versions, objects);
-                              }));
-  }
-  RETURN_IF_ERROR(Write(context, versions, objects));
-  RETURN_IF_ERROR(sink.Finish(context, portion, objects));
-  const runtime::MutexLock lock(mutex_);
-  std::ranges::move(objects, std::back_inserter(objects_));
-  return OkStatus();
-}
-
-Status Exporter::Write(const Context& context, KvBlock& versions, std::vector<DataObject>& objects) {
-  auto version = versions.Begin();
-  if (!version.Next()) return OkStatus();
-  kv::Span span = {std::string(version.key()), ""};
-  std::string_view last = version.key();
-  while (version.Next()) last = version.key();
-  span.end = std::string(last) + '\0';
-  ASSIGN_OR_RETURN(DataObject object, repository_.Write(context, work_.manifest_id, span, versions));
-  versions.Clear();
-  objects.push_back(std::move(object));
-  return OkStatus();
-}
-
-void Exporter::Tell(uint64_t bytes) {
-  Progress progress;
-  {
-    runtime::MutexLock lock(mutex_);
-    progress_.bytes_done += bytes;
-    progress = progress_;
-  }
-  if (work_.observer) work_.observer(progress);
+// The same URL may be another directory or service on another node, where a write would succeed and be lost. Only a
+// node that can read this new object may write. It also learns the salt from it.
+StatusOr<DataObject> WriteWitness(const Context& context, Repository& repository, const std::string& manifest_id) {
+  const std::string key = "witness " + std::to_string(context.runtime().random().Next());
+  std::string deletion;
+  kv::AppendExportedVersion(deletion, {.ts = {1, 0}});
+  KvBlock block;
+  block.Append(key, deletion);
+  return repository.Write(context, manifest_id, {key, key + '\0'}, block);
 }
 
 }  // namespace
@@ -146,9 +157,54 @@ std::vector<kv::Span> WithoutUnchanged(const Context& context, const ServiceDeps
   return WithoutSpans(spans, unchanged);
 }
 
-StatusOr<std::vector<DataObject>> ExportToObjects(const Context& context, kv::Database& database,
+StatusOr<std::vector<DataObject>> ExportToObjects(const Context& context, const ServiceDeps& deps,
                                                   Repository& repository, const ExportWork& work) {
-  return Exporter(database, repository, work).Run(context);
+  const jobs::SpanCoordinator coordinator(deps.database, work.place != nullptr ? deps.workers : nullptr);
+  jobs::SpanWork shared{.kind = std::string(kExportWork), .tasks_per_node = kExportTasks};
+  ASSIGN_OR_RETURN(shared.pieces, coordinator.Divide(context, WithoutSpans(work.spans, {})));
+  DataObject witness;
+  if (jobs::IsShared(shared.pieces)) {
+    ASSIGN_OR_RETURN(witness, WriteWitness(context, repository, work.manifest_id));
+  }
+  const kv::ResolvedInterval from_ranges(deps.database);
+  shared.run_here = [&](const Context& c, jobs::SpanAttempt& attempt) {
+    const ExportSpec spec = SpecOf(deps, work, attempt.spans());
+    return PieceExport(c, deps.database, repository, spec, attempt)
+        .Run(work.resolved != nullptr ? *work.resolved : from_ranges);
+  };
+  shared.describe = [&](const Context&, const std::vector<kv::Span>& spans) -> StatusOr<std::string> {
+    ExportSpec spec = SpecOf(deps, work, spans);
+    spec.place = *work.place;
+    spec.witness = witness;
+    return wire::Encode(spec);
+  };
+  runtime::Mutex mutex{"backup_exporter"};
+  std::vector<DataObject> objects;
+  shared.finish = [&](const Context& c, const std::vector<kv::Span>& spans, std::string_view result) -> Status {
+    FinishedPortion portion;
+    RETURN_IF_ERROR(wire::Decode(result, portion));
+    portion.spans = spans;
+    if (work.on_finished) RETURN_IF_ERROR(work.on_finished(c, portion));
+    const runtime::MutexLock lock(mutex);
+    std::ranges::move(portion.objects, std::back_inserter(objects));
+    return OkStatus();
+  };
+  shared.observe = [&](jobs::SpanProgress done) {
+    if (work.observer) work.observer({.phase = "reading", .bytes_done = done.bytes});
+  };
+  RETURN_IF_ERROR(coordinator.Run(context, shared));
+  std::ranges::stable_sort(objects, {}, [](const DataObject& object) { return object.span.start; });
+  return objects;
+}
+
+StatusOr<std::string> ServeExport(const Context& context, kv::Database& database, std::string_view payload,
+                                  jobs::SpanAttempt& attempt) {
+  ExportSpec spec;
+  RETURN_IF_ERROR(wire::Decode(payload, spec));
+  if (!IsManifestId(spec.manifest_id)) return InvalidArgumentError("a part of a backup has no valid ID");
+  ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, spec.place));
+  RETURN_IF_ERROR(repository->Read(context, spec.witness).status().Annotate("the node does not share the location"));
+  return PieceExport(context, database, *repository, spec, attempt).Run(kv::ResolvedInterval(database));
 }
 
 }  // namespace orrery::backup

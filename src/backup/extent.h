@@ -22,6 +22,14 @@ struct StoredRelation {
   bool is_temporary = false;
   bool has_buckets = false;
   std::vector<DescriptorId> members;  // the sequences of its columns, and its partitions
+  // What a RowCounter needs.
+  template <class V>
+  void Visit(V& v) {
+    v(1, id);
+    v(2, storage);
+    v(3, row_prefix);
+    v(4, is_temporary);
+  }
 };
 
 // Every version of the span in the interval, page by page.

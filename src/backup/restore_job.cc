@@ -17,8 +17,7 @@ namespace orrery::backup {
 
 namespace {
 
-constexpr size_t kRestoreBlockBytes = 4 << 20;  // of rows that are read at once
-constexpr size_t kSchemaNameBytesMax = 63;      // SQL truncates a longer name, and could not refer to the schema
+constexpr size_t kSchemaNameBytesMax = 63;  // SQL truncates a longer name, and could not refer to the schema
 // Once it has begun to read, an outage of the store does not end it: it goes on where it was.
 constexpr Duration kPatience = std::chrono::minutes(30);
 
@@ -178,11 +177,9 @@ Status RestoreJob::MakeObjects(RestoreChange& change) {
     made_ = {};
     return change.catalog().Restore(context_, command_, made_);
   }));
-  for (const sql::RestoredStorage& storage : made_.storages)
-    copies_.push_back(
-        {storage, StorageTotals(*storage.table), StorageTotals(*storage.table), StorageTotals(*storage.table)});
+  for (const sql::RestoredStorage& storage : made_.storages) copies_.emplace_back(storage);
   std::sort(copies_.begin(), copies_.end(),
-            [](const Copy& a, const Copy& b) { return a.storage.from_prefix < b.storage.from_prefix; });
+            [](const StorageCopy& a, const StorageCopy& b) { return a.storage.from_prefix < b.storage.from_prefix; });
   return OkStatus();
 }
 
@@ -200,7 +197,7 @@ bool RestoreJob::IsSteppedOver(const kv::Span& gap) const {
 // Neighbours in one go, as small storages share objects.
 std::vector<kv::Span> RestoreJob::SpansToRead() const {
   std::vector<kv::Span> out;
-  for (const Copy& copy : copies_) {
+  for (const StorageCopy& copy : copies_) {
     const std::string& prefix = copy.storage.from_prefix;
     if (out.empty() || (!IsWholeCluster() && IsSteppedOver({out.back().end, prefix}))) out.push_back({prefix, {}});
     out.back().end = ordered::PrefixEnd(prefix);
@@ -210,53 +207,24 @@ std::vector<kv::Span> RestoreJob::SpansToRead() const {
 
 Status RestoreJob::CopyRows() {
   const std::vector<kv::Span> spans = SpansToRead();
-  for (const Copy& copy : copies_)
+  for (const StorageCopy& copy : copies_)
     RETURN_IF_ERROR(CheckCovered({copy.storage.from_prefix, ordered::PrefixEnd(copy.storage.from_prefix)}));
-  CountObjects(spans);
-  const std::string reached = progress_ ? progress_->reached() : "";
-  if (!reached.empty()) NoteRead(reached);
-  using Before = RestoredRows::Before;
-  const bool goes_on = progress_ && !progress_->restore().storages.empty();
-  kv::CommitLimit limit;
-  if (progress_) limit = [this] { return progress_->OwnedUntil(); };
-  RestoredRows rows(context_, deps_.database, goes_on ? Before::kSome : Before::kNothing, limit);
   if (progress_) RETURN_IF_ERROR(NoteStorages());
   LogStep("storage IDs recorded");
-  next_note_ = deps_.runtime.clock().MonoNow() + deps_.noted_every;
-  for (const kv::Span& span : spans)
-    if (span.end > reached) RETURN_IF_ERROR(CopySpan({std::max(span.start, reached), span.end}, rows));
-  RETURN_IF_ERROR(rows.Flush());
-  NoteRead(kv::kMaxKey);
-  return OkStatus();
-}
-
-Status RestoreJob::CopySpan(const kv::Span& span, RestoredRows& rows) {
-  const std::unique_ptr<ChainReader> reader = ChainReader::Create(repository_, chain_, span, to_);
-  auto copy = copies_.begin();
-  std::string key;
-  const sql::RowTranslator::Emit write = [&](std::string_view in_table, std::string_view value) {
-    if (copy->storage.translator) copy->translated.Add(in_table, value);
-    return rows.Append(key.assign(copy->storage.to_prefix).append(in_table), value);
-  };
-  while (true) {
-    Tell(std::string(options_.dry_run ? "reading" : "loading") + " table " + NameOf(*copy->storage.table));
-    ASSIGN_OR_RETURN(const KvBlock block, reader->Next(context_));
-    if (block.empty()) return OkStatus();
-    auto row = block.Begin();
-    while (row.Next()) {
-      while (std::next(copy) != copies_.end() && row.key() >= std::next(copy)->storage.from_prefix) ++copy;
-      const std::string& from = copy->storage.from_prefix;
-      if (!row.key().starts_with(from)) continue;  // of a table that is gone, or temporary
-      const std::string_view in_table = row.key().substr(from.size());
-      if (!copy->totals.Add(in_table, row.value()) || options_.dry_run) continue;
-      const auto& translator = copy->storage.translator;
-      RETURN_IF_ERROR(translator ? translator->Add(in_table, row.value(), write) : write(in_table, row.value()));
+  const auto is_table = [](const StorageCopy& copy) { return !copy.storage.table->is_sequence(); };
+  const auto tables = std::ranges::count_if(copies_, is_table);
+  const std::string phase = (options_.dry_run ? "reading " : "loading ") +
+                            (tables == 1 ? "table " + NameOf(*std::ranges::find_if(copies_, is_table)->storage.table)
+                                         : std::to_string(tables) + " tables");
+  runtime::Mutex mutex{"restore_progress"};
+  return Rows().Load(spans, progress_.get(), [&](Progress progress) {
+    progress.phase = phase;
+    {
+      const runtime::MutexLock lock(mutex);
+      if (progress.bytes_done >= shown_.bytes_done) shown_ = progress;
     }
-    if (row.malformed()) return DataLossError("rows of the backup: malformed block");
-    NoteRead(row.key());
-    if (copy->storage.translator && !copy->storage.translator->is_resumable()) continue;
-    if (progress_ && deps_.runtime.clock().MonoNow() >= next_note_) RETURN_IF_ERROR(NoteProgress(row.key(), rows));
-  }
+    if (observer_) observer_(progress);
+  });
 }
 
 // ---- how far it is, for whoever goes on
@@ -303,44 +271,10 @@ Status RestoreJob::BeginProgress() {
 }
 
 Status RestoreJob::NoteStorages() {
-  RETURN_IF_ERROR(TakeFormerTotals());
   std::vector<UnfinishedRestore::Storage> storages;
   storages.reserve(copies_.size());
-  for (const Copy& copy : copies_) storages.push_back({copy.storage.from_storage, copy.storage.to_storage});
+  for (const StorageCopy& copy : copies_) storages.push_back({copy.storage.from_storage, copy.storage.to_storage});
   return progress_->NoteStorages(context_, std::move(storages));
-}
-
-Status RestoreJob::TakeFormerTotals() {
-  for (const TableTotals& sum : progress_->sums()) {
-    const auto copy = std::find_if(copies_.begin(), copies_.end(),
-                                   [&](const Copy& each) { return each.storage.from_storage == DescriptorId(sum.id); });
-    const bool is_known = copy != copies_.end() && copy->totals.AddCounted(sum.name, sum.rows, sum.checksum) &&
-                          copy->noted.AddCounted(sum.name, sum.rows, sum.checksum);
-    if (!is_known) return DataLossError("an unfinished restore has rows of an unknown table");
-  }
-  return OkStatus();
-}
-
-Status RestoreJob::NoteProgress(std::string_view key, RestoredRows& rows) {
-  RETURN_IF_ERROR(rows.Flush());
-  std::vector<TableTotals> sums;
-  for (Copy& copy : copies_) {
-    for (size_t i = 0; i < copy.totals.indexes().size(); ++i) {
-      const StorageTotals::OfIndex& all = copy.totals.indexes()[i];
-      const StorageTotals::OfIndex& before = copy.noted.indexes()[i];
-      if (all == before) continue;
-      sums.push_back({.id = copy.storage.from_storage.value(),
-                      .database = {},
-                      .schema = {},
-                      .name = all.prefix,
-                      .rows = all.count - before.count,
-                      .checksum = all.checksum - before.checksum});
-    }
-    copy.noted = copy.totals;
-  }
-  RETURN_IF_ERROR(progress_->NoteLoaded(context_, std::string(key) + '\0', std::move(sums)));
-  next_note_ = deps_.runtime.clock().MonoNow() + deps_.noted_every;
-  return OkStatus();
 }
 
 // What has stopped it may pass: another try can go on.
@@ -354,14 +288,14 @@ Status RestoreJob::CheckSource() const {
   const Manifest* known = nullptr;
   for (const Manifest& manifest : chain_)
     if (manifest.to == to_ && !manifest.tables.empty()) known = &manifest;
-  for (const Copy& copy : copies_) {
+  for (const StorageCopy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;
-    RETURN_IF_ERROR(CheckEntryCounts(table, copy.totals));
+    RETURN_IF_ERROR(CheckEntryCounts(table, copy.read));
     if (known == nullptr || table.is_sequence()) continue;
     const auto is_it = [&](const TableTotals& totals) { return totals.id == copy.storage.from.value(); };
     const auto totals = std::find_if(known->tables.begin(), known->tables.end(), is_it);
     if (totals == known->tables.end()) continue;
-    const StorageTotals::OfIndex& rows = copy.totals.rows();
+    const StorageTotals::OfIndex& rows = copy.read.rows();
     if (totals->rows == rows.count && totals->checksum == rows.checksum) continue;
     return DataLossError("table " + NameOf(table) + " was backed up with " + Counted(totals->rows) + ", and " +
                          Counted(rows.count) + (totals->rows == rows.count ? " of other values" : "") +
@@ -370,35 +304,21 @@ Status RestoreJob::CheckSource() const {
   return OkStatus();
 }
 
-StatusOr<StorageTotals> RestoreJob::ReadResult(const sql::RestoredStorage& storage) const {
-  StorageTotals totals(*storage.table);
-  std::optional<kv::Span> rest = kv::Span{storage.to_prefix, ordered::PrefixEnd(storage.to_prefix)};
-  while (rest) {
-    kv::Batch read;
-    read.Scan(*rest);
-    read.max_bytes = kRestoreBlockBytes;
-    RETURN_IF_ERROR(deps_.database.Read(context_, read));
-    const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
-    for (auto row = page.rows.Begin(); row.Next();) {
-      if (totals.Add(row.key().substr(storage.to_prefix.size()), row.value())) continue;
-      return InternalError("restored rows belong to no table or index");
-    }
-    rest = page.resume;
-  }
-  return totals;
-}
-
 Status RestoreJob::CheckResult(RestoreChange& change) {
-  for (const Copy& copy : copies_) {
+  Tell("checking rows");
+  RETURN_IF_ERROR(Rows().ReadBack([this] {
+    if (observer_) observer_(shown_);
+  }));
+  for (const StorageCopy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;
     Tell("checking table " + NameOf(table));
-    ASSIGN_OR_RETURN(const StorageTotals result, ReadResult(copy.storage));
+    const StorageTotals& result = copy.stored;
     // The checksums of the rows that an earlier attempt has translated are not known.
     const auto has_all = [&](const StorageTotals& totals) {
       constexpr auto kCount = &StorageTotals::OfIndex::count;
-      return std::ranges::equal(totals.indexes(), copy.totals.indexes(), {}, kCount, kCount);
+      return std::ranges::equal(totals.indexes(), copy.read.indexes(), {}, kCount, kCount);
     };
-    const StorageTotals& written = copy.storage.translator ? copy.translated : copy.totals;
+    const StorageTotals& written = copy.storage.translator ? copy.translated : copy.read;
     if (has_all(written) ? result.indexes() != written.indexes() : !has_all(result))
       return DataLossError("table " + NameOf(table) + " differs after the restore from what was read from the backup");
     if (!deps_.check_table) continue;
@@ -432,8 +352,8 @@ Status RestoreJob::CompleteTable(RestoreChange& change) {
 Status RestoreJob::Publish(RestoreChange& change) {
   Tell("publishing");
   RETURN_IF_ERROR(change.Run([&]() -> Status {  // a statement that begins now sees all rows, and commits above them
-    for (const Copy& copy : copies_) {
-      if (copy.totals.rows().count == 0 || copy.storage.table->is_sequence()) continue;
+    for (const StorageCopy& copy : copies_) {
+      if (copy.read.rows().count == 0 || copy.storage.table->is_sequence()) continue;
       RETURN_IF_ERROR(change.catalog().NoteRowsBeside(context_, *copy.storage.table));
     }
     if (!IsWholeCluster()) return OkStatus();
@@ -479,10 +399,10 @@ RestoreReport RestoreJob::Report() {
   for (const std::string& notice : made_.notices)  // both steps of a database's restore may have found it
     if (std::ranges::count(report.notices, notice) == 0) report.notices.push_back(notice);
   for (const Manifest& manifest : chain_) report.manifests.push_back(manifest.id);
-  for (const Copy& copy : copies_) {
+  for (const StorageCopy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;
     if (table.is_sequence()) continue;
-    const StorageTotals::OfIndex& rows = copy.totals.rows();
+    const StorageTotals::OfIndex& rows = copy.read.rows();
     report.tables.push_back({.id = table.id().value(),
                              .database = copy.storage.database,
                              .schema = table.schema_name,
@@ -521,24 +441,6 @@ StatusOr<RestoreReport> RestoreJob::Run() {
 }
 
 // ---- progress
-
-// By whole objects, as nobody knows how long they are once they are unpacked.
-void RestoreJob::CountObjects(const std::vector<kv::Span>& spans) {
-  for (const Manifest& manifest : chain_) {
-    for (const DataObject& object : manifest.objects) {
-      const auto overlaps = [&](const kv::Span& span) { return span.Overlaps(object.span); };
-      if (std::none_of(spans.begin(), spans.end(), overlaps)) continue;
-      objects_.emplace_back(object.span.end, object.bytes);
-      shown_.bytes_total += object.bytes;
-    }
-  }
-  std::sort(objects_.begin(), objects_.end());
-}
-
-void RestoreJob::NoteRead(std::string_view key) {
-  for (; objects_read_ < objects_.size() && objects_[objects_read_].first <= key; ++objects_read_)
-    shown_.bytes_done += objects_[objects_read_].second;
-}
 
 void RestoreJob::LogStep(std::string_view step) const {
   if (progress_) deps_.log.Info("a restore has completed a step", {{"step", step}});

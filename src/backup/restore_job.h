@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "backup/restore_progress.h"
-#include "backup/restored_rows.h"
-#include "backup/storage_totals.h"
+#include "backup/row_restore.h"
 #include "orrery/backup/restore_change.h"
 #include "orrery/backup/service.h"
 #include "orrery/sql/catalog/restore.h"
@@ -28,14 +27,6 @@ class RestoreJob {
   StatusOr<RestoreReport> Run();
 
  private:
-  // One storage on its way.
-  struct Copy {
-    sql::RestoredStorage storage;
-    StorageTotals totals;      // of what was read
-    StorageTotals noted;       // what of it the progress knows of
-    StorageTotals translated;  // what this attempt has written, if the storage has a translator
-  };
-
   Status FindChain();
   // Identifies the restore of the chain as of `to`, without secrets.
   std::string Describe(Timestamp to) const;
@@ -60,26 +51,20 @@ class RestoreJob {
   // Goes on with an earlier try of the same.
   Status BeginProgress();
   Status NoteStorages();
-  Status TakeFormerTotals();
-  Status NoteProgress(std::string_view key, RestoredRows& rows);
   bool IsInterrupted(const Status& status) const;
   RestoreReport Report();
   std::vector<kv::Span> SpansToRead() const;
   // Whether some object has nothing but what lies between two storages.
   bool IsSteppedOver(const kv::Span& gap) const;
   Status CopyRows();
-  Status CopySpan(const kv::Span& span, RestoredRows& rows);
+  RowRestore Rows() { return {context_, deps_, {repository_, options_.place, chain_, to_}, copies_}; }
   // What was read with what the backup says of it.
   Status CheckSource() const;
   // What is here now with what was read.
   Status CheckResult(RestoreChange& change);
-  StatusOr<StorageTotals> ReadResult(const sql::RestoredStorage& storage) const;
   Status CompleteTable(RestoreChange& change);
   Status Publish(RestoreChange& change);
 
-  void CountObjects(const std::vector<kv::Span>& spans);
-  // Everything before `key` has been read.
-  void NoteRead(std::string_view key);
   void Tell(std::string phase);
   void LogStep(std::string_view step) const;
 
@@ -93,12 +78,9 @@ class RestoreJob {
   sql::CatalogImage image_;
   sql::RestoreCommand command_;
   std::unique_ptr<RestoreProgress> progress_;  // null: a dry run
-  MonoTime next_note_;
   sql::RestoreResult made_;
-  std::vector<std::string> made_notices_;                  // about the new database or schema
-  std::vector<Copy> copies_;                               // by `from_prefix`
-  std::vector<std::pair<std::string, uint64_t>> objects_;  // to read: the ends of their spans, and their bytes
-  size_t objects_read_ = 0;
+  std::vector<std::string> made_notices_;  // about the new database or schema
+  std::vector<StorageCopy> copies_;        // by `from_prefix`
   Progress shown_;
 };
 

@@ -1,7 +1,6 @@
 #include "backup/restore_progress.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "orrery/backup/objects.h"
@@ -127,24 +126,18 @@ StatusOr<std::unique_ptr<RestoreProgress>> RestoreProgress::Begin(const Context&
       progress->protection_,
       kv::HeldProtection::Begin(context, deps.database, progress->restore_.owner, Timestamp::Max(),
                                 UnfinishedRestore::kKeptFor, LeaseOf(progress->restore_, deps) / kRenewalsPerLease));
-  if (goes_on) RETURN_IF_ERROR(progress->ReadReached(context));
-  else RETURN_IF_ERROR(NoteBegun(context, deps.database, progress->restore_));
+  if (goes_on) {
+    ASSIGN_OR_RETURN(auto portions, ReadPortions(context, deps.database, progress->restore_.id()));
+    progress->finished_ = WithoutOverlaps(std::move(portions));
+    progress->is_resumed_ = !progress->restore_.storages.empty();
+  } else {
+    RETURN_IF_ERROR(NoteBegun(context, deps.database, progress->restore_));
+  }
   return progress;
 }
 
 Timestamp RestoreProgress::OwnedUntil() const {
   return {protection_->renewed_at().wall_ns + LeaseOf(restore_, deps_).count(), 0};
-}
-
-// As far as the portions follow each other: a node that was only slow may have noted one of them once more.
-Status RestoreProgress::ReadReached(const Context& context) {
-  ASSIGN_OR_RETURN(const auto portions, ReadPortions(context, deps_.database, restore_.id()));
-  for (const FinishedPortion& portion : portions) {
-    if (portion.spans.size() != 1 || portion.spans[0].start != reached_) break;
-    reached_ = portion.spans[0].end;
-    std::ranges::copy(portion.sums, std::back_inserter(sums_));
-  }
-  return OkStatus();
 }
 
 Status RestoreProgress::NoteDatabase(const Context& context, kv::Txn& txn, const std::string& name, DescriptorId id) {
@@ -162,13 +155,6 @@ Status RestoreProgress::NoteStorages(const Context& context, std::vector<Unfinis
   restore_.storages = std::move(storages);
   return deps_.database.RunTxn(context, "restore goes on",
                                [&](kv::Txn& txn) { return RewriteWith(context, txn, restore_); });
-}
-
-Status RestoreProgress::NoteLoaded(const Context& context, std::string reached, std::vector<TableTotals> sums) {
-  RETURN_IF_ERROR(NotePortion(context, deps_.database, restore_.id(),
-                              {.spans = {{reached_, reached}}, .objects = {}, .sums = std::move(sums)}));
-  reached_ = std::move(reached);
-  return OkStatus();
 }
 
 Status RestoreProgress::Finish(const Context& context, kv::Txn& txn) { return ForgetWith(context, txn, restore_); }

@@ -22,9 +22,9 @@ class RestoreProgress {
                                                           UnfinishedRestore wanted, const std::function<void()>& wait);
 
   const UnfinishedRestore& restore() const { return restore_; }
-  // Every key of the backup before this one is there, and these are the totals of its rows.
-  const std::string& reached() const { return reached_; }
-  const std::vector<TableTotals>& sums() const { return sums_; }
+  // Whether an earlier attempt may have written rows, and the portions that it has recorded.
+  bool is_resumed() const { return is_resumed_; }
+  const std::vector<FinishedPortion>& finished() const { return finished_; }
 
   // A part of the transaction that makes the database.
   Status NoteDatabase(const runtime::Context& context, kv::Txn& txn, const std::string& name, DescriptorId id);
@@ -32,7 +32,6 @@ class RestoreProgress {
   Status NoteSchema(const runtime::Context& context, kv::Txn& txn, DescriptorId id);
   // Before anything is written there.
   Status NoteStorages(const runtime::Context& context, std::vector<UnfinishedRestore::Storage> storages);
-  Status NoteLoaded(const runtime::Context& context, std::string reached, std::vector<TableTotals> sums);
   // A part of the transaction that makes all of it visible. Aborted: another node has gone on with it.
   Status Finish(const runtime::Context& context, kv::Txn& txn);
   // Until then nobody else goes on with it. What it writes has to be committed before.
@@ -44,14 +43,12 @@ class RestoreProgress {
 
  private:
   RestoreProgress(const ServiceDeps& deps, UnfinishedRestore restore) : deps_(deps), restore_(std::move(restore)) {}
-  Status ReadReached(const runtime::Context& context);
-  Status Rewrite(const runtime::Context& context);
 
   const ServiceDeps& deps_;
   UnfinishedRestore restore_;
   std::unique_ptr<kv::HeldProtection> protection_;  // of no version: it says that the node lives
-  std::string reached_;
-  std::vector<TableTotals> sums_;
+  bool is_resumed_ = false;
+  std::vector<FinishedPortion> finished_;
 };
 
 }  // namespace orrery::backup

@@ -15,8 +15,19 @@ StorageTotals::StorageTotals(const sql::Table& table) {
   if (table.descriptor.values_apart) ordered::AppendUint(indexes_.emplace_back().prefix, 0);  // their chunks
 }
 
+StorageTotals::StorageTotals(const std::vector<std::string>& prefixes) {
+  for (const std::string& prefix : prefixes) indexes_.push_back({.prefix = prefix});
+}
+
+std::vector<std::string> StorageTotals::prefixes() const {
+  std::vector<std::string> all;
+  all.reserve(indexes_.size());
+  for (const OfIndex& index : indexes_) all.push_back(index.prefix);
+  return all;
+}
+
 bool StorageTotals::Add(std::string_view key, std::string_view value) {
-  for (size_t i = 0; i <= indexes_.size(); ++i) {
+  for (size_t i = 0; i <= indexes_.size() && !indexes_.empty(); ++i) {
     const size_t candidate = i == 0 ? last_ : i - 1;
     OfIndex& index = indexes_[candidate];
     if (!key.starts_with(index.prefix)) continue;

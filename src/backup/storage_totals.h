@@ -15,6 +15,8 @@ namespace orrery::backup {
 class StorageTotals {
  public:
   explicit StorageTotals(const sql::Table& table);
+  explicit StorageTotals(const std::vector<std::string>& prefixes);
+  std::vector<std::string> prefixes() const;
 
   // `key`: without the table's prefix. False: it belongs to no index that the table has, and does not count.
   bool Add(std::string_view key, std::string_view value);

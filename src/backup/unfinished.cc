@@ -1,6 +1,7 @@
 #include "backup/unfinished.h"
 
 #include <algorithm>
+#include <map>
 
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
@@ -67,16 +68,35 @@ Status CheckOwner(const Context& context, kv::Txn& txn, const Work& work) {
 Status NotePortion(const Context& context, kv::Database& database, std::string_view id,
                    const FinishedPortion& portion) {
   if (portion.spans.empty()) return OkStatus();
-  return database.RunTxn(context, "backup goes on", [&](kv::Txn& txn) {
-    kv::Batch write;
-    write.Put(PortionsPrefix(id) + portion.spans.front().start, wire::Encode(portion));
-    return txn.Run(context, write);
-  });
+  constexpr int kSendsMax = 5;  // the write is idempotent
+  for (int sends = 1;; ++sends) {
+    const Status status = database.RunTxn(context, "backup goes on", [&](kv::Txn& txn) {
+      kv::Batch write;
+      write.Put(PortionsPrefix(id) + portion.spans.front().start, wire::Encode(portion));
+      return txn.Run(context, write);
+    });
+    if (status.code() != Code::kAmbiguous || sends == kSendsMax) return status;
+  }
 }
 
 StatusOr<std::vector<FinishedPortion>> ReadPortions(const Context& context, kv::Database& database,
                                                     std::string_view id) {
   return ReadAll<FinishedPortion>(context, database, PortionsPrefix(id));
+}
+
+std::vector<FinishedPortion> WithoutOverlaps(std::vector<FinishedPortion> portions) {
+  std::map<std::string, std::string> starts_by_end;
+  const auto is_taken = [&](const kv::Span& span) {
+    const auto next = starts_by_end.upper_bound(span.start);
+    return next != starts_by_end.end() && next->second < span.end;
+  };
+  std::vector<FinishedPortion> kept;
+  for (FinishedPortion& portion : portions) {
+    if (std::ranges::any_of(portion.spans, is_taken)) continue;
+    for (const kv::Span& span : portion.spans) starts_by_end[span.end] = span.start;
+    kept.push_back(std::move(portion));
+  }
+  return kept;
 }
 
 template <class Work>

@@ -95,6 +95,8 @@ Status NotePortion(const runtime::Context& context, kv::Database& database, std:
                    const FinishedPortion& portion);
 StatusOr<std::vector<FinishedPortion>> ReadPortions(const runtime::Context& context, kv::Database& database,
                                                     std::string_view id);
+// A node that was only slow may have divided the same spans differently, and no row may count twice.
+std::vector<FinishedPortion> WithoutOverlaps(std::vector<FinishedPortion> portions);
 
 // `Work`: UnfinishedBackup or UnfinishedRestore.
 template <class Work>

@@ -95,7 +95,8 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
           kv::Database& database = client_->database();
           RETURN_IF_ERROR(sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table));
           return sql::CheckForeignKeys(c, database, catalog, table);
-        }};
+        },
+        .workers = &jobs_->workers()};
   };
   backup_jobs::BackupWork work{.cluster_id = identity_->identity()->cluster_id};
   work.open = [](const Context& c, const backup::Place& place) { return backup::Repository::Open(c, place); };
@@ -130,6 +131,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   jobs_ = std::make_unique<jobs::Registry>(
       context, client_->database(),
       jobs::RegistryOptions{self_.node, is_strained, options_.store.planted, may_downgrade, span_work});
+  backup::AddSpanHandlers(jobs_->workers(), client_->database());
   services.jobs = jobs_.get();
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();

@@ -51,7 +51,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"sql/session", kSqlTop},
       {"sql/pgwire", kSqlTop},
       {"jobs", {"runtime", "kv/api", "kv/client"}},
-      {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "sql/types", "sql/catalog"}},
+      {"backup", {"runtime", "observability", "kv/api", "kv/client", "kv/changes", "jobs", "sql/types", "sql/catalog"}},
       {"cache", above_sql({"sql/pgwire", "kv/changes"})},
       {"services", above_sql({})},
       {"feeds", above_sql({"services", "cache"})},

@@ -18,6 +18,10 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/catalog/catalog.h"
 
+namespace orrery::jobs {
+class SpanWorkers;
+}  // namespace orrery::jobs
+
 namespace orrery::backup {
 
 struct CreateOptions {
@@ -105,7 +109,7 @@ struct ServiceDeps {
   Duration clock_offset_max = std::chrono::milliseconds(500);  // between any two nodes: as the clocks are told
   // Who makes a backup and has said nothing for so long is taken for lost.
   Duration lost_after = std::chrono::seconds(30);
-  Duration noted_every = std::chrono::seconds(10);  // how far a restore is, for whoever goes on
+  Duration noted_every = std::chrono::seconds(10);  // between the checkpoints of a piece
   PlantedBug planted = PlantedBug::kNone;
   kv::SurveyChanges survey = nullptr;  // null: each range is asked
   // Whether the node is going down: then another one goes on with what is not finished. None: it never does.
@@ -113,7 +117,11 @@ struct ServiceDeps {
   // Whether indexes and foreign keys of a restored table, which is not committed yet, hold for its rows: that takes the
   // layers above. None: only the numbers of entries are compared.
   std::function<Status(const runtime::Context&, sql::CatalogTxn&, const sql::TablePtr&)> check_table = nullptr;
+  jobs::SpanWorkers* workers = nullptr;  // null: this node does all the work
 };
+
+// Lets this node run pieces of other nodes' backups and restores. `database` must outlive `workers`.
+void AddSpanHandlers(jobs::SpanWorkers& workers, kv::Database& database);
 
 // Each does all of its work before it returns, in the calling task, and leaves nothing behind when it fails. Only a
 // restore that was interrupted, as the store was away or the node goes down, keeps for some hours what it has loaded:

@@ -1,6 +1,7 @@
-// MemoryRepository: one backup of a database that is in memory, as a repository would give it. One task at a time.
+// MemoryRepository: one backup of a database in memory, as a repository would give it. Reads may be concurrent.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,7 +22,7 @@ class MemoryRepository final : public Repository {
   // From this object on nothing can be read.
   size_t readable = SIZE_MAX;
   Code failure = Code::kDataLoss;  // then
-  size_t reads = 0;
+  std::atomic<size_t> reads = 0;
 
   StatusOr<std::vector<Manifest>> ListBackups(const runtime::Context&) override { return std::vector{manifest_}; }
   StatusOr<std::vector<Manifest>> ListSegments(const runtime::Context&, Timestamp) override {
