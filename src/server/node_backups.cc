@@ -7,6 +7,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/services/store_survey.h"
 #include "orrery/sql/session/index_check.h"
+#include "orrery/sql/session/index_work.h"
 #include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
 #include "server/inheritance.h"
@@ -132,6 +133,8 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
       context, client_->database(),
       jobs::RegistryOptions{self_.node, is_strained, options_.store.planted, may_downgrade, span_work});
   backup::AddSpanHandlers(jobs_->workers(), client_->database());
+  sql::AddIndexHandlers(jobs_->workers(),
+                        {client_->database(), *catalog_, *functions_, time_zones_.get(), &sql_memory_});
   services.jobs = jobs_.get();
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();

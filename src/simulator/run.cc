@@ -56,6 +56,7 @@ class Run {
       case WorkloadKind::kCold: return NewColdWorkload(cluster_);
       case WorkloadKind::kRedisJobs: return NewRedisJobsWorkload(cluster_);
       case WorkloadKind::kMigration: return NewMigrationWorkload(cluster_);
+      case WorkloadKind::kSpans: return NewSpansWorkload(cluster_);
       case WorkloadKind::kReports:
       case WorkloadKind::kCounters:
       case WorkloadKind::kCache:
@@ -116,7 +117,8 @@ class Run {
     cluster.simulator.step_count_max = 50'000'000;
     cluster.simulator.preemption_permille = uint32_t(rng.Percent(50) ? 5 : 30);
     // Small limits make rare paths common: splits by size, truncated logs and so RaftSnapshots.
-    if (rng.Percent(40)) cluster.store.range_bytes_max = 8'000 + rng.Below(60'000);
+    if (rng.Percent(40) || options.workload == WorkloadKind::kSpans)  // jobs are shared by the size of ranges
+      cluster.store.range_bytes_max = 8'000 + rng.Below(60'000);
     if (rng.Percent(50)) cluster.store.raft_log_entries_min = 4 + rng.Below(12);
     if (rng.Percent(40)) cluster.store.raft_log_bytes_max = 2'000 + rng.Below(30'000);
     // Mostly so short that ranges go quiet between two requests, now and then as in production, rarely never.
@@ -315,7 +317,8 @@ RunResult RunOnce(const RunOptions& options) {
   result.faults = options.faults.value_or(PlanFaults(options.seed));
   if (options.workload == WorkloadKind::kLedger) result.faults.pause_max = 2 * kv::kAbandonedAfter;  // T35
   if (options.workload == WorkloadKind::kMigration || options.workload == WorkloadKind::kFeed ||
-      options.workload == WorkloadKind::kPublication || options.workload == WorkloadKind::kCold)
+      options.workload == WorkloadKind::kPublication || options.workload == WorkloadKind::kCold ||
+      options.workload == WorkloadKind::kSpans)
     result.faults.pause_max = 25s;  // outlasts the lease of a job (T39)
   if (options.grow && !options.faults) result.faults.replica_changes = Rng(options.seed, "replica changes").Percent(50);
   Run(options, result).Execute();

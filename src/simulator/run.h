@@ -29,6 +29,7 @@ enum class WorkloadKind : uint8_t {
   kCold,
   kRedisJobs,
   kCounters,
+  kSpans,
   kSql
 };
 

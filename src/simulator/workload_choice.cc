@@ -9,9 +9,9 @@ namespace orrery::cli {
 namespace {
 
 // In the order of WorkloadKind.
-constexpr std::string_view kNativeWorkloads[] = {"bank",    "register",    "load",   "schema",     "backup",
-                                                 "archive", "cache",       "ledger", "reports",    "migration",
-                                                 "feed",    "publication", "cold",   "redis-jobs", "counters"};
+constexpr std::string_view kNativeWorkloads[] = {
+    "bank",    "register",  "load", "schema",      "backup", "archive",    "cache",    "ledger",
+    "reports", "migration", "feed", "publication", "cold",   "redis-jobs", "counters", "spans"};
 constexpr std::string_view kSuitePrefix = "sql-";
 
 StatusOr<std::string> ReadSqlFile(const std::string& path) {

@@ -39,6 +39,7 @@ set(range_faults --nodes=4 --nemesis=split,merge,move,crash,partition --duration
 sim_test(feed 1..6 300 --workload=feed ${range_faults})
 sim_test(publication 1..4 100 --workload=publication ${range_faults})
 sim_test(cold 1..4 100 --workload=cold ${range_faults})
+sim_test(spans 1..3 100 --workload=spans)
 
 # The workloads and checkers of the fault suite, and a user's SQL.
 foreach(workload append register redis set long-fork monotonic mutex keys trigger outcomes bank orders tpcc ycsb)

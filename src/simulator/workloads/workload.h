@@ -51,6 +51,7 @@ enum class Faults : uint8_t { kNone, kSome };
 std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander,
                                               Faults faults);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
+std::unique_ptr<Workload> NewSpansWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewFeedWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewPublicationWorkload(SimCluster& cluster);

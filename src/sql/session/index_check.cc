@@ -2,14 +2,11 @@
 
 #include <vector>
 
-#include "orrery/sql/binder/binder.h"
-#include "orrery/sql/catalog/extension_users.h"
-#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/table_audit.h"
-#include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/types/routine_caller.h"
+#include "sql/session/index_plan.h"
 
 namespace orrery::sql {
 
@@ -18,24 +15,13 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   if (table->indexes.size() < 2) return OkStatus();
   EvalContext eval;
   eval.format.time_zones = time_zones;
-  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
-  const DescriptorId home = catalog.database();
-  const uint32_t extensions = ExtensionBitsOf(*access, home);
-  auto extended = extensions != 0 ? BuildFunctionCatalog({}, extensions) : nullptr;
-  if (const auto& routines = access->descriptor().routines)
-    extended = WithRoutines(extended ? *extended : functions, *routines, home);
-  const BinderOptions options{.functions = extended ? *extended : functions,
-                              .catalog = catalog,
-                              .format = eval.format,
-                              .collation = access->CollationOf(home)};
-  auto job = Binder(options).BindJob(context, {.from = table, .to = table});
+  const StatusOr<IndexPlan> job = PlanIndexes(context, functions, eval.format, catalog, table);
   // An older release has broken one of the table's expressions, by changing a composite type. Entries cannot be
   // computed to compare with, and that must not block a restore.
   for (const std::string_view broken : {"42703", "42846", "42883", "42804", "22P02"})
     if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
-  ASSIGN_OR_RETURN(const BoundStatement bound, std::move(job));
-  ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = options.functions}));
-  auto found = FindIndexFaults(context, database, *plan, eval, 1);
+  RETURN_IF_ERROR(job.status());
+  auto found = FindIndexFaults(context, database, *job->plan, eval, 1);
   if (found.status().sqlstate() == kNoRoutineCaller) return OkStatus();  // only orrery.index_faults can check these
   ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, std::move(found));
   if (faults.empty()) return OkStatus();

@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/optimizer.h"
+#include "sql/session/online/shared_backfill.h"
 #include "sql/session/runner/restricted_operation.h"
 
 namespace orrery::sql {
@@ -41,6 +42,28 @@ TableDescriptor TargetWithGrants(const Table& table) {
   for (ColumnDescriptor& column : target.columns)
     if (const int ordinal = table.OrdinalOfId(column.id); ordinal >= 0) column.grants = table.columns()[ordinal].grants;
   return target;
+}
+
+// What the ascending spans leave of `all`.
+std::vector<kv::Span> GapsOf(kv::Span all, const std::vector<kv::Span>& spans) {
+  std::vector<kv::Span> gaps;
+  for (const kv::Span& span : spans) {
+    if (all.start < span.start) gaps.push_back({all.start, span.start});
+    all.start = std::max(all.start, span.end);
+  }
+  if (all.start < all.end) gaps.push_back(std::move(all));
+  return gaps;
+}
+
+// Joins neighbours, so that the job's record stays small.
+void AddFinished(std::vector<kv::Span>& finished, std::vector<kv::Span> spans) {
+  spans.insert(spans.end(), finished.begin(), finished.end());
+  std::ranges::sort(spans, {}, &kv::Span::start);
+  finished.clear();
+  for (kv::Span& span : spans) {
+    if (finished.empty() || finished.back().end < span.start) finished.push_back(std::move(span));
+    else finished.back().end = std::max(finished.back().end, span.end);
+  }
 }
 
 }  // namespace
@@ -109,6 +132,7 @@ Status ChangeJob::RunStep() {
       });
     case Step::kBackfill:
     case Step::kValidate:
+      if (checkpoint_.step == Step::kBackfill && may_share_) return ShareBackfill();
       return Advance(checkpoint_.step, [&](OnlineDdl&, const TablePtr& table, ChangeCheckpoint& next) {
         return ProcessRows(table, next);
       });
@@ -176,6 +200,60 @@ Status ChangeJob::MoveTo(IndexState state, Step next) {
   });
 }
 
+void ChangeJob::ShowIndexProgress(const Table& table, uint64_t rows) const {
+  parts_.state.slot->activity().SetIndexProgress(
+      IndexProgressRow{.table = table.id().value(),
+                       .index = table.indexes.back().descriptor.id.value(),
+                       .command = payload_.replaced.empty() ? "CREATE INDEX CONCURRENTLY" : "REINDEX CONCURRENTLY",
+                       .rows_done = rows});
+}
+
+Status ChangeJob::ShareBackfill() {
+  const SqlServices& node = parts_.state.shared.services;
+  may_share_ = jobs::SpanCoordinator(node.database, &node.jobs->workers()).has_helpers();
+  if (!may_share_) return OkStatus();
+  TablePtr table;
+  RETURN_IF_ERROR(Advance(Step::kBackfill, [&](OnlineDdl&, const TablePtr& found, ChangeCheckpoint&) {
+    table = found;
+    return OkStatus();
+  }));
+  if (!table) return OkStatus();  // the job has ended
+  const BackfillPosition before = checkpoint_.position;
+  const kv::Span rows{std::max(table->key_prefix(), before.next_key), ordered::PrefixEnd(table->key_prefix())};
+  SharedBackfill backfill{.database = payload_.database,
+                          .table = *table,
+                          .rest = GapsOf(rows, checkpoint_.finished),
+                          .is_first = before.rows == 0,
+                          .checkpoint_rows = payload_.checkpoint_rows,
+                          .memory_bytes = parts_.state.frames.statement_bytes_max(),
+                          .limit = [this] { return job_.lease_end(); }};
+  runtime::Channel<bool> turn(1);  // a mutex could not be held across the transaction
+  backfill.save = [&](const runtime::Context& c, const std::vector<kv::Span>& spans, const BackfillPosition& added) {
+    RETURN_IF_ERROR(turn.Send(c, true));
+    AddFinished(checkpoint_.finished, spans);
+    checkpoint_.position.rows += added.rows;
+    checkpoint_.position.bytes += added.bytes;
+    Status status = node.database.RunTxn(c, "backfill checkpoint",
+                                         [&](kv::Txn& txn) { return job_.Save(c, txn, wire::Encode(checkpoint_)); });
+    if (status.ok()) status = job_.Reload(c);
+    RETURN_IF_ERROR(turn.Receive(c).status());
+    return status;
+  };
+  backfill.observe = [&](jobs::SpanProgress done) {
+    job_.SetProgress({"backfilling", before.bytes + done.bytes, 0, before.rows + done.rows});
+    ShowIndexProgress(*table, before.rows + done.rows);
+    (void)job_.Pace().ok();  // the work notices a cancellation itself
+  };
+  const StatusOr<bool> is_shared =
+      BackfillOnAllNodes(parts_.state.context, node.jobs->workers(),
+                         {node.database, node.catalog, node.functions, node.time_zones, node.memory}, backfill);
+  if (!is_shared.ok()) return ToSqlError(is_shared.status());
+  may_share_ = *is_shared;
+  if (!may_share_ && !backfill.rest.empty()) return OkStatus();
+  checkpoint_.finished.clear();
+  return Advance(Step::kValidate, [](OnlineDdl&, const TablePtr&, ChangeCheckpoint&) { return OkStatus(); });
+}
+
 Status ChangeJob::ProcessRows(const TablePtr& table, ChangeCheckpoint& next) {
   SessionState& state = parts_.state;
   const RestrictedOperation as_owner(state, parts_.transaction, *parts_.roles.known(), OwnerOf(table->descriptor));
@@ -185,13 +263,7 @@ Status ChangeJob::ProcessRows(const TablePtr& table, ChangeCheckpoint& next) {
   MemoryAccount memory = state.NewStatementMemory();
   ExecEnv exec = parts_.runner.MakeEnv({}, parts_.transaction.txn.get(), memory);
   const BackfillEnv env{exec, *plan, [&] { return job_.Pace(); }, [&] { return job_.lease_end(); }};
-  if (!table->target) {
-    state.slot->activity().SetIndexProgress(
-        IndexProgressRow{.table = table->id().value(),
-                         .index = table->indexes.back().descriptor.id.value(),
-                         .command = payload_.replaced.empty() ? "CREATE INDEX CONCURRENTLY" : "REINDEX CONCURRENTLY",
-                         .rows_done = next.position.rows});
-  }
+  if (!table->target) ShowIndexProgress(*table, next.position.rows);
   if (next.step == Step::kValidate) {
     next.step = Step::kPublish;
     return ValidatePendingChange(state.context, env);

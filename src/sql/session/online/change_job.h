@@ -45,12 +45,14 @@ struct ChangeCheckpoint {
   BackfillPosition position;
   jobs::State outcome = jobs::State::kDone;  // anything else: the change is being undone
   std::string error;
+  std::vector<kv::Span> finished;  // after `position`, by a backfill on all nodes; ascending
   template <class V>
   void Visit(V& v) {
     v(1, step);
     v(2, position);
     v(3, outcome);
     v(4, error);
+    v(5, finished);
   }
 };
 
@@ -76,6 +78,9 @@ class ChangeJob {
   Status AwaitUsers(TableLockMode mode);
   Status Edit(OnlineDdl& ddl, TableLockMode mode, absl::FunctionRef<void(const Table&, TableDescriptor&)> edit);
   Status MoveTo(IndexState state, Step next);
+  void ShowIndexProgress(const Table& table, uint64_t rows) const;
+  // Completes the backfill with the help of other nodes, or clears `may_share_`.
+  Status ShareBackfill();
   Status ProcessRows(const TablePtr& table, ChangeCheckpoint& next);
   Status Publish();
   void PublishIndexes(TableDescriptor& table) const;
@@ -87,6 +92,7 @@ class ChangeJob {
   Status failure_;
   std::shared_ptr<void> shown_;
   bool is_finished_ = false;
+  bool may_share_ = true;
 };
 
 }  // namespace orrery::sql

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/jobs/registry.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
@@ -36,6 +37,7 @@
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/session/index_work.h"
 #include "orrery/sql/session/no_answer.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -470,10 +472,20 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
                                                               : JobWrites::kBeside;
   const uint64_t table = job.to->id().value();
   std::optional<TablesBeforeJob> earlier(std::in_place, state_, catalog_.Get(), changes);
-  const Status status = RunTableJob(state_.context, job, plan, env, writes, [&](const JobProgress& p) {
+  const JobObserver show = [&](const JobProgress& p) {
     state_.slot->activity().SetIndexProgress(
         IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
-  });
+  };
+  const SqlServices& node = state_.shared.services;
+  StatusOr<bool> is_shared = false;
+  if (writes == JobWrites::kAllBeside && node.jobs != nullptr) {
+    is_shared =
+        BuildIndexesOnAllNodes(state_.context, node.jobs->workers(),
+                               {node.database, node.catalog, node.functions, node.time_zones, node.memory},
+                               {job, catalog_.Get().database(), state_.frames.statement_bytes_max(), env, show});
+  }
+  const Status status =
+      is_shared.ok() && !*is_shared ? RunTableJob(state_.context, job, plan, env, writes, show) : is_shared.status();
   earlier.reset();
   state_.slot->activity().SetIndexProgress(std::nullopt);
   RETURN_IF_ERROR(status);
