@@ -204,5 +204,7 @@ inline constexpr std::string_view kRoleName = "postgres";
 inline constexpr Oid kHeapOid = 2;     // pg_am.oid
 inline constexpr Oid kBtreeOid = 403;
 inline constexpr Oid kHashOid = 405;
+inline constexpr Oid kIvfflatOid = 15978;  // of the extension vector
+inline constexpr Oid kHnswOid = 15979;
 
 }  // namespace orrery::sql

@@ -48,7 +48,15 @@ void AvailableVersions(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+void ExtensionMethods(const CatalogView& view, std::vector<Row>& rows) {
+  constexpr Oid kGinHandler = 333;  // vector indexes are inverted ones
+  if (!IsInstalled(view, "vector")) return;
+  rows.push_back({Datum::Int(kIvfflatOid), Text("ivfflat"), Datum::Int(kGinHandler), Char('i')});
+  rows.push_back({Datum::Int(kHnswOid), Text("hnsw"), Datum::Int(kGinHandler), Char('i')});
+}
+
 constexpr RowMaker kExtensionMakers[] = {
+    {"pg_catalog.pg_am", kNoTables, &ExtensionMethods},
     {"pg_catalog.pg_extension", kNoTables, &ExtensionRows},
     {"pg_catalog.pg_available_extensions", kNoTables, &AvailableExtensions},
     {"pg_catalog.pg_available_extensions()", kNoTables, &ExtensionsOfServer},
