@@ -31,6 +31,22 @@ bool HasWholeRow(const Expr& expr) {
          std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && HasWholeRow(*arg); });
 }
 
+std::shared_ptr<const CastPath> WithoutDomainChecks(const std::shared_ptr<const CastPath>& cast) {
+  if (!cast) return nullptr;
+  auto bare = std::make_shared<CastPath>(*cast);
+  bare->domain = nullptr;
+  bare->element = WithoutDomainChecks(cast->element);
+  return bare;
+}
+
+// As in PostgreSQL, the constraints of a domain do not count: they can fail, but never change a value.
+bool IsImmutableDefinition(const Expr& expr) {
+  Expr own = expr;
+  own.cast = WithoutDomainChecks(expr.cast);
+  return OwnVolatility(own) == Volatility::kImmutable &&
+         std::ranges::all_of(expr.args, [](const ExprPtr& arg) { return !arg || IsImmutableDefinition(*arg); });
+}
+
 }  // namespace
 
 StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefinition& parsed, std::string_view table) {
@@ -125,8 +141,7 @@ Status DefinitionBinder::Generate(const ParsedExpr& expr, const TableDescriptor&
   ASSIGN_OR_RETURN(const ExprPtr bound,
                    RowExpression(expr, table, {"column generation expressions", "column generation expression"},
                                  column.full_type()));
-  if (VolatilityOf(*bound) != Volatility::kImmutable)
-    return context_.Error("42P17", "generation expression is not immutable");
+  if (!IsImmutableDefinition(*bound)) return context_.Error("42P17", "generation expression is not immutable");
   const std::string sql = StoredSql(bound);
   for (const ColumnDescriptor& other : table.columns) {
     const bool is_itself = other.name == column.name;
@@ -179,7 +194,7 @@ StatusOr<std::string> DefinitionBinder::ConditionAgain(const std::string& sql, c
 }
 
 Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind) const {
-  if (VolatilityOf(expr) == Volatility::kImmutable) return OkStatus();
+  if (IsImmutableDefinition(expr)) return OkStatus();
   return context_.Error("42P17", "functions in " + std::string(kind.name) + " must be marked IMMUTABLE");
 }
 
