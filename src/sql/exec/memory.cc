@@ -45,7 +45,8 @@ uint64_t MemoryAccount::free_bytes() const {
   const MemoryPool* const pool = root().pool_;
   if (pool == nullptr) return own;
   const uint64_t drawn = drawn_bytes_ + kFirstBytes;
-  return std::min(own, pool->free_bytes() + drawn - std::min(drawn, used_bytes_));
+  const uint64_t unused = drawn - std::min(drawn, used_bytes_);
+  return std::min(own, std::min(pool->free_bytes(), UINT64_MAX - unused) + unused);  // a pool may be unlimited
 }
 
 uint64_t MemoryAccount::spare_bytes() const {
