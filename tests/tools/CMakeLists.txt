@@ -9,6 +9,10 @@ if(TARGET dbserver AND TARGET dbctl)
     ENVIRONMENT "ORRERY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
 endif()
 add_test(NAME release_profile COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/check_profile.py)
+add_test(NAME bill_of_materials
+  COMMAND bash -c "./sbom.py 1 $(./linked_packages.sh)" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/tools/dev)
+set_tests_properties(bill_of_materials PROPERTIES
+  PASS_REGULAR_EXPRESSION "pkg:deb/debian/libboost[0-9.]+-dev@" FAIL_REGULAR_EXPRESSION "boost-defaults")
 add_test(NAME postgresql_page COMMAND ${CMAKE_SOURCE_DIR}/tools/write_differences.py --check)
 
 foreach(name lint_records dev_commands)

@@ -46,11 +46,7 @@ install -D -m 644 "$packaging/systemd/orrery.sysusers" "$tree/usr/lib/sysusers.d
 documents=$tree/usr/share/doc/orrery
 install -d "$documents/libraries"
 owners=$(cd "$tree/usr/lib/orrery" && printf "/usr/lib/$(gcc -print-multiarch)/%s\n" *.so* | xargs dpkg-query -S 2>/dev/null | cut -d: -f1 | sort -u)
-owners+=" libgrpc++-dev libgrpc-dev libprotobuf-dev libabsl-dev librocksdb-dev libpg-query-dev libjemalloc-dev"
-owners+=" liblua5.1-0-dev lua-bitop-dev"
-owners+=" libcli11-dev nlohmann-json3-dev libxxhash-dev"
-owners+=" $(dpkg-query -S /usr/include/boost/beast.hpp "/usr/lib/$(gcc -print-multiarch)/libboost_context.a" |
-  cut -d: -f1)"
+owners+=" $("$ROOT/tools/dev/linked_packages.sh")"
 for owner in $owners; do
   gzip -9nc "/usr/share/doc/$owner/copyright" >"$documents/libraries/$owner.gz"
 done
