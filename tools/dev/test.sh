@@ -63,7 +63,8 @@ needs_npm=$(grep -x npm <<<"$packages" || true)
 needs_prisma=$(grep -x prisma <<<"$packages" || true)
 needs_redis_libraries=$(grep -x redis-libraries <<<"$packages" || true)
 needs_api_servers=$(grep -x api-servers <<<"$packages" || true)
-packages=$(grep -vx -e prisma -e redis-libraries -e api-servers <<<"$packages" || true)
+needs_postgres_18=$(grep -x postgresql-18 <<<"$packages" || true)
+packages=$(grep -vx -e prisma -e redis-libraries -e api-servers -e postgresql-18 <<<"$packages" || true)
 # Node.js that is not from Debian brings its own npm.
 ! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
@@ -83,6 +84,9 @@ install_node_packages() {
   [ -z "$needs_prisma" ] || "$ROOT/tests/clients/applications/prisma/install.sh" >/dev/null
   [ -z "$needs_api_servers" ] || "$ROOT/tests/clients/applications/api_servers/install.sh" >/dev/null
   [ -z "$needs_redis_libraries" ] || "$ROOT/tests/clients/redis/install.sh" >/dev/null
+  if [ -n "$needs_postgres_18" ] && [ ! -d "$ROOT/build/postgresql-18" ] && command -v micromamba >/dev/null; then
+    micromamba create -q -y -p "$ROOT/build/postgresql-18" -c conda-forge postgresql=18 >/dev/null
+  fi
 } &
 node_packages=$!
 if [ -z "$only" ]; then

@@ -1,0 +1,89 @@
+#!/usr/bin/python3
+"""dbctl migrate and a subscription from PostgreSQL 18: no role gains a privilege, and what is left out is reported.
+
+It needs conda-forge's PostgreSQL, which ./dev test installs if micromamba is on the PATH, and is skipped without it."""
+
+import json
+import os
+import subprocess
+import sys
+
+from harness import run as run_module
+from harness.backup_node import BackupNode
+from harness.replicated import await_true, start_postgres
+from harness.run import ROOT, check
+from harness.wire import Session
+from harness.zones import expect
+
+PROGRAMS = ROOT / "build" / "postgresql-18" / "bin"
+SKIPPED = 77
+ROLES = """
+    CREATE ROLE payroll; CREATE USER deploy; CREATE USER creator CREATEROLE; CREATE USER clerk NOINHERIT;
+    CREATE USER janitor IN ROLE pg_maintain; CREATE USER reader IN ROLE payroll;
+    GRANT payroll TO deploy WITH ADMIN TRUE, INHERIT FALSE, SET FALSE; GRANT payroll TO clerk WITH INHERIT TRUE;
+    CREATE TABLE wages (id int PRIMARY KEY); INSERT INTO wages VALUES (1);
+    GRANT ALL ON wages TO payroll; REVOKE TRUNCATE ON wages FROM payroll"""
+
+
+def databases(ports, name):
+    for port in ports:
+        Session(port, timeout=60).query(f"CREATE DATABASE {name}")
+    return [Session(port, database=name, timeout=60) for port in ports]
+
+
+def migrate(run, ports, database, *words):
+    source, target = (f"postgresql://postgres@127.0.0.1:{port}/{database}" for port in ports)
+    return subprocess.run([run.bin / "dbctl", "migrate", "--from", source, "--to", target, "--name", database,
+                           f"--pg-dump={PROGRAMS / 'pg_dump'}", "--format=json", *words],
+                          capture_output=True, text=True, check=False)
+
+
+def roles(run, ports):
+    source, target = databases(ports, "staff")
+    source.query(ROLES)
+    done = migrate(run, ports, "staff")
+    check(done.returncode == 0, done.stdout + done.stderr)
+    warnings = " ".join(json.loads(done.stdout)["warnings"])
+    for text in "payroll TO deploy", "payroll TO clerk", "pg_maintain", "CREATEROLE was omitted":
+        check(text in warnings, f"no warning about {text}: {warnings}")
+    for role, statement, outcome in (("reader", "TABLE wages", "1"), ("reader", "TRUNCATE wages", "42501"),
+                                     ("deploy", "TABLE wages", "42501"), ("deploy", "SET ROLE payroll", "42501"),
+                                     ("creator", "GRANT payroll TO creator", "42501")):
+        expect(Session(ports[1], user=role, database="staff", timeout=60), statement, outcome)
+    target.close()
+
+
+def virtual_columns(run, ports):
+    source, _ = databases(ports, "computed")
+    source.query("CREATE TABLE doubled (a int PRIMARY KEY, b int GENERATED ALWAYS AS (a * 2))")
+    done = migrate(run, ports, "computed", "--check")
+    check(done.returncode == 1 and "CREATE TABLE public.doubled" in done.stderr, done.stdout + done.stderr)
+
+
+def published_generated_columns(run, ports):
+    source, target = databases(ports, "published")
+    source.query("CREATE TABLE t (a int PRIMARY KEY, b int GENERATED ALWAYS AS (a * 2) STORED);"
+                 "INSERT INTO t VALUES (1);"
+                 "CREATE PUBLICATION p FOR TABLE t WITH (publish_generated_columns = stored)")
+    target.query("CREATE TABLE t (a int PRIMARY KEY, b int)")
+    target.query(f"CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1 port={ports[0]} user=postgres dbname=published' "
+                 "PUBLICATION p")
+    await_true(run, target, "SELECT count(*) = 1 FROM t")
+    source.query("INSERT INTO t VALUES (2)")
+    await_true(run, target, "SELECT count(*) = 2 FROM t")
+    expect(target, "SELECT array_agg(b ORDER BY a) FROM t", "{2,4}")
+
+
+def test(run):
+    postgres = start_postgres(run)
+    with BackupNode(run, "target") as node:
+        ports = postgres.base_port, node.cluster.base_port
+        for case in roles, virtual_columns, published_generated_columns:
+            case(run, ports)
+        postgres.down()
+
+
+if not PROGRAMS.exists():
+    sys.exit(SKIPPED)
+os.environ["ORRERY_POSTGRES_BIN"] = str(PROGRAMS)
+run_module.main(test, "migrate_newer", 120)
