@@ -1,6 +1,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/runtime/disposable_files.h"
 #include "orrery/runtime/store_keys.h"
 
 namespace orrery::runtime {
@@ -34,7 +35,7 @@ class EncryptedTemporary final : public TemporaryFile {
   Status failure_;  // another attempt would reuse the key stream
 };
 
-class EncryptingFiles final : public FileSystem {
+class EncryptingFiles final : public FileSystem, public DisposableFiles {
  public:
   EncryptingFiles(FileSystem& base, std::shared_ptr<const StoreKeys> keys) : base_(base), keys_(std::move(keys)) {}
 
@@ -82,6 +83,21 @@ class EncryptingFiles final : public FileSystem {
   StatusOr<std::vector<std::string>> List(std::string_view path) override { return base_.List(path); }
   StatusOr<bool> Exists(std::string_view path) override { return base_.Exists(path); }
   StatusOr<std::unique_ptr<FileLock>> Lock(std::string_view path) override { return base_.Lock(path); }
+
+  Status WriteUnsynced(std::string_view path, std::string_view contents) override {
+    const std::string header = keys_->NewHeader();
+    ASSIGN_OR_RETURN(const FileCipher cipher, keys_->CipherFor(header));
+    return WriteDisposable(base_, path, header + Crypted(cipher, 0, contents));
+  }
+  Status ReadPart(std::string_view path, uint64_t offset, std::span<char> out) override {
+    std::string header(FileCipher::kHeaderBytes, '\0');
+    RETURN_IF_ERROR(ReadDisposable(base_, path, 0, header));
+    ASSIGN_OR_RETURN(const FileCipher cipher, keys_->CipherFor(header));
+    RETURN_IF_ERROR(ReadDisposable(base_, path, header.size() + offset, out));
+    cipher.Apply(offset, {out.data(), out.size()}, out.data());
+    return OkStatus();
+  }
+  Status RemoveUnsynced(std::string_view path) override { return RemoveDisposable(base_, path); }
 
  private:
   struct Tail {

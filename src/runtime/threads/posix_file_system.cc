@@ -215,4 +215,29 @@ StatusOr<std::unique_ptr<TemporaryFile>> PosixFileSystem::CreateTemporary(std::s
   return std::unique_ptr<TemporaryFile>(std::make_unique<PosixTemporaryFile>(OwnedFd(fd)));
 }
 
+Status PosixFileSystem::WriteUnsynced(std::string_view path_view, std::string_view contents) {
+  const std::string path(path_view);
+  const OwnedFd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  return fd.valid() ? WriteAll(fd.get(), contents, 0, path) : ErrnoError(errno, "creating", path);
+}
+
+Status PosixFileSystem::ReadPart(std::string_view path_view, uint64_t offset, std::span<char> out) {
+  const std::string path(path_view);
+  const OwnedFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!fd.valid()) return ErrnoError(errno, "opening", path);
+  for (size_t done = 0; done < out.size();) {
+    const ssize_t n = ::pread(fd.get(), out.data() + done, out.size() - done, off_t(offset + done));
+    if (n < 0 && errno == EINTR) continue;
+    if (n < 0) return ErrnoError(errno, "reading", path);
+    if (n == 0) return DataLossError(path + " is too short");
+    done += size_t(n);
+  }
+  return OkStatus();
+}
+
+Status PosixFileSystem::RemoveUnsynced(std::string_view path_view) {
+  const std::string path(path_view);
+  return ::unlink(path.c_str()) == 0 || errno == ENOENT ? OkStatus() : ErrnoError(errno, "removing", path);
+}
+
 }  // namespace orrery::runtime
