@@ -376,6 +376,7 @@ StatusOr<Built> Builder::BuildWindow(const Path& path, double demand) {
   ASSIGN_OR_RETURN(node->order_by, TranslateKeys(r.sort_keys, built.slots));
   ASSIGN_OR_RETURN(node->presorted, TranslateKeys(path.keys, built.slots));
   node->lookahead = path.lookahead;
+  node->keeps_order = path.keeps_order;
   node->output = built.node->output;
   for (const WindowCall& call : r.windows) {
     node->calls.push_back(call);

@@ -175,6 +175,7 @@ struct PhysicalWindow : PhysicalNode {
   std::vector<SortKey> presorted;  // leading partition keys by which the input is sorted
   // If set, the input is fully sorted and no call looks further than this many rows beyond a row's peers.
   std::optional<uint64_t> lookahead;
+  bool keeps_order = true;  // of the partitions, by their keys
 };
 // DISTINCT ON over sorted input: the first row of each run of equal `on` slots.
 struct PhysicalDistinctOn : PhysicalNode {

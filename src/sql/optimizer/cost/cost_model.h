@@ -41,8 +41,15 @@ inline constexpr double kCachedValueBytes = 12;
 // A large input as so many rows at the prices above. The first rows get no discount: the column cache may be cold, and
 // a short statement should not depend on it.
 inline double Columnar(double rows, double speedup) {
-  constexpr double kFullPriceRows = 100'000;
+  constexpr double kFullPriceRows = 30'000;
   return std::min(rows, kFullPriceRows + (rows - kFullPriceRows) / speedup);
+}
+// The cost of reads by key that would cost `cached` with warm caches. A short statement probably reads hot rows, but a
+// report that reads thousands does not, and it reads a block of the store for each.
+inline double Scattered(double cached) {
+  constexpr double kHotCostMax = 4'000;
+  constexpr double kMissFactor = 5;
+  return cached + std::max(0.0, cached - kHotCostMax) * (kMissFactor - 1);
 }
 inline constexpr double kScanSpeedup = 40;
 inline constexpr double kProbeSpeedup = 15;

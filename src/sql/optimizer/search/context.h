@@ -36,6 +36,8 @@ class PlanningContext {
   double ColumnarRows(double rows, double speedup) const {
     return allows_columnar() ? cost::Columnar(rows, speedup) : rows;
   }
+  // What reads by key cost in addition where they compete with columnar scans, if all of them are needed.
+  double MissCost(double cached) const { return allows_columnar() ? cost::Scattered(cached) - cached : 0; }
   double Penalty(PlanMethod method) const {
     return (controls_.disabled & MethodBit(method)) != 0 ? cost::kDisabled : 0;
   }

@@ -86,6 +86,8 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
   }
   const auto offer = [&](Access access, double returned) {
     if (nearest) access.cost = access.cost.PlusRun(access.passed * cost::kVectorRow);
+    if (access.fetches && !goal.wants_startup)
+      access.cost = access.cost.PlusRun(context_.MissCost(access.passed * cost::kGet));
     Path path{.step = Path::Step::kScan,
               .relation = scan,
               .rows = returned,

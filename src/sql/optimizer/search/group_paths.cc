@@ -199,7 +199,9 @@ Candidates Planner::PlanWindow(const RelationPtr& r, const Goal& goal) {
     }
     path.cost =
         cost::InBatches(in->cost.PlusRun(sorting + in->rows * kWindowRowCost), in->rows, segment + kStreamedRows);
-    Offer(out, std::move(path), CommonPrefix(goal.order, order), goal);
+    const size_t provided = CommonPrefix(goal.order, order);
+    path.keeps_order = provided > 0;
+    Offer(out, std::move(path), provided, goal);
   }
   return out;
 }

@@ -32,6 +32,7 @@ constexpr double kNarrowedRowsMax = 256;   // as in narrowed_join.cc
 constexpr double kCachedRowsMax = 50'000;  // a larger hash table misses the CPU's caches
 constexpr double kHashedRowsMax = 4e6;     // a larger one probably spills
 constexpr double kUnmatchedPartMin = 0.02;
+constexpr double kGuessedPart = 0.25;
 constexpr double kFewRows = 5;
 
 // A plan for a set of leaves. It is much lighter than a Path, which only the winners become.
@@ -84,6 +85,15 @@ double JoinedRows(const JoinStep& step, double left, double right) {
     case JoinType::kLeft: return left * std::max(1.0, matches);
     default: return std::max({left, right, left * matches});
   }
+}
+
+// IS NULL above a left join usually asks for the rows without a match, which statistics of the column do not include.
+double SelectivityAfter(const JoinStep& step, const JoinEdge& edge, double left, double right) {
+  if (step.type != JoinType::kLeft || edge.condition->kind != Expr::Kind::kIsNull || edge.condition->negated)
+    return edge.selectivity;
+  JoinStep anti = step;
+  anti.type = JoinType::kAnti;
+  return std::max(edge.selectivity, JoinedRows(anti, left, right) / cost::Rows(JoinedRows(step, left, right)));
 }
 
 class JoinSearch {
@@ -228,7 +238,8 @@ class JoinSearch {
     JoinedSet& result = sets_[left.set | right.set];
     if (result.set == 0) {
       double rows = JoinedRows(step, left.rows, right.rows);
-      for (const uint32_t edge : step.after) rows *= graph_.edges()[edge].selectivity;
+      for (const uint32_t edge : step.after)
+        rows *= SelectivityAfter(step, graph_.edges()[edge], left.rows, right.rows);
       result = {left.set | right.set, left.neighbors | right.neighbors,
                 hints_.CorrectedRows(left.set | right.set, rows)};
       by_size_[size_t(std::popcount(result.set))].push_back(&result);
@@ -313,15 +324,20 @@ class JoinSearch {
         choice.step = Path::Step::kLookupJoin;
         choice.cost = left->cost.PlusRun(left->rows * probes.lookup_cost).PlusStartup(probes.lookup->cost.startup);
         choice.cost.startup += std::min(left->rows, kFirstLookups / probes.lookup->entries) * probes.lookup_cost;
-        Offer(join, choice);
+        Offer(join, WithMisses(choice, left->rows * probes.lookup_cost));
       }
       if (const PathPtr& inner = probes.parameterized) {
         const double each = cost::kRestart + inner->cost.At(ReturnsLeftOnly(join.step.type) ? 1 / inner->rows : 1);
         choice.step = Path::Step::kLateralLoop;
         choice.cost = {left->cost.startup + inner->cost.startup, left->cost.total + left->rows * each};
-        Offer(join, choice);
+        Offer(join, WithMisses(choice, left->rows * each));
       }
     }
+  }
+
+  JoinChoice WithMisses(JoinChoice choice, double probe_cost) const {
+    if (!goal_.wants_startup) choice.cost = choice.cost.PlusRun(context_.MissCost(probe_cost));
+    return choice;
   }
 
   // Null if it is not worth considering.
@@ -369,6 +385,9 @@ class JoinSearch {
     choice.rows = join.result.rows;
     choice.type = join.step.type;
     if (choice.step != Path::Step::kMergeJoin && !KeepsUnmatchedRight(choice.type)) choice.sorted = choice.left->sorted;
+    // How many of a subquery's groups pass a condition is a guess. If they are fewer, a LIMIT waits for long.
+    if (!join.step.after.empty() && join.probes != nullptr && !join.probes->lookup)
+      choice.cost.startup = choice.cost.At(kGuessedPart);
     const bool is_hashed = choice.step == Path::Step::kHashJoin;
     const double passed = is_hashed ? context_.ColumnarRows(choice.rows, cost::kProbeSpeedup) : choice.rows;
     choice.cost = context_.Distorted(choice.cost.PlusRun(passed * cost::kRow))
@@ -390,7 +409,7 @@ class JoinSearch {
               .rows = choice.rows,
               .cost = choice.cost,
               .join = choice.type,
-              .keeps_order = !goal_.order.empty()};
+              .keeps_order = choice.sorted > 0};
     if (choice.step == Path::Step::kSort) {
       const JoinEdge& edge = graph_.edges()[choice.merge_edge];
       path.keys = {{edge.condition->args[Includes(choice.set, edge.sides[0].leaves) ? 0 : 1]}};

@@ -44,7 +44,7 @@ struct Path {
   size_t presorted = 0;
   ExprPtr bound;
   JoinType join = JoinType::kInner;
-  bool keeps_order = true;            // as in PhysicalHashJoin
+  bool keeps_order = true;            // as in PhysicalHashJoin and PhysicalWindow
   double demand = 0;                  // of a limit: the input rows that it probably reads; 0: all
   std::optional<uint64_t> lookahead;  // as in PhysicalWindow
   std::shared_ptr<const LockedInput> lock;
