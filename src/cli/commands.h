@@ -65,6 +65,7 @@ struct StartSettings {
   std::optional<uint64_t> cache_mib;
   std::optional<uint64_t> version_cache_mib;  // none: cli/memory.h
   std::optional<uint64_t> column_cache_mib;   // likewise
+  std::optional<uint64_t> column_files_mib;   // else a tenth of the disk
   std::optional<uint64_t> max_memory_mib;     // likewise
   std::optional<uint64_t> disk_reserve_mib;  // none: a twentieth of the disk, 64 MiB to 1 GiB
   uint64_t max_clock_offset_ms = 500;

@@ -175,6 +175,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.descriptor_shortage = descriptors.shortage;
   options.sql_memory_bytes = memory.statements;
   options.column_cache_bytes = memory.column_cache;
+  options.column_file_bytes = settings.column_files_mib.value_or(DiskBytes(settings.store) / 10 >> 20) << 20;
   options.cold_cache_bytes = std::max(options.cold_cache_bytes, memory.column_cache / 4);
   options.query_workers = runtime::ProcessorCount();
   options.trusts_others = settings.insecure_listen;
@@ -554,6 +555,8 @@ static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
   app.add_option(
       "--column-cache", s.column_cache_mib,
       "Cache of columns and query results in MiB (default: a quarter of the memory that other caches leave)");
+  app.add_option("--column-files", s.column_files_mib,
+                 "Disk space for the column files of reports in MiB; 0 disables them (default: a tenth of the disk)");
   app.add_option("--max-memory", s.max_memory_mib,
                  "Memory limit in MiB, including caches (default: three quarters of the machine's or container's "
                  "memory)");

@@ -573,7 +573,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     log_.Info("deadlock detected", {{"detail", deadlock.fields().detail}, {"statement", statement}});
   };
   services.node_count = [this] { return membership_->Nodes().size(); };
-  services.query_engine = BuildQueryEngine();
+  services.query_engine = BuildQueryEngine(group);
   services.offers_tls = options_.certificates != nullptr;
   services.statistics = (statistics_ = sql::NewStatisticsBook(client_->database())).get();
   StartBackups(context, services);

@@ -123,7 +123,7 @@ class NodeImpl final : public Node {
   uint64_t MemoryBytes() const;
   // node_cache.cc
   void RegisterCacheMetrics();
-  sql::QueryEngine* BuildQueryEngine();
+  sql::QueryEngine* BuildQueryEngine(runtime::TaskGroup& group);
   CacheReport ReportCache(const runtime::Context& context);
   std::vector<CacheReport> ReportCaches(const runtime::Context& context);
   void AddCacheViews(std::vector<sql::TablePtr>& views);

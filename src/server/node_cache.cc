@@ -113,7 +113,8 @@ void NodeImpl::AddCacheViews(std::vector<sql::TablePtr>& views) {
   }));
 }
 
-sql::QueryEngine* NodeImpl::BuildQueryEngine() {
+sql::QueryEngine* NodeImpl::BuildQueryEngine(runtime::TaskGroup& group) {
+  const uint64_t image_bytes = sql::QueryEngine::ImageBytesMax(options_.column_cache_bytes);
   query_engine_ = std::make_shared<sql::QueryEngine>(
       sql::QueryEngineOptions{.node = self_.node,
                               .runtime = runtime_,
@@ -123,12 +124,18 @@ sql::QueryEngine* NodeImpl::BuildQueryEngine() {
                               .time_zones = *time_zones_,
                               .memory = sql_memory_,
                               .metrics = metrics_,
-                              .images = kv::NewImageSource(engine_),
+                              .images = kv::NewImageSource(engine_, image_bytes),
                               .cache_bytes = options_.column_cache_bytes,
+                              .file_bytes = options_.column_file_bytes,
                               .workers = options_.query_workers,
+                              .cluster_id = identity_->identity()->cluster_id,
                               .temp_directory = options_.store_folder,
                               .check_disk_space = [this] { return engine_.CheckSpace().status; },
                               .planted = options_.store.planted});
+  group.Spawn({.name = "column files"}, [this](const Context& context) {
+    query_engine_->MaintainColumnFiles(context);
+    return OkStatus();
+  });
   return query_engine_.get();
 }
 

@@ -41,6 +41,13 @@ def spills_reveal(cluster):
         return bool(found)
 
 
+def build_column_files(run, cluster):
+    before = set(cluster.folder.glob("n?/columns/*"))
+    cluster.session(1).query(f"ANALYZE {MARKER}")
+    cluster.session(1).query(f"SELECT max(v) FROM {MARKER}")
+    run.wait_until(lambda: set(cluster.folder.glob("n?/columns/*")) - before, 30, "a column file is built")
+
+
 def target_of(link):
     try:
         return os.readlink(link)
@@ -63,6 +70,8 @@ def test(run):
         cluster.add()
     cluster.session(1).query(f"CREATE TABLE {MARKER} (k text PRIMARY KEY, v text); " + INSERT % (1, 20000))
     check(revealing(cluster.folder.glob("n?/engine/*")) and spills_reveal(cluster), "the search finds no plain text")
+    build_column_files(run, cluster)
+    run.wait_until(lambda: revealing(cluster.folder.glob("n?/columns/*")), 30, "a column file has plain text")
 
     first, second, third = (run.random.randbytes(32) for _ in range(3))
     key = run.folder / "store key"
@@ -88,6 +97,7 @@ def test(run):
         query = f"SELECT count(*) FROM orrery.events WHERE event = '{event}'"
         run.wait_until(lambda: outcome(session, query) == "3", 30, event)
     session.query(INSERT % (20001, 40000))
+    build_column_files(run, cluster)
     cluster.stop(*cluster.nodes)
     found = revealing(cluster.folder.glob("n?/**/*"))
     check(not found, f"plain text in {found}")
@@ -110,6 +120,9 @@ def test(run):
         cluster.start(number, by_file)
     cluster.await_ready(*cluster.nodes)
     expect(cluster.session(3), COUNT, "40003")
+    expect(cluster.session(3), f"SELECT count(v) FROM {MARKER}", "40003")
+    reads = [cluster.http(number, "/metrics") for number in cluster.nodes]
+    check(any("orrery_column_file_reads_total 0" not in text for text in reads), "no encrypted column file was read")
     expect(cluster.session(1), "SELECT count(*) > 1 FROM orrery.events WHERE event = 'node ready' AND node = 1", "t")
     check(not list(cluster.folder.glob("n?/former-*")), "a store was replaced")
     cluster.stop(*cluster.nodes)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Scans run at the leaseholders of three nodes, send little, use the caches, and survive the loss of a node."""
+"""Scans and shuffles run on three nodes, send little, use the caches, and survive the loss of a node."""
 
 import json
 import signal
@@ -10,12 +10,17 @@ from harness.wire import ServerError, message
 
 SUMS = "SELECT count(*), sum(amount) FROM facts"
 JOIN = "SELECT name, sum(amount) FROM facts JOIN kinds ON kinds.id = kind GROUP BY name"
+SHUFFLED = {
+    "Hash Join": "SELECT count(*), sum(a.amount + b.day) FROM facts a JOIN facts b ON b.note = a.note",
+    "Window": "SELECT count(*), sum(id) FROM (SELECT id, rank() OVER (PARTITION BY day ORDER BY note) FROM facts) s "
+              "WHERE rank <= 3",
+}
 
 
-def fragments(session, sql):
-    """What each node did in the scan of `facts`."""
+def fragments(session, sql, node_type="on facts"):
+    """What each node did in the scan of `facts`, or in another plan node."""
     def find(plan):
-        if "on facts" in plan["Node Type"]:
+        if node_type in plan["Node Type"]:
             return plan.get("Fragments", [])
         return sum(map(find, plan.get("Plans", [])), [])
     return find(json.loads(session.value(f"EXPLAIN (ANALYZE, FORMAT JSON) {sql}"))[0]["Plan"])
@@ -33,6 +38,10 @@ def load(run, cluster, session, rows):
         session.query("INSERT INTO facts SELECT g, g % 100, 0.25, g / 1000, md5(g::text)"
                       f" FROM generate_series({first}, {first + rows // 6 - 1}) g")
     session.query("ANALYZE facts, kinds")
+    spread_leases(run, cluster, session)
+
+
+def spread_leases(run, cluster, session):
     cluster.wait_whole(60)
     for number, row in enumerate(session.rows("SHOW RANGES FROM TABLE facts")):
         cluster.dbctl("range", "move", row[0], "--to", ",".join(str(1 + (number + i) % 3) for i in range(3)))
@@ -65,6 +74,38 @@ def caches(cluster, session, rows):
             check(float(session.rows(SUMS)[0][1]) == (rows - 1) / 4 + amount, "a cached result is stale")
     check(ranges.metric(cluster, 1, "orrery_result_cache_hits_total") >= 2, "no result was reused")
     session.query("RESET orrery.result_cache")
+
+
+def shuffles(run, session, rows):
+    """Returns the results without a shuffle."""
+    session.query("SET orrery.shuffle = off")
+    expected = {sql: session.rows(sql) for sql in SHUFFLED.values()}
+    check(not fragments(session, SHUFFLED["Window"], "Window"), "the setting has no effect")
+    session.query("RESET orrery.shuffle")
+    for node_type, sql in SHUFFLED.items():
+        work = fragments(session, sql, node_type)
+        run.say(f"{[node['Rows Received'] for node in work]} rows received: {sql}")
+        check(len(work) == 3 and all(node["Rows Received"] <= total(work, "Rows Received") / 2 for node in work), work)
+        check(total(work, "Rows Sent") < rows / 100, work)
+        check(session.rows(sql) == expected[sql], f"other rows with a shuffle: {sql}")
+    failing = f"SELECT 1 / (b.id - {rows - 2}) FROM facts a JOIN facts b ON b.note = a.note LIMIT 1"
+    check(len(session.rows(failing)) == 1, "an error beyond the limit is reported")
+    return expected
+
+
+def bucket_loss(run, cluster, session, expected):
+    """The node is killed while it serves the other buckets and runs its own."""
+    sql = SHUFFLED["Hash Join"]
+    served = ranges.metric(cluster, 3, "orrery_fragments_served_total")
+    session.send(message("Q", f"{sql} WHERE md5(repeat(a.note, 20)) <> ''".encode() + b"\0"))
+    run.wait_until(lambda: ranges.metric(cluster, 3, "orrery_fragments_served_total") > served, 60,
+                   "node 3 takes part", interval=0.002)
+    cluster.kill(3)
+    check(list(session.results()[0].rows[0]) == list(expected[sql][0]), "other rows after the loss of a bucket")
+    check(ranges.metric(cluster, 1, "orrery_fragments_failed_total") > 0, "nothing was repeated")
+    cluster.start(3, "--range-size", "16")
+    run.wait_until(lambda: cluster.readiness(3)[0], 60, "node 3 is ready again")
+    spread_leases(run, cluster, session)
 
 
 def errors_and_policies(session, rows):
@@ -108,10 +149,11 @@ def test(run):
         load(run, cluster, session, rows)
         distribution(run, session, rows)
         caches(cluster, session, rows)
+        bucket_loss(run, cluster, session, shuffles(run, session, rows))
         errors_and_policies(session, rows)
         node_loss(run, cluster, session, rows)
     cluster.down()
 
 
 run_module.main(test, "fragments", deadline=300,
-                add_options=lambda parser: parser.add_argument("--rows", type=int, default=120_000))
+                add_options=lambda parser: parser.add_argument("--rows", type=int, default=210_000))

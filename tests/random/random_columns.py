@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Reports over changing tables, with tiny batches and forced spills, against PostgreSQL 15 (docs/guide/random_sql.md).
+"""Reports over changing tables, with forced batches, spills, files and shuffles, against PostgreSQL 15.
 
-The values lie where the typed kernels change their representation or give up.
+The values lie where the typed kernels change their representation or give up. See docs/guide/random_sql.md.
 """
 
 import json
@@ -19,11 +19,19 @@ COLUMNS = {
     "f": ("float8", "0 1 -2.5 0.25 1024", "NaN Infinity"),
     "d": ("date", "1999-12-31 2000-01-01 2024-02-29 2024-12-31 1900-12-31 2101-01-01", "infinity 0044-03-15BC"),
     "t": ("text", "a b ab B a-string-of-more-than-sixteen-bytes", "ä %"),
+    "s": ("timestamptz", "1999-12-31T23:59:59.999999Z 2024-03-10T06:59Z 2024-03-10T07:00Z 2021-01-03T22:10Z "
+          "2024-11-03T05:30Z 2024-11-03T06:30Z 2018-11-04T03:00Z 1883-11-18T12:00Z", "-infinity 0900-01-01T00:00Z"),
+    "j": ("jsonb", '{"a":"b","c":{"a":1.50}} {"a":7,"c":{"a":"ä"}} {"a":null,"c":[1]} '
+          '{"a":true} ["a"] {"a":"7"}', "7"),
     "m": ("mood", "sad fine glad", "sad"),
 }
 TABLES = ("x", "y")
 FRAMES = ("", "ROWS BETWEEN 3 PRECEDING AND 1 FOLLOWING", "ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING",
-          "RANGE BETWEEN 9 PRECEDING AND 4 FOLLOWING EXCLUDE TIES", "GROUPS 2 PRECEDING")
+          "RANGE BETWEEN 9 PRECEDING AND 4 FOLLOWING EXCLUDE TIES", "GROUPS 2 PRECEDING",
+          "ROWS BETWEEN 4 PRECEDING AND 2 PRECEDING", "ROWS BETWEEN 2 FOLLOWING AND 1 FOLLOWING")
+ZONES = ("UTC", "America/New_York", "America/Sao_Paulo", "Asia/Kathmandu")
+PATTERNS = ("a%", "%b", "a%s%s", "_", "ä")
+UNITS = ("minute", "hour", "day", "week", "month", "quarter", "YEAR", "century")
 
 
 class Reports:
@@ -57,6 +65,14 @@ class Reports:
         return self.pick(self.insert(table, 5), f"DELETE FROM {table} WHERE {some}",
                          f"UPDATE {table} SET {column} = {self.literal(column)} WHERE {some}")
 
+    def schema_change(self):
+        table, column = self.pick(*TABLES), self.pick(*"ibdts")
+        kind = COLUMNS[column][0]
+        filled = f"coalesce({column}, {self.literal(column)})"
+        return self.pick(f"ALTER TABLE {table} ALTER {column} TYPE {kind} USING {filled}",
+                         f"ALTER TABLE {table} DROP m; ALTER TABLE {table} ADD m mood DEFAULT {self.literal('m')}",
+                         f"TRUNCATE {table}; {self.insert(table, 60)}")
+
     def column(self, names):
         return f"{self.pick(*self.aliases)}.{self.pick(*names)}"
 
@@ -68,6 +84,48 @@ class Reports:
                          f"({a} {self.pick(*'/%')} nullif({b}, 0))", f"extract(year FROM {self.column('d')})",
                          lambda: f"CASE WHEN {self.condition(depth - 1)} THEN {a} ELSE {b} END")
 
+    def time(self):
+        value = self.pick(self.column("s"), self.column("sd"), f"{self.column('sd')}::timestamp")
+        return self.pick(value, f"date_trunc('{self.pick(*UNITS)}', {value})", f"{value}::date",
+                         f"({value} {self.pick(*'+-')} interval '{self.pick('90 min', '3 days', '1 mon')}')")
+
+    def text(self):
+        value = self.pick(self.column("t"), f"({self.column('j')} ->> 'a')", f"({self.column('j')} -> 'c' ->> 'a')")
+        return self.pick(value, f"left({value}, {self.pick(-1, 0, 1, 20)})",
+                         f"substr({value}, {self.pick(0, 1, 2)}{self.pick('', ', 1', ', 30')})",
+                         lambda: f"CASE WHEN {self.condition(0)} THEN 'a' WHEN {self.condition(0)} THEN 'b' END")
+
+    def computed(self):
+        field = self.pick(*UNITS[2:], "dow", "isodow", "doy", "epoch")
+        return self.pick(self.time, self.text, lambda: f"length({self.text()})", f"{self.column('j')} -> 'c'",
+                         f"extract({field} FROM {self.time()})",
+                         f"date_part('{self.pick(*UNITS)}', {self.column('s')})")
+
+    def window(self):
+        """Peers have no order, so frames of rows are sorted by the unique key too."""
+        order = "".join(f"{self.column('ibpnfdts')} {self.pick('', 'DESC', 'NULLS FIRST')}, "
+                        for _ in range(self.pick(0, 1, 3)))
+        partition = self.pick("", "PARTITION BY i", f"PARTITION BY {self.column('bntd')}, {self.column('ifs')}")
+        calls = [f"{self.pick('sum', 'avg', 'count')}({self.pick('i', 'b', 'p', 'i + 1::int8')})", "count(*)",
+                 f"{self.pick('min', 'max')}({self.column('ibpd')}) FILTER (WHERE i > 0)", "rank()", "dense_rank()",
+                 "percent_rank()", "cume_dist()"]
+        if order and self.rng.random() < 0.4:
+            frame = self.pick("", "RANGE BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING")
+            clause = f"{partition} ORDER BY {order[:-2]} {frame}"
+        else:
+            clause = f"{partition} ORDER BY {order} id {self.pick(*FRAMES[:3], *FRAMES[4:])}"
+            calls += ["row_number()", "lag(t, 2, 'none')", "lead(n)", "first_value(d)", "last_value(t)"]
+        columns = ", ".join(f"{call} OVER w AS c{i}" for i, call in enumerate(self.rng.sample(calls, 2)))
+        rows = f"SELECT id, {columns} FROM x WHERE {self.pick('true', self.condition)} WINDOW w AS ({clause})"
+        return self.pick(rows, f"SELECT count(c0), sum(id) FROM ({rows}) s WHERE c1 IS NOT NULL")
+
+    def common(self):
+        key = self.pick(*"ibpdt")
+        both = " UNION ALL ".join(f"SELECT {key} AS k, p, {self.pick('i', 'id')} % 2 AS h FROM {one}" for one in TABLES)
+        return (f"WITH c AS (SELECT k, h, sum(p) AS s FROM ({both}) u GROUP BY k, h) "
+                f"SELECT a.k, a.s - b.s, (SELECT count(*) FROM c) FROM c a {self.pick('', 'LEFT', 'FULL')} JOIN c b "
+                "ON a.k = b.k AND a.h < b.h")
+
     def condition(self, depth=1):
         name, compare = self.pick(*COLUMNS), self.pick("=", "<>", "<", "<=", ">", ">=")
         if depth > 0 and self.rng.random() < 0.4:
@@ -75,6 +133,7 @@ class Reports:
         return self.pick(f"{self.column(name)} {compare} {self.pick(self.literal(name), self.column(name))}",
                          f"{self.column(name)} IN ({self.literal(name)}, {self.literal(name)})",
                          f"{self.column(name)} IS NOT NULL", f"{self.column('t')} LIKE '%b%'",
+                         lambda: f"{self.text()} {self.pick('', 'NOT')} LIKE '{self.pick(*PATTERNS)}'",
                          f"{self.column(['id'])} {compare} {self.rng.randrange(300)}",
                          f"{self.column('d')} + 1 {compare} timestamp '2000-01-01 12:00'",
                          lambda: f"{self.number(depth)} {compare} {self.number(0)}")
@@ -97,12 +156,17 @@ class Reports:
         return call + self.pick("", "", f" FILTER (WHERE {self.condition()})")
 
     def query(self):
+        self.aliases = "x"
+        if self.rng.random() < 0.25:
+            return self.pick(self.window, self.window, self.common)
         source = self.source()
         keys = ", ".join(self.column([*"ibpfdtm", "id"]) for _ in range(self.pick(1, 1, 2, 3)))
         calls = ", ".join(self.aggregate() for _ in range(self.pick(1, 2, 4)))
         ids = ", ".join(f"{alias}.id" for alias in self.aliases)
         return self.pick(
             f"SELECT {calls} FROM {source}", f"SELECT {keys}, {calls} FROM {source} GROUP BY {keys} ORDER BY {keys}",
+            f"SELECT {self.computed()}, {self.computed()}, count(*) FROM {source} GROUP BY 1, 2",
+            f"SELECT {keys}, {ids} FROM {source} ORDER BY {keys} {self.pick('', 'DESC', 'NULLS FIRST')}, {ids}",
             f"SELECT {keys}, {calls} FROM {source} GROUP BY {self.pick('CUBE', 'ROLLUP')} ({keys})",
             f"SELECT {ids}, {self.number()} FROM {source} ORDER BY {self.pick('', keys + ' DESC,')} {ids} "
             f"LIMIT {self.pick(1, 3, 999)}",
@@ -135,11 +199,14 @@ def main():
             answers = pair.run(setup)
             if pair.splits:
                 pair.splits.make(pair.connections[0], list(TABLES), reports.rng)
-            texts = [f"SET orrery.execution_seed = {seed}; SET orrery.result_cache = {seed % 5 == 0}"]
+            texts = [f"SET orrery.execution_seed = {seed}; SET orrery.result_cache = {seed % 5 == 0}",
+                     f"SET TimeZone = '{reports.pick(*ZONES)}'"]
             while len(texts) < chosen.statements:
                 query, change = reports.query(), reports.change()
                 texts += reports.pick([query], [query], [query], [query, query, change, query],
                                       [f"BEGIN; {change}", query, "ROLLBACK", query])
+                if reports.rng.random() < 0.04:
+                    texts += [reports.schema_change(), query]
             for text, (ours, theirs) in zip(setup + texts, answers + pair.run(texts)):
                 count += 1
                 if differs(text, ours, theirs):

@@ -51,6 +51,7 @@ struct NodeOptions {
   std::string descriptor_shortage;      // why there are no more; empty: nobody wants more
   uint64_t sql_memory_bytes = sql::MemoryPool::kUnlimited;  // of all statements together
   uint64_t column_cache_bytes = uint64_t{16} << 20;
+  uint64_t column_file_bytes = uint64_t{64} << 20;
   uint64_t cold_cache_bytes = uint64_t{16} << 20;
   size_t query_workers = 2;
   bool trusts_others = false;           // of other machines, without TLS and password, until somebody sets rules

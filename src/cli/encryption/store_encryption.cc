@@ -71,7 +71,8 @@ Status StoreEncryption::Convert() {
   ASSIGN_OR_RETURN(const auto names, files_.List(store_));
   for (const std::string& name : names) {
     // Other directories may be copies of the store that a recovery has kept.
-    const std::string path = store_ + "/" + name + (name == "engine" || name == "metrics" ? "" : "/engine");
+    const bool is_own = name == "engine" || name == "metrics" || name == "columns";
+    const std::string path = store_ + "/" + name + (is_own ? "" : "/engine");
     if (const auto exists = files_.Exists(path); !exists.ok() || !*exists) continue;
     size_t next_percent = 0;
     RETURN_IF_ERROR(storage::EncryptFiles(path, keys_, [&](size_t done, size_t total) {

@@ -13,29 +13,77 @@ namespace orrery::kv {
 namespace {
 
 constexpr size_t kWatchBytesMin = 2048;
-constexpr size_t kWatchBytesPerRow = 8;  // tracks about a tenth of the keys
+constexpr size_t kWatchBytesPerRow = 10;  // tracks about a tenth of the keys
 constexpr size_t kDifferenceBytesMax = size_t{4} << 20;
 
-// Invariant: a key that the watch has not recorded has no intent, and its newest version is the one that was copied and
-// is not above `newest_`.
+using KeyPrefixes = std::vector<std::string>;
+
+Status MalformedVersion() { return DataLossError("malformed version key"); }
+
+Status DecodePrefix(std::string_view prefix, std::string& key) {
+  key.clear();
+  return storage::AppendUserKey(key, prefix) ? OkStatus() : MalformedVersion();
+}
+
+// The keys that have a version above `ts`, or none if there are more than `keys_max`. The engine skips older files.
+StatusOr<std::optional<KeyPrefixes>> KeysChangedSince(const storage::Reader& reader, const Span& span, Timestamp ts,
+                                                      size_t keys_max) {
+  storage::SuffixBounds newer;
+  storage::AppendVersionSuffix(newer.first, Timestamp::Max());
+  storage::AppendVersionSuffix(newer.beyond, ts);
+  const auto versions = storage::NewSuffixIterator(
+      reader, {.lower = storage::KeyPrefix(span.start), .upper = storage::KeyPrefix(span.end), .once = true}, newer);
+  KeyPrefixes keys;
+  for (versions->SeekToFirst(); versions->Valid(); versions->Next()) {
+    std::string_view prefix;
+    Timestamp version_ts;
+    if (!storage::SplitVersionKey(versions->key(), prefix, version_ts)) return MalformedVersion();
+    if (version_ts > ts && (keys.empty() || keys.back() != prefix)) keys.emplace_back(prefix);
+    if (keys.size() > keys_max) return std::optional<KeyPrefixes>();
+  }
+  RETURN_IF_ERROR(versions->status());
+  return std::optional(std::move(keys));
+}
+
+// The timestamp of the key's newest version, zero if it has none. The highest timestamp if the key has a lock.
+StatusOr<Timestamp> SettledSince(const storage::Reader& reader, const std::string& prefix) {
+  std::string key;
+  std::string value;
+  ASSIGN_OR_RETURN(bool found, reader.SeekInPrefix(storage::ColumnFamily::kLock, prefix, prefix.size(), key, value));
+  if (found) return Timestamp::Max();
+  ASSIGN_OR_RETURN(found, reader.SeekInPrefix(storage::ColumnFamily::kMvcc, prefix, prefix.size(), key, value));
+  std::string_view unused;
+  Timestamp ts;
+  if (found && !storage::SplitVersionKey(key, unused, ts)) return MalformedVersion();
+  return ts;
+}
+
+// Invariant: a key that the watch has not recorded has no intent, and its newest version is the one in the copy and is
+// not above `newest_`. The same holds for a key that was last recorded before an ImageMark, and that mark's copy.
 class WatchedImage final : public SpanImage {
  public:
-  WatchedImage(storage::SpanWatches& watches, const Span& span, size_t rows_max)
-      : watches_(watches),
+  WatchedImage(storage::CachedEngine& engine, const Span& span, size_t rows_max)
+      : engine_(engine),
+        watches_(engine.watches()),
         span_(span),
         keys_(rows_max),
-        watch_(watches.Start(storage::KeyPrefix(span.start), storage::KeyPrefix(span.end), bytes_max())) {}
+        watch_(watches_.Start(storage::KeyPrefix(span.start), storage::KeyPrefix(span.end), WatchBytesMax())) {}
   ~WatchedImage() override { watches_.Stop(watch_); }
 
   const Span& span() const override { return span_; }
-  bool IsUseful() const override { return keys_read_ <= keys_ / 2 + 16 && watches_.IsActive(watch_); }
-  size_t bytes_max() const override { return kWatchBytesMin + keys_ * kWatchBytesPerRow; }
+  State state() const override {
+    if (is_outlived_ && !is_proven_) return State::kObsolete;
+    const storage::SpanWatches::Load load = watches_.LoadOf(watch_);
+    if (load == storage::SpanWatches::Load::kEnded) return State::kEnded;
+    const bool is_worn = load == storage::SpanWatches::Load::kHeavy || is_outlived_ || keys_read_ > keys_ / 2 + 16;
+    return is_worn ? State::kWorn : State::kCurrent;
+  }
 
-  Status Copy(const storage::Reader& reader, Timestamp ts, ImageSource::Limits limits, KvBlock& rows) {
+  Status Copy(Timestamp ts, ImageSource::Limits limits, KvBlock& rows) {
     const storage::IteratorOptions bounds{.lower = watch_.lower, .upper = watch_.upper, .once = true};
-    const auto locks = reader.NewIterator(storage::ColumnFamily::kLock, bounds);
-    const auto versions = reader.NewIterator(storage::ColumnFamily::kMvcc, bounds);
-    std::vector<std::string> unsettled;
+    const auto locks = engine_.NewIterator(storage::ColumnFamily::kLock, bounds);
+    const auto versions = engine_.NewIterator(storage::ColumnFamily::kMvcc, bounds);
+    KeyPrefixes unsettled;
     std::string prefix;
     std::string key;
     locks->SeekToFirst();
@@ -43,7 +91,7 @@ class WatchedImage final : public SpanImage {
     for (keys_ = 0; versions->Valid(); ++keys_) {
       std::string_view found;
       Timestamp version_ts;
-      if (!storage::SplitVersionKey(versions->key(), found, version_ts)) return DataLossError("malformed version key");
+      if (!storage::SplitVersionKey(versions->key(), found, version_ts)) return MalformedVersion();
       prefix = found;
       if (keys_ >= limits.rows || rows.bytes() >= limits.bytes) {
         watch_.upper = prefix;
@@ -63,21 +111,89 @@ class WatchedImage final : public SpanImage {
     }
     RETURN_IF_ERROR(locks->status());
     RETURN_IF_ERROR(versions->status());
-    watches_.Narrow(watch_, bytes_max(), unsettled);
+    watches_.Narrow(watch_, WatchBytesMax());
+    watches_.Record(watch_, unsettled);
     return DecodePrefix(watch_.upper, span_.end);
   }
 
-  StatusOr<std::optional<KvBlock>> Differences(const Span& span, const storage::Reader& reader, Timestamp ts,
-                                               const storage::MvccReadOptions& options) const {
-    const auto written = watches_.Written(watch_, storage::KeyPrefix(span.start), storage::KeyPrefix(span.end));
-    if (!written || ts < newest_) return std::optional<KvBlock>();
+  // Every later write left a version above the snapshot, with two exceptions. Garbage collection is detected when the
+  // differences are read. An erased span has lost the snapshot's first or last row.
+  StatusOr<bool> CatchUp(const SpanSnapshot& snapshot) {
+    if (watch_.upper != storage::KeyPrefix(span_.end)) return AbortedError("another image of the span has begun");
+    snapshot_ts_ = newest_ = snapshot.ts;
+    storage::MvccReadOptions committed;
+    committed.lock_policy = storage::LockPolicy::kInconsistent;
+    for (const std::string& key : {snapshot.first_key, snapshot.last_key}) {
+      ASSIGN_OR_RETURN(const auto row, storage::MvccGet(engine_, key, snapshot.ts, committed));
+      if (!row) return false;
+    }
+    ASSIGN_OR_RETURN(const auto changed, KeysChangedSince(engine_, span_, snapshot.ts, ChangedKeysMax()));
+    if (!changed) return false;
+    watches_.Record(watch_, *changed);
+    return state() != State::kEnded;
+  }
+
+  StatusOr<std::optional<KvBlock>> Differences(const ScanBase& base, const ImageRead& read) const {
+    if (!KnowsHistory(base.span, read.gc_threshold)) return std::optional<KvBlock>();
+    const bool is_recent = read.ts >= std::max(newest_, base.applied.newest);
+    auto written = watches_.WrittenAfter(watch_, is_recent ? base.applied.sequence : 0,
+                                         storage::KeyPrefix(base.span.start), storage::KeyPrefix(base.span.end));
+    if (!written) return std::optional<KvBlock>();
+    if (read.ts < newest_) {
+      ASSIGN_OR_RETURN(const auto newer, KeysChangedSince(engine_, base.span, read.ts, ChangedKeysMax()));
+      if (!newer) return std::optional<KvBlock>();
+      KeyPrefixes both;
+      std::ranges::set_union(written->keys, *newer, std::back_inserter(both));
+      written->keys = std::move(both);
+    }
+    ImageMark mark;
+    if (is_recent && base.span == span_) {
+      mark = {written->sequence, base.applied.newest};
+      RETURN_IF_ERROR(Settle(written->keys, read.ts, mark));
+    } else {
+      keys_read_ += written->keys.size();
+    }
+    return ReadKeys(written->keys, read, mark);
+  }
+
+ private:
+  size_t WatchBytesMax() const { return kWatchBytesMin + keys_ * kWatchBytesPerRow; }
+  size_t ChangedKeysMax() const { return keys_ / 4 + 16; }
+
+  // Once the catch-up is known to have missed nothing, the watch suffices.
+  bool KnowsHistory(const Span& span, Timestamp gc_threshold) const {
+    if (snapshot_ts_.IsZero()) return true;
+    if (gc_threshold >= snapshot_ts_) {
+      is_outlived_ = true;
+      return is_proven_;
+    }
+    if (span == span_) is_proven_ = true;
+    return true;
+  }
+
+  // Keys that other readers may see differently are recorded again, so that they stay beyond the mark.
+  Status Settle(const KeyPrefixes& keys, Timestamp ts, ImageMark& mark) const {
+    KeyPrefixes unsettled;
+    for (const std::string& prefix : keys) {
+      ASSIGN_OR_RETURN(const Timestamp since, SettledSince(engine_, prefix));
+      if (since > ts) {
+        unsettled.push_back(prefix);
+      } else {
+        mark.newest.Forward(since);
+      }
+    }
+    watches_.Record(watch_, unsettled);
+    return OkStatus();
+  }
+
+  static StatusOr<std::optional<KvBlock>> ReadKeys(const KeyPrefixes& keys, const ImageRead& read, ImageMark mark) {
     KvBlock out;
-    out.Append("", "");
+    out.Append("", wire::Encode(mark));
     std::string key;
     std::vector<storage::LockConflict> conflicts;
-    for (const std::string& prefix : *written) {
+    for (const std::string& prefix : keys) {
       RETURN_IF_ERROR(DecodePrefix(prefix, key));
-      const auto value = storage::MvccGet(reader, key, ts, options);
+      const auto value = storage::MvccGet(read.reader, key, read.ts, read.options);
       if (value.ok()) {
         const std::optional<storage::MvccValue>& row = *value;
         out.Append(key, row ? '+' + row->value : "");
@@ -90,15 +206,9 @@ class WatchedImage final : public SpanImage {
       if (conflicts.size() >= storage::kConflictsMax) break;
     }
     if (!conflicts.empty()) return storage::LockConflictStatus(std::move(conflicts));
-    keys_read_ += written->size();
     return std::optional(std::move(out));
   }
 
- private:
-  static Status DecodePrefix(std::string_view prefix, std::string& key) {
-    key.clear();
-    return storage::AppendUserKey(key, prefix) ? OkStatus() : DataLossError("malformed version key");
-  }
   static void SkipVersions(storage::Iterator& versions, const std::string& prefix) {
     constexpr int kStepsBeforeSeek = 8;
     for (int steps = 0; steps < kStepsBeforeSeek; ++steps) {
@@ -108,12 +218,16 @@ class WatchedImage final : public SpanImage {
     versions.Seek(prefix + std::string(storage::kVersionSuffixBytes + 1, '\xff'));
   }
 
+  const storage::Reader& engine_;
   storage::SpanWatches& watches_;
   Span span_;
   size_t keys_;
   storage::SpanWatches::Handle watch_;
   Timestamp newest_;
-  mutable std::atomic<size_t> keys_read_{0};
+  Timestamp snapshot_ts_;                         // zero: the rows were copied while the watch was active
+  mutable std::atomic<bool> is_proven_{false};    // nothing above the snapshot was collected before the catch-up
+  mutable std::atomic<bool> is_outlived_{false};  // the GC threshold has passed the snapshot
+  mutable std::atomic<size_t> keys_read_{0};      // by readers that could not advance the mark
 };
 
 class EngineImages final : public ImageSource {
@@ -121,9 +235,45 @@ class EngineImages final : public ImageSource {
   explicit EngineImages(storage::CachedEngine& engine) : engine_(engine) {}
 
   StatusOr<std::unique_ptr<SpanImage>> Capture(const Span& span, Timestamp ts, Limits limits, KvBlock& rows) override {
-    auto image = std::make_unique<WatchedImage>(engine_.watches(), span, limits.rows);
-    RETURN_IF_ERROR(image->Copy(engine_, ts, limits, rows));
+    auto image = std::make_unique<WatchedImage>(engine_, span, limits.rows);
+    RETURN_IF_ERROR(image->Copy(ts, limits, rows));
     return std::unique_ptr<SpanImage>(std::move(image));
+  }
+
+  StatusOr<std::unique_ptr<SpanImage>> Open(const SpanSnapshot& snapshot) override {
+    engine_.watches().StopOverlapping(storage::KeyPrefix(snapshot.span.start), storage::KeyPrefix(snapshot.span.end));
+    auto image = std::make_unique<WatchedImage>(engine_, snapshot.span, snapshot.rows);
+    ASSIGN_OR_RETURN(const bool is_usable, image->CatchUp(snapshot));
+    return std::unique_ptr<SpanImage>(is_usable ? std::move(image) : nullptr);
+  }
+
+  // Bisects the keys byte by byte.
+  std::optional<std::string> FindMiddle(const Span& span, uint64_t bytes_min) override {
+    constexpr size_t kVaryingBytesMax = 24;
+    const storage::SizeEstimates* const sizes = engine_.size_estimates();
+    const std::string lower = storage::KeyPrefix(span.start);
+    const uint64_t half = sizes == nullptr ? 0 : sizes->EstimateBytes(lower, storage::KeyPrefix(span.end)) / 2;
+    if (half < std::max<uint64_t>(1, bytes_min)) return std::nullopt;
+    std::string key(span.start.begin(), std::ranges::mismatch(span.start, span.end).in1);
+    for (size_t bytes = 0; bytes < kVaryingBytesMax; ++bytes) {
+      key.push_back('\0');
+      for (int bit = 0x80; bit > 0; bit >>= 1) {
+        key.back() = char(key.back() ^ bit);
+        const uint64_t before = key <= span.start ? 0
+                                : key >= span.end ? 2 * half
+                                                  : sizes->EstimateBytes(lower, storage::KeyPrefix(key));
+        if (before > half - half / 8 && before < half + half / 8) return key;
+        if (before > half) key.back() = char(key.back() ^ bit);
+      }
+    }
+    return std::nullopt;
+  }
+
+  bool HasVersionsIn(const Span& span) override {
+    const auto versions = engine_.NewIterator(
+        storage::ColumnFamily::kMvcc, {.lower = storage::KeyPrefix(span.start), .upper = storage::KeyPrefix(span.end)});
+    versions->SeekToFirst();
+    return versions->Valid();
   }
 
  private:
@@ -132,14 +282,15 @@ class EngineImages final : public ImageSource {
 
 }  // namespace
 
-std::unique_ptr<ImageSource> NewImageSource(storage::Engine& engine) {
+std::unique_ptr<ImageSource> NewImageSource(storage::Engine& engine, size_t bytes_max) {
   auto* const cached = dynamic_cast<storage::CachedEngine*>(&engine);
-  return cached != nullptr ? std::make_unique<EngineImages>(*cached) : nullptr;
+  if (cached == nullptr) return nullptr;
+  cached->watches().LimitTotal(bytes_max);
+  return std::make_unique<EngineImages>(*cached);
 }
 
-StatusOr<std::optional<KvBlock>> ReadDifferences(const ScanBase& base, const storage::Reader& reader, Timestamp ts,
-                                                 const storage::MvccReadOptions& options) {
-  return static_cast<const WatchedImage&>(base.image).Differences(base.span, reader, ts, options);
+StatusOr<std::optional<KvBlock>> ReadDifferences(const ScanBase& base, const ImageRead& read) {
+  return static_cast<const WatchedImage&>(base.image).Differences(base, read);
 }
 
 }  // namespace orrery::kv

@@ -1,4 +1,5 @@
-// Reports: sums run as fragments, through the column cache and the result cache, while transfers commit and nodes fail.
+// Reports: sums run as fragments and shuffles, through both caches and column files, while transfers commit and nodes
+// fail.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -25,6 +26,10 @@ constexpr std::string_view kReportQueries[] = {
     "JOIN branches b ON b.id = owner % 3",
     "SELECT sum(n)::text, sum(b)::text, sum(d)::text FROM (SELECT count(*) n, sum(balance) b, sum(debits) d "
     "FROM accounts GROUP BY owner % 7) s",
+    "SELECT count(*)::text, sum(a.balance)::text, sum(b.debits)::text FROM accounts a "
+    "JOIN accounts b ON b.owner + 1 = a.owner + 1",
+    "SELECT count(n)::text, sum(balance)::text, sum(debits)::text FROM "
+    "(SELECT *, row_number() OVER (PARTITION BY debits ORDER BY balance) n FROM accounts) s",
 };
 
 class ReportsWorkload final : public Workload {

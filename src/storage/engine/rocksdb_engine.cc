@@ -12,6 +12,7 @@
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/serial_work.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/storage/engine/size_estimates.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/listener.h"
@@ -274,7 +275,7 @@ class RocksSnapshot final : public EngineSnapshot {
   const rocksdb::Snapshot* snapshot_;
 };
 
-class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
+class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeEstimates {
  public:
   RocksDbEngineImpl(rocksdb::Env& env, std::string path, const StoreOptions& options)
       : path_(std::move(path)),
@@ -514,6 +515,12 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks {
 
   std::unique_ptr<Iterator> NewIteratorOver(IteratorOptions options, const SuffixBounds& suffixes) const override {
     return std::make_unique<RocksIterator>(*db_, Family(ColumnFamily::kMvcc), nullptr, std::move(options), suffixes);
+  }
+
+  uint64_t EstimateBytes(std::string_view lower, std::string_view upper) const override {
+    const rocksdb::Range range(ToSlice(lower), ToSlice(upper));
+    uint64_t bytes = 0;
+    return db_->GetApproximateSizes(Family(ColumnFamily::kMvcc), &range, 1, &bytes).ok() ? bytes : 0;
   }
 
   rocksdb::DB& db() override { return *db_; }

@@ -1,6 +1,7 @@
 // Vectors and kernels against the scalar code that they stand in for.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "orrery/sql/types/numeric.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/key_table.h"
+#include "sql/exec/columnar/time_kernels.h"
 #include "sql/exec/spill/spill_file.h"
 
 namespace orrery::sql::columnar {
@@ -47,17 +49,35 @@ TEST(ColumnsTest, EqualKeysOfDifferentFormsAreOneGroup) {
   EXPECT_EQ(table.FindOrAdd(std::vector{Share(mixed)}, 3), (Selection{1, 0, 0}));
 }
 
-TEST(ColumnsTest, YearsBeginAndEndOnTheRightDays) {
-  const Function extract{.name = "extract"};
-  const Expr call{.kind = Expr::Kind::kFunction,
-                  .function = &extract,
-                  .args = {MakeConstant({oid::kText}, Datum::Bytes("year")), MakeSlot(0, {oid::kDate})}};
-  int64_t day = int64_t{-2} * 146'097;  // 1200-01-01
-  for (int year = 1200; year < 2900; ++year) {
-    const VectorPtr years =
-        TryKernel(call, std::vector{VectorPtr(), Share({.form = Form::kInt, .words = {day - 1, day}})});
-    ASSERT_EQ(years->words, (Buffer<int64_t>{year - 1, year}));
-    day += year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 366 : 365;
+// Times around the half hour, over two centuries, in a zone whose clocks change at midnight.
+TEST(ColumnsTest, TimeKernelsAgreeWithTheirFunctions) {
+  constexpr Oid kDateTrunc = 1217;
+  constexpr Oid kExtract = 6203;
+  constexpr int64_t kHour = 3'600'000'000;
+  const auto functions = BuildFunctionCatalog();
+  EvalContext eval;
+  eval.format.time_zone = *TimeZone::FromPosix("odd", "<-0330>3:30<-0230>,M10.3.0/0,M2.3.0/0");
+  ZoneOffsets offsets(*eval.format.time_zone);
+  Vector times;
+  for (int64_t hour = int64_t{-24} * 40'000; hour < int64_t{24} * 40'000; hour += std::abs(hour) < 9000 ? 7 : 1193)
+    times.Append(Datum::Int(hour * kHour + kHour / 2 - hour % 2));
+  const std::vector<VectorPtr> args = {nullptr, Share(times)};
+  const std::pair<Oid, std::vector<const char*>> cases[] = {
+      {kDateTrunc, {"second", "minute", "hour", "day", "week", "month", "quarter", "year"}},
+      {kExtract, {"minute", "hour", "day", "dow", "isodow", "doy", "week", "month", "quarter", "year", "epoch"}}};
+  for (const auto& [function, units] : cases) {
+    for (const char* unit : units) {
+      const Expr call{.kind = Expr::Kind::kFunction,
+                      .function = functions->FindFunction(function),
+                      .args = {MakeConstant({oid::kText}, Datum::Bytes(unit)), MakeSlot(0, {oid::kTimestamptz})}};
+      const VectorPtr results = TryTimeKernel(call, args, offsets);
+      ASSERT_NE(results, nullptr) << unit;
+      for (size_t i = 0; i < times.size(); ++i) {
+        Datum expected;
+        ASSERT_TRUE(call.function->evaluate(eval, std::array{call.args[0]->value, times.At(i)}, &expected).ok());
+        ASSERT_EQ(BytesOfValue(results->At(i)), BytesOfValue(expected)) << unit << ' ' << times.words[i];
+      }
+    }
   }
 }
 

@@ -9,12 +9,18 @@
 
 namespace orrery::kv {
 
-// Null if the engine cannot track writes. The engine must outlive the source and its images.
-std::unique_ptr<ImageSource> NewImageSource(storage::Engine& engine);
+// Null if the engine cannot track writes. The engine must outlive the source and its images, which together use at most
+// `bytes_max` to track changes.
+std::unique_ptr<ImageSource> NewImageSource(storage::Engine& engine, size_t bytes_max);
 
+struct ImageRead {
+  const storage::Reader& reader;
+  Timestamp ts;
+  storage::MvccReadOptions options;
+  Timestamp gc_threshold;  // of the range
+};
 // Evaluates a scan against an image of such a source, under the scan's latches. Errors are those of MvccScan. None if
 // the image cannot serve this reader.
-StatusOr<std::optional<KvBlock>> ReadDifferences(const ScanBase& base, const storage::Reader& reader, Timestamp ts,
-                                                 const storage::MvccReadOptions& options);
+StatusOr<std::optional<KvBlock>> ReadDifferences(const ScanBase& base, const ImageRead& read);
 
 }  // namespace orrery::kv

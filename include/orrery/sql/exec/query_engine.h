@@ -1,5 +1,6 @@
-// QueryEngine holds what the large queries of a node share: workers, the column cache, the result cache and the place
-// for temporary files. It also runs fragments for other nodes. Thread-safe. See docs/design/distributed_queries.md.
+// QueryEngine holds what the large queries of a node share: workers, the column cache and its files, the result cache
+// and the place for temporary files. It also runs fragments for other nodes. Thread-safe. See
+// docs/design/distributed_queries.md.
 #pragma once
 
 #include <cstdint>
@@ -27,9 +28,11 @@ struct QueryEngineOptions {
   MemoryPool& memory;
   observability::Registry& metrics;
   std::unique_ptr<kv::ImageSource> images;  // null: no columns are cached
-  uint64_t cache_bytes = 0;                 // of both caches
+  uint64_t cache_bytes = 0;                 // of both caches, including ImageBytesMax
+  uint64_t file_bytes = 0;                  // of all column files
   size_t workers = 1;
-  std::string temp_directory;
+  std::string cluster_id;
+  std::string temp_directory;  // the store's; column files are in a directory below it
   std::function<Status()> check_disk_space;
   kv::PlantedBug planted = kv::PlantedBug::kNone;
 };
@@ -39,6 +42,11 @@ class QueryEngine {
   explicit QueryEngine(QueryEngineOptions options);
   ~QueryEngine();
 
+  // The part of `cache_bytes` that tracks the changes of cached rows.
+  static uint64_t ImageBytesMax(uint64_t cache_bytes) { return cache_bytes / 4; }
+
+  // Loads, builds and removes column files, until the context ends. One task must call it.
+  void MaintainColumnFiles(const runtime::Context& context);
   // The handler of Method::kFragment.
   StatusOr<std::string> ServeFragment(const runtime::Context& context, std::string_view request);
   // Runs a plan to its end and returns the row count. An earlier result of the same plan and parameters is used instead
@@ -47,6 +55,7 @@ class QueryEngine {
                                RowSink& sink);
 
   const QueryEngineOptions& options() const { return options_; }
+  uint64_t column_bytes_max() const { return options_.cache_bytes + options_.file_bytes; }
   void CountSpilled(uint64_t bytes);
   struct Parts;  // private to this layer
   Parts& parts() { return *parts_; }

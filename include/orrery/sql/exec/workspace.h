@@ -14,6 +14,7 @@ struct ExecutionSettings {
   uint32_t workers_max = UINT32_MAX;  // on each node
   bool uses_column_cache = true;
   bool uses_result_cache = false;
+  bool uses_shuffles = true;
   uint32_t seed = 0;  // if not 0, chunks and batches are tiny and operators spill early: for tests
 };
 

@@ -15,6 +15,9 @@ struct FragmentWork {
   uint64_t chunk_hits = 0;  // in the column cache
   uint64_t chunk_misses = 0;
   uint64_t chunks_skipped = 0;  // by their minimum and maximum
+  uint64_t file_reads = 0;      // chunks whose columns came from a column file
+  uint64_t file_bytes = 0;
+  uint64_t buckets = 0;  // of a shuffle, whose rows count as read
   template <class V>
   void Visit(V& v) {
     v(1, rows_read);
@@ -24,6 +27,9 @@ struct FragmentWork {
     v(5, chunk_hits);
     v(6, chunk_misses);
     v(7, chunks_skipped);
+    v(8, file_reads);
+    v(9, file_bytes);
+    v(10, buckets);
   }
   void Add(const FragmentWork& other) {
     rows_read += other.rows_read;
@@ -33,6 +39,9 @@ struct FragmentWork {
     chunk_hits += other.chunk_hits;
     chunk_misses += other.chunk_misses;
     chunks_skipped += other.chunks_skipped;
+    file_reads += other.file_reads;
+    file_bytes += other.file_bytes;
+    buckets += other.buckets;
   }
 };
 
@@ -45,6 +54,7 @@ struct Traffic {
   // Likewise of one node alone.
   uint64_t bytes_spilled = 0;
   uint64_t ranges = 0;
+  uint64_t workers = 0;                             // the most tasks that worked together on the gateway
   std::map<uint64_t, FragmentWork> fragments = {};  // by node ID
 
   Traffic& operator+=(const Traffic& other) {

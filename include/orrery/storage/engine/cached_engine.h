@@ -20,6 +20,7 @@
 
 #include "orrery/storage/engine/engine.h"
 #include "orrery/storage/engine/newest_entries.h"
+#include "orrery/storage/engine/size_estimates.h"
 #include "orrery/storage/engine/span_watches.h"
 #include "orrery/storage/engine/suffix_walks.h"
 
@@ -92,6 +93,7 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
 
   CachedEngineMetrics metrics() const;
   SpanWatches& watches() { return watches_; }
+  const SizeEstimates* size_estimates() const { return dynamic_cast<const SizeEstimates*>(&base_); }  // may be null
 
  private:
   struct Shard;

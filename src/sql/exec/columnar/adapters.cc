@@ -13,6 +13,13 @@ class RowStream final : public Stream {
 
   Status Next(ColumnBatch& out) override {
     if (!is_open_) RETURN_IF_ERROR(rows_.Open(state_));
+    if (auto* const source = is_open_ ? nullptr : dynamic_cast<BatchSource*>(&rows_)) {
+      ASSIGN_OR_RETURN(batches_, source->StartBatches(state_));
+    }
+    if (batches_) {
+      is_open_ = true;
+      return batches_->Next(out);
+    }
     if (!std::exchange(is_open_, true) || !batch_.empty()) RETURN_IF_ERROR(rows_.Next(state_, batch_));
     for (size_t i = 0; i < batch_.count(); ++i) builder_.AddRow(batch_.row(i));
     out = builder_.Finish();
@@ -24,14 +31,16 @@ class RowStream final : public Stream {
   RowBatch batch_;
   BatchBuilder builder_;
   ExecState& state_;
+  StreamPtr batches_;
   bool is_open_ = false;
 };
 
-class StreamOperator final : public RowOperator {
+class StreamOperator final : public RowOperator, public BatchSource {
  public:
   StreamOperator(size_t width, std::function<StatusOr<StreamPtr>(ExecState&)> start)
       : width_(width), start_(std::move(start)) {}
   bool CellsLiveWithPins() const override { return true; }
+  StatusOr<StreamPtr> StartBatches(ExecState& state) override { return start_(state); }
 
   Status Open(ExecState&) override {
     stream_.reset();

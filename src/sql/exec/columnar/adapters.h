@@ -8,6 +8,14 @@
 
 namespace orrery::sql::columnar {
 
+// A row operator that may have its rows in batches anyway.
+class BatchSource {
+ public:
+  virtual ~BatchSource() = default;
+  // After Open, and in place of all calls of Next. Null if it has only rows.
+  virtual StatusOr<StreamPtr> StartBatches(ExecState& state) = 0;
+};
+
 // Opens the operator when it is first read. The references must outlive the stream.
 StreamPtr StreamOfRows(RowOperator& rows, ColumnMask needed, ExecState& state);
 

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_search.h"
 #include "sql/exec/columnar/kernels.h"
+#include "sql/exec/columnar/text_kernels.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -112,7 +113,10 @@ BatchExpr::BatchExpr(ExprPtr bound) : expr(std::move(bound)), call(expr) {
 
 BatchEvaluator::BatchEvaluator(const runtime::Context* const& context, const FormatContext& format,
                                size_t text_bytes_max)
-    : context_(context), eval_{.format = format, .cache = &cache_}, env_{{.eval = eval_}} {
+    : context_(context),
+      eval_{.format = format, .cache = &cache_},
+      env_{{.eval = eval_}},
+      offsets_(*eval_.format.time_zone) {
   eval_.format.session = nullptr;
   cache_.set_text_bytes_max(text_bytes_max);
 }
@@ -160,25 +164,81 @@ VectorPtr BatchEvaluator::TryEvaluate(const BatchExpr& e, ColumnBatch& batch) {
   const Expr::Kind kind = e.expr->kind;
   if (kind == Expr::Kind::kSlot) return batch.Values(e.expr->index);
   if (kind == Expr::Kind::kConstant) return Repeat(e.expr->value, batch.size);
-  if (kind == Expr::Kind::kCase || kind == Expr::Kind::kCoalesce) return TryBranches(e, batch);
+  if (kind == Expr::Kind::kCase || kind == Expr::Kind::kCoalesce) {
+    VectorPtr chosen = TryChoice(e, batch);
+    return chosen ? chosen : TryBranches(e, batch);
+  }
+  if (IsJsonbField(*e.expr)) {
+    const BatchExpr* start = &e;
+    while (IsJsonbField(*start->expr)) start = start->inputs.data();
+    const VectorPtr documents = TryEvaluate(*start, batch);
+    const VectorPtr fields = documents ? JsonbFields(*e.expr, *documents) : nullptr;
+    return fields && fields->dictionary && fields->dictionary->heap_bytes > kComputedBytesMax ? nullptr : fields;
+  }
   if (e.inputs.empty() || e.inputs.size() > kKernelArgumentsMax) return nullptr;
   std::vector<VectorPtr> inputs;
   for (const BatchExpr& input : e.inputs)
     if (!inputs.emplace_back(TryEvaluate(input, batch))) return nullptr;
-  if (VectorPtr result = TryTextMatch(*e.expr, inputs[0])) return result;
-  if (kind != Expr::Kind::kIn && e.call->args.size() <= kKernelArgumentsMax) {
-    std::vector<VectorPtr> args;
-    for (const ExprPtr& arg : e.call->args)
-      args.push_back(arg->kind == Expr::Kind::kSlot ? inputs[arg->index] : Repeat(arg->value, batch.size));
-    if (VectorPtr result = TryKernel(*e.expr, args)) return result;
-  }
-  return TryCalls(e, std::move(inputs), batch.size);
+  VectorPtr result = TryKernels(e, inputs, batch.size);
+  return result ? result : TryCalls(e, std::move(inputs), batch.size);
+}
+
+VectorPtr BatchEvaluator::TryKernels(const BatchExpr& e, std::span<const VectorPtr> inputs, size_t size) {
+  if (VectorPtr result = TryTextKernel(*e.expr, inputs[0])) return result;
+  if (e.expr->kind == Expr::Kind::kIn) return TryKernel(*e.expr, inputs);
+  if (e.call->args.size() > kKernelArgumentsMax) return nullptr;
+  std::vector<VectorPtr> args;
+  for (const ExprPtr& arg : e.call->args) args.push_back(arg->kind == Expr::Kind::kSlot ? inputs[arg->index] : nullptr);
+  if (VectorPtr result = TryTimeKernel(*e.expr, args, offsets_)) return result;
+  for (size_t i = 0; i < args.size(); ++i)
+    if (!args[i]) args[i] = Repeat(e.call->args[i]->value, size);
+  return TryKernel(*e.expr, args);
 }
 
 VectorPtr BatchEvaluator::TryArgument(const BatchExpr& e, size_t arg, ColumnBatch& batch) {
   if (arg >= e.call->args.size() || batch.size == 0) return Repeat({}, batch.size);
   const Expr& value = *e.call->args[arg];
   return value.kind == Expr::Kind::kSlot ? TryEvaluate(e.inputs[value.index], batch) : Repeat(value.value, batch.size);
+}
+
+// A short CASE or COALESCE whose results are constants or columns. Testing all rows is cheaper than dividing them.
+VectorPtr BatchEvaluator::TryChoice(const BatchExpr& e, ColumnBatch& batch) {
+  constexpr size_t kChoiceArgumentsMax = 17;
+  const bool is_case = e.expr->kind == Expr::Kind::kCase;
+  const std::vector<ExprPtr>& args = e.expr->args;
+  if (args.size() > kChoiceArgumentsMax) return nullptr;
+  const size_t step = is_case ? 2 : 1;
+  const size_t tests = is_case ? args.size() / 2 : args.size() - 1;
+  Vector results;
+  std::vector<std::pair<uint32_t, uint32_t>> origins;  // by branch: its first result, and a mask for the row number
+  for (size_t branch = 0; branch <= tests; ++branch) {
+    const size_t arg = branch * step + (branch < tests ? step - 1 : 0);
+    const bool is_column = arg < args.size() && args[arg]->kind == Expr::Kind::kSlot;
+    origins.emplace_back(uint32_t(results.size()), is_column ? UINT32_MAX : 0);
+    if (is_column && !batch.Values(args[arg]->index)->has_datums()) {
+      results.AppendAll(*batch.Values(args[arg]->index));
+    } else if (arg >= args.size() || args[arg]->kind == Expr::Kind::kConstant) {
+      results.Append(arg < args.size() ? args[arg]->value : Datum());
+    } else {
+      return nullptr;
+    }
+  }
+  Selection places(batch.size);
+  uint32_t* const place = places.data();
+  for (uint32_t i = 0; i < batch.size; ++i) place[i] = origins[tests].first + (i & origins[tests].second);
+  for (size_t branch = tests; branch-- > 0;) {
+    const VectorPtr tested = TryArgument(e, branch * step, batch);
+    if (!tested) return nullptr;
+    const auto [first, mask] = origins[branch];
+    const int64_t* const truths = tested->words.data();
+    if (is_case && tested->tags.empty()) {
+      for (uint32_t i = 0; i < places.size(); ++i) place[i] = truths[i] != 0 ? first + (i & mask) : place[i];
+    } else {
+      for (uint32_t i = 0; i < places.size(); ++i)
+        place[i] = !tested->IsNull(i) && (!is_case || truths[i] != 0) ? first + (i & mask) : place[i];
+    }
+  }
+  return Gather(Share(std::move(results)), 0, place, places.size());
 }
 
 // CASE and COALESCE. Each branch sees only the rows that reach it.

@@ -7,6 +7,7 @@
 
 #include "orrery/sql/types/eval_cache.h"
 #include "sql/exec/columnar/column_batch.h"
+#include "sql/exec/columnar/time_kernels.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql::columnar {
@@ -43,6 +44,8 @@ class BatchEvaluator {
  private:
   VectorPtr TryEvaluate(const BatchExpr& e, ColumnBatch& batch);
   VectorPtr TryArgument(const BatchExpr& e, size_t arg, ColumnBatch& batch);
+  VectorPtr TryKernels(const BatchExpr& e, std::span<const VectorPtr> inputs, size_t size);
+  VectorPtr TryChoice(const BatchExpr& e, ColumnBatch& batch);
   VectorPtr TryBranches(const BatchExpr& e, ColumnBatch batch);
   VectorPtr TryCalls(const BatchExpr& e, std::vector<VectorPtr> inputs, size_t size);
 
@@ -50,6 +53,7 @@ class BatchEvaluator {
   EvalCache cache_;
   EvalContext eval_;
   ExprEnv env_;
+  ZoneOffsets offsets_;
 };
 
 }  // namespace orrery::sql::columnar

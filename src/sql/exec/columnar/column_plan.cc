@@ -8,6 +8,7 @@
 #include "sql/exec/columnar/pipeline.h"
 #include "sql/exec/fragments/fragment_stream.h"
 #include "sql/exec/narrowing.h"
+#include "sql/exec/parallel/window_columns.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -23,15 +24,71 @@ bool IsAppend(const PhysicalNode& node) {
          !node.As<PhysicalSetOperation>().pruning && node.As<PhysicalSetOperation>().order.empty();
 }
 
-// Whether the node's rows stem from a columnar scan, so that there are probably many.
-bool IsFedByColumns(const PhysicalNode& node, int depth = 0) {
+bool ReadsCommonTable(const PhysicalNode& node, uint32_t number) {
+  return (node.kind == PhysicalKind::kCommonScan && node.As<PhysicalCommonScan>().common == number) ||
+         std::ranges::any_of(node.inputs,
+                             [&](const PhysicalNodePtr& input) { return ReadsCommonTable(*input, number); });
+}
+
+const PhysicalNode* FindCommonQuery(const PhysicalNode& node, uint32_t number) {
+  for (size_t i = 0; i < node.inputs.size(); ++i) {
+    if (node.kind == PhysicalKind::kWith && i > 0 && node.As<PhysicalWith>().commons[i - 1] == number)
+      return node.inputs[i].get();
+    if (const PhysicalNode* const found = FindCommonQuery(*node.inputs[i], number)) return found;
+  }
+  return nullptr;
+}
+
+// Whether the node's rows stem from a columnar scan, so that there are probably many. Without `root`, the queries of
+// common tables are not searched for, and their estimates decide.
+bool IsFedByColumns(const PhysicalNode& node, const PhysicalNode* root, int depth = 0) {
   constexpr int kDepthMax = 64;
+  constexpr double kCommonRowsMin = 10'000;
   if (node.kind == PhysicalKind::kScan) return node.As<PhysicalScan>().columnar;
+  if (node.kind == PhysicalKind::kCommonScan) {
+    if (root == nullptr) return node.estimate.rows >= kCommonRowsMin;
+    const uint32_t number = node.As<PhysicalCommonScan>().common;
+    const PhysicalNode* const query = FindCommonQuery(*root, number);
+    return query != nullptr && !ReadsCommonTable(*query, number) && IsFedByColumns(*query, nullptr);
+  }
   if (node.inputs.empty() || depth > kDepthMax || node.kind == PhysicalKind::kLimit ||
       node.kind == PhysicalKind::kHashedFilter || node.kind == PhysicalKind::kLockRows || ChangesData(node.kind))
     return false;
-  const auto is_fed = [depth](const PhysicalNodePtr& input) { return IsFedByColumns(*input, depth + 1); };
+  const auto is_fed = [&](const PhysicalNodePtr& input) { return IsFedByColumns(*input, root, depth + 1); };
   return IsAppend(node) ? std::ranges::any_of(node.inputs, is_fed) : is_fed(node.inputs[0]);
+}
+
+// Whether any task can order such values.
+bool IsPlainSortKey(const ExprPtr& key) { return HashedType(key->type.oid) == key->type.oid; }
+
+// None unless it is a full sort or a window that a step can compute.
+std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
+  Stage out{.step = {.kind = Step::Kind::kSort, .width = uint32_t(node.inputs[0]->output.size())}, .node = &node};
+  std::vector<SortKey> keys;
+  if (node.kind == PhysicalKind::kSort) {
+    if (node.As<PhysicalSort>().top || node.As<PhysicalSort>().presorted > 0) return std::nullopt;
+    keys = node.As<PhysicalSort>().keys;
+  } else {
+    const auto& window = node.As<PhysicalWindow>();
+    if (window.lookahead || !window.presorted.empty()) return std::nullopt;
+    out.step.kind = Step::Kind::kWindow;
+    out.step.partition_keys = uint32_t(window.partition_by.size());
+    for (const ExprPtr& key : window.partition_by) {
+      keys.push_back({key});
+      if (key->kind != Expr::Kind::kSlot) continue;
+      out.step.keys.push_back(key->index);
+      out.step.types.push_back(key->type.oid);
+    }
+    keys.insert(keys.end(), window.order_by.begin(), window.order_by.end());
+    for (const WindowCall& call : window.calls)
+      if (!AddWindowColumn(call, out.step, out.exprs)) return std::nullopt;
+  }
+  for (const SortKey& key : keys) {
+    if (!IsPlainSortKey(key.expr)) return std::nullopt;
+    out.step.order.push_back({out.exprs.size(), key.expr->type.oid, key.direction, key.nulls});
+    out.exprs.push_back(key.expr);
+  }
+  return out;
 }
 
 // Applies the conditions of a scan that its fragment cannot.
@@ -77,9 +134,8 @@ class PipelinePlanner {
     const PhysicalNode& input = *sort.inputs[0];
     std::vector<ExprPtr> keys;
     for (const SortKey& key : sort.keys) keys.push_back(key.expr);
-    const auto is_plain = [](const ExprPtr& key) { return HashedType(key->type.oid) == key->type.oid; };
     if (!sort.top || !Supports(input) || !AreDetachable(keys) || !AreDetachable({sort.top}) ||
-        !std::ranges::all_of(keys, is_plain))
+        !std::ranges::all_of(keys, IsPlainSortKey))
       return builder_.Build(input);
     Pipeline out = Plan(input);
     Step top{.kind = Step::Kind::kTopRows};
@@ -111,8 +167,14 @@ class PipelinePlanner {
   }
 
   bool Supports(const PhysicalNode& node) const {
-    if (!IsFedByColumns(node)) return false;
+    if (!IsFedByColumns(node, builder_.plan().root.get())) return false;
     switch (node.kind) {
+      case PhysicalKind::kCommonScan: return true;
+      case PhysicalKind::kSort:
+      case PhysicalKind::kWindow: {
+        const std::optional<Stage> stage = PlanOrdering(node);
+        return stage && AreDetachable(stage->exprs);
+      }
       case PhysicalKind::kScan: return AreDetachable(ConditionsOf(node.As<PhysicalScan>().filter));
       case PhysicalKind::kFilter:
         return AreDetachable({node.As<PhysicalFilter>().condition}) && Supports(*node.inputs[0]);
@@ -144,6 +206,12 @@ class PipelinePlanner {
       AddProjection(out, node.As<PhysicalProject>().exprs);
     } else if (node.kind == PhysicalKind::kHashJoin) {
       out = PlanJoin(node.As<PhysicalHashJoin>());
+    } else if (node.kind == PhysicalKind::kCommonScan) {
+      out.rows = builder_.BuildPlain(node);
+      Add(out, {}, out.width);  // for counting
+    } else if (node.kind == PhysicalKind::kSort || node.kind == PhysicalKind::kWindow) {
+      out = Plan(*node.inputs[0]);
+      if (std::optional<Stage> stage = PlanOrdering(node)) Add(out, std::move(*stage), node.output.size());
     } else {
       for (const PhysicalNodePtr& input : node.inputs) out.inputs.push_back(Plan(*input));
       if (!IsAppend(node)) out.grouping = PlanGrouping(node.As<PhysicalAggregate>());
@@ -167,7 +235,7 @@ class PipelinePlanner {
     Pipeline out = Plan(*join.inputs[0]);
     Stage stage{.step = {.kind = Step::Kind::kJoin, .join = join.join, .width = uint32_t(out.width)},
                 .exprs = ConditionsOf(join.residual),
-                .join = &join,
+                .node = &join,
                 .right = std::make_shared<Pipeline>(Plan(*join.inputs[1]))};
     stage.step.keys = AddKeys(out, *join.inputs[0], join.left_keys);
     stage.right_keys = AddKeys(*stage.right, *join.inputs[1], join.right_keys);

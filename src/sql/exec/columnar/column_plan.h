@@ -1,5 +1,5 @@
-// Chooses the parts of a plan that run in column batches: a columnar scan, and the filters, projections, hash joins and
-// aggregates above it. Row operators do the rest, and the two kinds can alternate.
+// Chooses the parts of a plan that run in column batches: a columnar scan, and the filters, projections, hash joins,
+// aggregates, sorts and windows above it. Row operators do the rest, and the two kinds can alternate.
 #pragma once
 
 #include "sql/exec/operator.h"

@@ -6,6 +6,7 @@
 
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
+#include "sql/exec/parallel/partitioned_groups.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -15,14 +16,15 @@ namespace {
 class MergeStream final : public Stream {
  public:
   MergeStream(StreamPtr input, std::vector<Oid> types, std::vector<Measurement> measures,
-              std::span<const uint32_t> presorted, ExecState& state)
+              std::span<const uint32_t> presorted, TaskTeam& team, ExecState& state)
       : input_(std::move(input)),
         types_(std::move(types)),
         width_(types_.size() + measures.size()),
         presorted_(presorted),
         state_(state),
         budget_(state.env.memory, state.env.workspace),
-        table_(types_, std::move(measures), state.env.eval) {}
+        table_(types_, std::move(measures),
+               presorted.empty() ? PartitionedGroups::Order::kAny : PartitionedGroups::Order::kKept, team) {}
 
   Status Next(ColumnBatch& out) override {
     while (true) {
@@ -32,8 +34,8 @@ class MergeStream final : public Stream {
       if (spilled_ && spilled_->ended()) spilled_.reset();
       if (!spilled_ && ended_) return OkStatus();
       RETURN_IF_ERROR(spilled_ ? ReadSpilled() : ReadSegment());
-      ASSIGN_OR_RETURN(ColumnBatch groups, table_.Take());
-      merged_ = StreamOf({std::move(groups)});
+      ASSIGN_OR_RETURN(std::vector<ColumnBatch> groups, table_.Take());
+      merged_ = StreamOf(std::move(groups));
     }
   }
 
@@ -71,8 +73,16 @@ class MergeStream final : public Stream {
 
   Status Spill() {
     if (!spilled_) spilled_ = std::make_unique<RowSorter>(state_);
-    ASSIGN_OR_RETURN(ColumnBatch groups, table_.Take());
-    RETURN_IF_ERROR(budget_.Resize(groups.Compact()));
+    ASSIGN_OR_RETURN(std::vector<ColumnBatch> partitions, table_.Take());
+    uint64_t bytes = 0;
+    for (ColumnBatch& groups : partitions) bytes += groups.Compact();
+    RETURN_IF_ERROR(budget_.Resize(bytes));
+    for (ColumnBatch& groups : partitions) RETURN_IF_ERROR(SpillGroups(std::move(groups)));
+    budget_.Release();
+    return OkStatus();
+  }
+
+  Status SpillGroups(ColumnBatch groups) {
     std::vector<VectorPtr> columns;
     for (size_t i = 0; i < width_; ++i) columns.push_back(groups.Values(i));
     const Buffer<uint64_t> hashes = HashKeys(types_, std::span(columns).first(types_.size()), groups.size);
@@ -81,7 +91,6 @@ class MergeStream final : public Stream {
       for (size_t k = 0; k < width_; ++k) row[k] = columns[k]->At(i);
       RETURN_IF_ERROR(spilled_->Add(hashes[i], row));
     }
-    budget_.Release();
     return OkStatus();
   }
 
@@ -101,7 +110,7 @@ class MergeStream final : public Stream {
   const std::span<const uint32_t> presorted_;
   ExecState& state_;
   SpillBudget budget_;
-  GroupTable table_;
+  PartitionedGroups table_;
   ColumnBatch rest_;                  // of the input's current batch
   std::vector<VectorPtr> last_keys_;  // the sorted ones of the segment's previous batch
   std::unique_ptr<RowSorter> spilled_;
@@ -208,7 +217,7 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
   return out;
 }
 
-StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, ExecState& state) {
+StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state) {
   const PhysicalAggregate& node = *grouping.node;
   std::vector<Oid> types = grouping.partial.types;
   std::vector<Measurement> measures;
@@ -218,7 +227,8 @@ StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, ExecState
   if (!node.grouping_sets.empty() || types.size() > node.groups.size()) {
     std::vector<Measurement> first = measures;
     std::erase_if(first, [](const Measurement& one) { return !one.takes_states; });
-    partials = std::make_unique<MergeStream>(std::move(partials), types, std::move(first), grouping.presorted, state);
+    partials =
+        std::make_unique<MergeStream>(std::move(partials), types, std::move(first), grouping.presorted, team, state);
     partials = std::make_unique<RegroupStream>(grouping, std::move(partials));
     types.resize(node.groups.size());
     if (!node.grouping_sets.empty()) types.push_back(oid::kInt4);
@@ -231,7 +241,7 @@ StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, ExecState
       totals.emplace_back(nothing).columns[node.groups.size()] = {Repeat(Datum::Int(int64_t(i) + 1), 1)};
   }
   auto merged = std::make_unique<MergeStream>(StreamOf(std::move(totals), {}, std::move(partials)), std::move(types),
-                                              std::move(measures), grouping.presorted, state);
+                                              std::move(measures), grouping.presorted, team, state);
   return std::make_unique<FinalStream>(node, std::move(merged), state.env.eval);
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sql/exec/columnar/step.h"
+#include "sql/exec/parallel/task_team.h"
 
 namespace orrery::sql::columnar {
 
@@ -20,7 +21,7 @@ struct Grouping {
 // None if the node needs the row operator.
 std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node);
 // The node's output from that of the partial step. The references must outlive the stream.
-StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, ExecState& state);
+StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state);
 
 // The type by which any task can hash and compare such values for equality. 0 if there is none.
 Oid HashedType(Oid type);

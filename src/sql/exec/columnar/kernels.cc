@@ -52,12 +52,6 @@ std::shared_ptr<Vector> MapWords(Form form, const VectorPtr& arg, const Compute&
   return out;
 }
 
-// An integer with the order of the float: NaN is the largest, and the zeros are equal.
-int64_t OrderOfFloat(int64_t bits) {
-  const int64_t magnitude = bits & INT64_MAX;
-  return std::isnan(std::bit_cast<double>(bits)) ? INT64_MAX : bits < 0 ? -magnitude : magnitude;
-}
-
 bool AlignScales(VectorPtr& a, VectorPtr& b) {
   if (a->scale != b->scale) {
     VectorPtr& lower = a->scale < b->scale ? a : b;
@@ -156,19 +150,23 @@ VectorPtr CastVector(const CastPath& cast, const VectorPtr& arg) {
   return MapWords(Form::kFloat, arg, [](int64_t value) { return std::bit_cast<int64_t>(double(value)); });
 }
 
-VectorPtr ExtractYear(const Expr& e, const VectorPtr& dates) {
-  const Expr& field = *e.args[0];
-  if (field.kind != Expr::Kind::kConstant || field.value.is_null() || field.value.as_bytes() != "year" ||
-      e.args[1]->type.oid != oid::kDate || dates->form != Form::kInt || !AreOrdinaryDates(*dates))
+VectorPtr FindInList(const Expr& e, const VectorPtr& values) {
+  constexpr size_t kListMax = 32;
+  const auto is_integer = [](const ExprPtr& arg) {
+    return arg->kind == Expr::Kind::kConstant && arg->value.kind() == Datum::Kind::kInt;
+  };
+  if (values->form != Form::kInt || e.function->oid >= kFirstUserOid || e.args.size() > kListMax ||
+      !std::ranges::all_of(e.function->arguments, IsOrderedLikeWords) ||
+      e.function->arguments[0] != e.function->arguments[1] ||
+      !std::all_of(e.args.begin() + 1, e.args.end(), is_integer))
     return nullptr;
-  return MapWords(Form::kDecimal, dates, [](int64_t date) {
-    const auto days_before = [](int64_t year) {
-      return 365 * (year - 1) + (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400;
-    };
-    const int64_t day = date + days_before(2000);
-    const int64_t year = (day + 2) * 400 / 146'097 + 1;  // at most one too high
-    return year - (days_before(year) > day ? 1 : 0);
-  });
+  auto out = StrictResult(Form::kBool, {&values, 1});
+  FillWords(0, out->words);
+  for (const ExprPtr& arg : std::span(e.args).subspan(1))
+    MarkEqualWords(values->words.data(), arg->value.as_int(), out->words);
+  if (e.negated)
+    for (int64_t& word : out->words) word ^= 1;
+  return out;
 }
 
 // AND and OR. `decisive` is the value that settles the result even beside a NULL.
@@ -199,19 +197,26 @@ VectorPtr TestNulls(const Vector& arg, bool negated) {
 
 bool IsIntegerType(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8; }
 
-unsigned IntegerComparison(const Expr& e) {
+bool IsOrderedLikeWords(Oid type) {
   constexpr Oid kOthers[] = {oid::kBool, oid::kDate, oid::kTime, oid::kTimestamp, oid::kTimestamptz};
+  return IsIntegerType(type) || std::ranges::count(kOthers, type) > 0;
+}
+
+int64_t OrderOfFloat(int64_t bits) {
+  const int64_t magnitude = bits & INT64_MAX;
+  return std::isnan(std::bit_cast<double>(bits)) ? INT64_MAX : bits < 0 ? -magnitude : magnitude;
+}
+
+unsigned IntegerComparison(const Expr& e) {
   const unsigned orders = OrdersOf(e);
   if (orders == 0 || (IsIntegerType(e.op->left) && IsIntegerType(e.op->right))) return orders;
-  return e.op->left == e.op->right && std::ranges::count(kOthers, e.op->left) > 0 ? orders : 0;
+  return e.op->left == e.op->right && IsOrderedLikeWords(e.op->left) ? orders : 0;
 }
 
 VectorPtr TryKernel(const Expr& e, std::span<const VectorPtr> args) {
   switch (e.kind) {
-    case Expr::Kind::kFunction:
-      if (args.size() != 2) return nullptr;
-      if (e.op != nullptr) return BinaryOperator(e, args);
-      return e.function->name == "extract" ? ExtractYear(e, args[1]) : nullptr;
+    case Expr::Kind::kFunction: return args.size() == 2 && e.op != nullptr ? BinaryOperator(e, args) : nullptr;
+    case Expr::Kind::kIn: return FindInList(e, args[0]);
     case Expr::Kind::kCast: return CastVector(*e.cast, args[0]);
     case Expr::Kind::kAnd: return CombineTruths(args, 0);
     case Expr::Kind::kOr: return CombineTruths(args, 1);
@@ -231,30 +236,6 @@ Selection SelectTrue(const Vector& truth) {
   rows.resize(count);
   if (!truth.tags.empty()) std::erase_if(rows, [&](uint32_t row) { return truth.IsNull(row); });
   return rows;
-}
-
-VectorPtr TryTextMatch(const Expr& e, const VectorPtr& texts) {
-  constexpr size_t kListMax = 16;
-  const bool is_list = e.kind == Expr::Kind::kIn;
-  if ((!is_list && OrdersOf(e) != kEqual) || e.function->name != "texteq" || e.function->needs_argument_types ||
-      e.args.size() > kListMax || !texts->has_datums())
-    return nullptr;
-  if (texts->dictionary && texts->dictionary->size() < texts->size()) {
-    const VectorPtr known = TryTextMatch(e, texts->dictionary);
-    if (!known) return nullptr;
-    return MapWords(Form::kBool, texts, [words = known->words.data()](int64_t code) { return words[code]; });
-  }
-  std::vector<std::string_view> wanted;
-  for (const ExprPtr& arg : std::span(e.args).subspan(1)) {
-    if (arg->kind != Expr::Kind::kConstant || arg->value.is_null()) return nullptr;
-    wanted.push_back(arg->value.as_bytes());
-  }
-  auto out = StrictResult(Form::kBool, {&texts, 1});
-  for (size_t i = 0; i < out->words.size(); ++i) {
-    const bool is_found = !texts->IsNull(i) && std::ranges::find(wanted, texts->Stored(i).as_bytes()) != wanted.end();
-    out->words[i] = is_found != (is_list && e.negated);
-  }
-  return out;
 }
 
 }  // namespace orrery::sql::columnar

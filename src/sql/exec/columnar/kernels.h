@@ -10,13 +10,15 @@
 namespace orrery::sql::columnar {
 
 bool IsIntegerType(Oid type);
+bool IsOrderedLikeWords(Oid type);
+// An integer with the order of the float: NaN is the largest, and the zeros are equal.
+int64_t OrderOfFloat(int64_t bits);
 // If `e` compares two values that are ordered like their integers, the orders for which it is true (loops.h). Else 0.
 unsigned IntegerComparison(const Expr& e);
 
-// The value of `e` from those of its arguments, of which there is at least one. Null if no kernel applies.
+// The value of `e` from those of its arguments, of which there is at least one. IN needs only the first. Null if no
+// kernel applies.
 VectorPtr TryKernel(const Expr& e, std::span<const VectorPtr> args);
-// The same for `text = constant` and `text IN (constants)`, from the first argument alone.
-VectorPtr TryTextMatch(const Expr& e, const VectorPtr& texts);
 // The rows whose value is true.
 Selection SelectTrue(const Vector& truth);
 

@@ -30,6 +30,10 @@ ORRERY_VECTORIZED void CompareWords(const int64_t* a, const int64_t* b, unsigned
   for (size_t i = 0; i < out.size(); ++i) out[i] = a[i] < b[i] ? less : a[i] == b[i] ? equal : greater;
 }
 
+ORRERY_VECTORIZED void MarkEqualWords(const int64_t* a, int64_t value, std::span<int64_t> out) {
+  for (size_t i = 0; i < out.size(); ++i) out[i] |= int64_t{a[i] == value};
+}
+
 ORRERY_VECTORIZED bool AddWords(const int64_t* a, const int64_t* b, std::span<int64_t> out) {
   int64_t overflow = 0;  // in its sign
   for (size_t i = 0; i < out.size(); ++i) {

@@ -21,6 +21,7 @@ inline constexpr unsigned kEqual = 2;
 inline constexpr unsigned kGreater = 4;
 
 ORRERY_VECTORIZED void CompareWords(const int64_t* a, const int64_t* b, unsigned orders, std::span<int64_t> out);
+ORRERY_VECTORIZED void MarkEqualWords(const int64_t* a, int64_t value, std::span<int64_t> out);  // sets those to 1
 // These return false after an overflow.
 ORRERY_VECTORIZED bool AddWords(const int64_t* a, const int64_t* b, std::span<int64_t> out);
 ORRERY_VECTORIZED bool SubtractWords(const int64_t* a, const int64_t* b, std::span<int64_t> out);

@@ -2,11 +2,16 @@
 
 #include <algorithm>
 #include <deque>
+#include <list>
+#include <optional>
 #include <utility>
 
 #include "orrery/base/stack_limit.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/fragments/fragment_stream.h"
+#include "sql/exec/fragments/shuffle.h"
+#include "sql/exec/parallel/ordered_step.h"
+#include "sql/exec/parallel/parallel_steps.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -35,41 +40,50 @@ ColumnMask FindReads(const Stage& stage, ColumnMask needed, Step& step) {
       if (needed[i] || stage.exprs[i]->kind != Expr::Kind::kSlot) NoteSlots(*stage.exprs[i], step.reads);
     return right;
   }
+  if (step.orders_rows()) needed.resize(step.width);
   needed.resize(stage.right ? step.width + stage.right->width : stage.input_width);
   for (const ExprPtr& e : stage.exprs) NoteSlots(*e, needed);
   if (stage.right) {
+    const auto& join = stage.node->As<PhysicalHashJoin>();
     right.assign(needed.begin() + step.width, needed.end());
     needed.resize(step.width);
     needed.resize(stage.input_width);
     for (size_t i = 0; i < step.keys.size(); ++i) {
       needed[step.keys[i]] = right[stage.right_keys[i]] = true;
-      NoteSlots(*stage.join->left_keys[i], needed);  // a join that spills computes its keys again
-      NoteSlots(*stage.join->right_keys[i], right);
+      NoteSlots(*join.left_keys[i], needed);  // a join that spills computes its keys again
+      NoteSlots(*join.right_keys[i], right);
     }
   }
-  for (const RowSorter::Key& key : step.order) needed[key.cell] = true;
+  if (step.kind == Step::Kind::kTopRows)
+    for (const RowSorter::Key& key : step.order) needed[key.cell] = true;
   step.reads = std::move(needed);
   return right;
 }
 
+bool IsPlainStage(const Stage& stage) { return !stage.step.needs_whole_input(); }
+
 class PipelineStream final : public Stream {
  public:
-  PipelineStream(Pipeline& pipeline, ColumnMask needed, ExecState& state)
+  // `tail` are steps of the pipeline above, which this one applies after its own.
+  PipelineStream(Pipeline& pipeline, const StepRun& tail, ExecState& state)
       : pipeline_(pipeline),
         state_(state),
-        output_(std::move(needed)),
-        evaluator_(state.context, state.env.eval.format, TextBytesMax(state)) {}
+        output_(tail.output),
+        tail_counts_(tail.counts),
+        steps_(pipeline.stages.size()),
+        evaluator_(state.context, state.env.eval.format, TextBytesMax(state)),
+        team_(state.context, TaskTeam::OptionsOf(state)) {
+    if (tail.steps.empty()) output_.resize(pipeline.width);
+    steps_.insert(steps_.end(), tail.steps.begin(), tail.steps.end());
+    if (!tail.steps.empty()) steps_[pipeline.stages.size()].reads.resize(pipeline.width);
+    counts_.resize(steps_.size());
+    unbuilt_.resize(steps_.size());
+  }
 
   Status Next(ColumnBatch& out) override {
     RETURN_IF_ERROR(CheckStackDepth());
     Status status = MeasuredNext(0, out);
-    for (size_t i = 0; i < counts_.size(); ++i) {
-      NodeCounters* const counters = pipeline_.stages[i].counters;
-      if (counters == nullptr) continue;
-      const StepCounts counts = std::exchange(counts_[i], {});
-      counters->rows += counts.rows_out;
-      if (steps_[i].kind == Step::Kind::kFilter) counters->traffic.rows_removed += counts.rows_in - counts.rows_out;
-    }
+    ReportCounts();
     return status;
   }
 
@@ -86,51 +100,156 @@ class PipelineStream final : public Stream {
     return stream_->Next(out);
   }
 
-  const ColumnMask& ReadsAt(size_t step) const { return step < steps_.size() ? steps_[step].reads : output_; }
-
-  Status Start() {
-    steps_.resize(pipeline_.stages.size());
-    counts_.resize(steps_.size());
-    std::vector<StreamPtr> unbuilt(steps_.size());  // the right sides that need the row operator
-    size_t shared = steps_.size();                  // steps in the fragment
-    size_t next = 0;
-    for (size_t i = steps_.size(); i-- > 0 && !stream_;) {
-      ASSIGN_OR_RETURN(unbuilt[i], Prepare(pipeline_.stages[i], ReadsAt(i + 1), steps_[i]));
-      if (unbuilt[i] || steps_[i].needs_whole_input()) {
-        shared = i;
-      } else if (steps_[i].drops_unmatched() && steps_[i].table->size() == 0) {
-        stream_ = StreamOf({});
-        next = i + 1;
+  void ReportCounts() {
+    const size_t tasks = team_.TakeTasksUsed();
+    for (size_t i = 0; i < counts_.size(); ++i) {
+      const StepCounts counts = std::exchange(counts_[i], {});
+      if (i >= pipeline_.stages.size()) {
+        tail_counts_[i - pipeline_.stages.size()] += counts;
+      } else if (NodeCounters* const counters = pipeline_.stages[i].counters) {
+        counters->rows += counts.rows_out;
+        if (steps_[i].kind == Step::Kind::kFilter) counters->traffic.rows_removed += counts.rows_in - counts.rows_out;
+        if (i >= first_local_) counters->traffic.workers = std::max<uint64_t>(counters->traffic.workers, tasks);
       }
     }
-    if (!stream_ && pipeline_.scan != nullptr && CanRunFragments(state_)) {
-      ASSIGN_OR_RETURN(stream_, StartFragments({*pipeline_.scan, std::span(steps_).first(shared), ReadsAt(shared),
-                                                counts_, pipeline_.stages[0].counters},
-                                               evaluator_, state_));
-      next = shared;
-    }
-    if (!stream_) stream_ = Source();
-    for (; next < steps_.size(); ++next) {
-      if (unbuilt[next]) JoinByRows(next, std::move(unbuilt[next]));
-      stream_ = Apply(steps_[next], std::move(stream_), evaluator_, counts_[next]);
+  }
+
+  const ColumnMask& ReadsAt(size_t step) const { return step < steps_.size() ? steps_[step].reads : output_; }
+  StepRun RunOf(size_t begin, size_t end) {
+    return {std::span(steps_).subspan(begin, end - begin), ReadsAt(end),
+            std::span(counts_).subspan(begin, end - begin)};
+  }
+  FragmentPlan FragmentOf(size_t steps) {
+    return {*pipeline_.scan, std::span(steps_).first(steps), ReadsAt(steps), counts_, pipeline_.stages[0].counters};
+  }
+  // The end of the steps from `begin` on whose input can be cut anywhere.
+  size_t PlainEnd(size_t begin) const {
+    while (begin < steps_.size() && !unbuilt_[begin] && !steps_[begin].needs_whole_input()) ++begin;
+    return begin;
+  }
+
+  Status Start() {
+    const size_t shuffled = FindShuffledStage();
+    size_t next = 0;  // the first step that `stream_` has not applied
+    ASSIGN_OR_RETURN(const bool has_rows, PrepareSteps(shuffled, next));
+    if (has_rows && shuffled < steps_.size()) RETURN_IF_ERROR(StartShuffle(shuffled, next));
+    if (!stream_) RETURN_IF_ERROR(StartSource(next));
+    for (first_local_ = next; next < steps_.size();) {
+      if (unbuilt_[next]) JoinByRows(next);
+      if (steps_[next].orders_rows()) RETURN_IF_ERROR(Order(next));
+      const size_t end = PlainEnd(next);
+      if (end > next && MayReadAhead(end)) {
+        stream_ = ApplyInParallel(RunOf(next, end), std::move(stream_), evaluator_, team_);
+        next = end;
+      } else {
+        stream_ = Apply(steps_[next], std::move(stream_), evaluator_, counts_[next]);
+        ++next;
+      }
     }
     return OkStatus();
   }
 
-  StreamPtr Source() {
-    if (pipeline_.rows) return StreamOfRows(*pipeline_.rows, ReadsAt(0), state_);
-    if (Pipeline& input = pipeline_.inputs[0]; pipeline_.grouping)
-      return FinishGrouping(*pipeline_.grouping, Run(input, ColumnMask(input.width, true), state_), state_);
-    std::deque<StreamPtr> inputs;
-    for (Pipeline& input : pipeline_.inputs) inputs.push_back(Run(input, ReadsAt(0), state_));
-    return std::make_unique<AppendStream>(std::move(inputs));
+  // Builds the tables of all joins but `deferred`. False if one is empty, so that only the steps from `next` on remain.
+  StatusOr<bool> PrepareSteps(size_t deferred, size_t& next) {
+    for (size_t i = pipeline_.stages.size(); i-- > 0;) {
+      ASSIGN_OR_RETURN(const ColumnMask right, Prepare(pipeline_.stages[i], ReadsAt(i + 1), steps_[i]));
+      if (i == deferred) deferred_reads_ = right;
+      if (i == deferred || !pipeline_.stages[i].right) continue;
+      RETURN_IF_ERROR(BuildTable(i, right));
+      if (steps_[i].drops_unmatched() && steps_[i].table && steps_[i].table->size() == 0) {
+        stream_ = StreamOf({});
+        next = i + 1;
+        return false;
+      }
+    }
+    return true;
   }
 
-  StatusOr<StreamPtr> Prepare(Stage& stage, const ColumnMask& needed, Step& step) {
-    if (stage.right && (!stage.join->repeatable_right || (state_.recursions > 0 && stage.join->right_reads_common)))
-      stage.step.table.reset();
+  Status StartSource(size_t& next) {
+    if (pipeline_.scan != nullptr && CanRunFragments(state_)) {
+      next = PlainEnd(0);
+      ASSIGN_OR_RETURN(stream_, StartFragments(FragmentOf(next), evaluator_, state_));
+    } else if (pipeline_.rows) {
+      stream_ = StreamOfRows(*pipeline_.rows, ReadsAt(0), state_);
+    } else if (Pipeline& first = pipeline_.inputs[0]; pipeline_.grouping) {
+      stream_ = FinishGrouping(*pipeline_.grouping, Run(first, ColumnMask(first.width, true), state_), team_, state_);
+    } else {
+      next = StepsForEachInput();
+      std::deque<StreamPtr> inputs;
+      for (Pipeline& input : pipeline_.inputs)
+        inputs.push_back(std::make_unique<PipelineStream>(input, RunOf(0, next), state_));
+      stream_ = std::make_unique<AppendStream>(std::move(inputs));
+    }
+    return OkStatus();
+  }
+
+  // The inputs of an append take the steps along to their leaseholders, unless that repeats too much of a broadcast.
+  size_t StepsForEachInput() const {
+    constexpr uint64_t kBroadcastsBytesMax = uint64_t{64} << 20;
+    uint64_t bytes = 0;
+    for (size_t i = 0, end = PlainEnd(0);; ++i) {
+      if (i < end && steps_[i].table) bytes += steps_[i].table->bytes() * pipeline_.inputs.size();
+      if (i == end || bytes > kBroadcastsBytesMax) return i;
+    }
+  }
+
+  // Row operators may have side effects, such as those of nextval(), but an aggregate reads all of its input anyway.
+  bool MayReadAhead(size_t end) const {
+    return !state_.plan.calls_volatile && (state_.plan.is_immutable || steps_[end - 1].kind == Step::Kind::kAggregate);
+  }
+
+  // The first join or window whose inputs are fragments, if it is worth a shuffle. Else the number of steps.
+  size_t FindShuffledStage() const {
+    for (size_t i = 0; pipeline_.scan != nullptr && i < pipeline_.stages.size(); ++i) {
+      const Stage& stage = pipeline_.stages[i];
+      const bool has_fragments = stage.right ? stage.right->scan != nullptr && !stage.step.table &&
+                                                   std::ranges::all_of(stage.right->stages, IsPlainStage)
+                                             : stage.step.kind == Step::Kind::kWindow && !stage.step.keys.empty();
+      if (has_fragments && MayShuffle(*stage.node, *pipeline_.scan, stage.right ? stage.right->scan : nullptr, state_))
+        return i;
+      if (!IsPlainStage(stage)) break;
+    }
+    return steps_.size();
+  }
+
+  Status StartShuffle(size_t shuffled, size_t& next) {
+    const Stage& stage = pipeline_.stages[shuffled];
+    const StepRun run = RunOf(shuffled, PlainEnd(shuffled + 1));
+    ShufflePlan plan{
+        *stage.node,   {{FragmentOf(shuffled), stage.step.keys}}, stage.step.types, run.steps, run.output, run.counts,
+        stage.counters};
+    bool is_possible = PlainEnd(0) >= shuffled;
+    std::optional<PipelineStream> right;
+    if (is_possible && stage.right) {
+      right.emplace(*stage.right, StepRun{{}, deferred_reads_, {}}, state_);
+      size_t unused = 0;
+      ASSIGN_OR_RETURN(is_possible, right->PrepareSteps(SIZE_MAX, unused));
+      is_possible = is_possible && right->PlainEnd(0) == right->steps_.size();
+      plan.inputs.push_back({right->FragmentOf(right->steps_.size()), stage.right_keys});
+    }
+    if (is_possible) {
+      ASSIGN_OR_RETURN(stream_, TryShuffle(plan, evaluator_, state_));
+    }
+    if (!stream_) {
+      right.reset();
+      return stage.right ? BuildTable(shuffled, deferred_reads_) : OkStatus();
+    }
+    next = shuffled + run.steps.size();
+    if (!right) return OkStatus();
+    for (const Stage& one : stage.right->stages)
+      if (one.counters != nullptr) ++one.counters->loops;
+    right->ReportCounts();
+    return OkStatus();
+  }
+
+  // Returns the columns that a join reads of its right side.
+  StatusOr<ColumnMask> Prepare(Stage& stage, const ColumnMask& needed, Step& step) {
+    if (stage.right) {
+      const auto& join = stage.node->As<PhysicalHashJoin>();
+      if (!join.repeatable_right || (state_.recursions > 0 && join.right_reads_common)) stage.step.table.reset();
+    }
     step = stage.step;
-    const ColumnMask right = FindReads(stage, needed, step);
+    ColumnMask right = FindReads(stage, needed, step);
     for (const ExprPtr& e : stage.exprs) {
       ASSIGN_OR_RETURN(ExprPtr bound, Bind(e, state_));
       step.exprs.emplace_back(std::move(bound));
@@ -139,60 +258,88 @@ class PipelineStream final : public Stream {
       ASSIGN_OR_RETURN(const std::optional<int64_t> limit, EvaluateCount(*stage.limit, state_.expr));
       step.limit = uint64_t(limit.value_or(-1));
     }
-    if (!stage.right || step.table) return StreamPtr();
-    return BuildTable(stage, right, step);
+    return right;
   }
 
-  // Returns the right side from its start if it is too large, or has an error that only counts if there are left rows.
-  StatusOr<StreamPtr> BuildTable(Stage& stage, const ColumnMask& needed, Step& step) {
+  // The right side stays unbuilt if it is too large, or has an error that only counts if there are left rows.
+  Status BuildTable(size_t number, const ColumnMask& needed) {
+    Stage& stage = pipeline_.stages[number];
+    Step& step = steps_[number];
+    if (step.table) return OkStatus();
     stage.table_memory = std::make_shared<SpillBudget>(state_.env.memory, state_.env.workspace);
     SpillBudget& memory = *stage.table_memory;
     StreamPtr input = Run(*stage.right, needed, state_);
-    BatchBuilder rows(needed);
+    JoinTableBuilder rows(needed, stage.right_keys);
     while (true) {
       ColumnBatch batch;
       const Status status = input->Next(batch);
       if (!status.ok() && !IsErrorOfExpression(status)) return status;
       if (status.ok() && batch.size == 0) break;
       if (status.ok()) rows.Add(batch);
-      RETURN_IF_ERROR(memory.Resize(rows.bytes() + JoinTable::IndexBytes(rows.size(), step.keys.size())));
+      RETURN_IF_ERROR(memory.Resize(rows.table_bytes()));
       if (status.ok() && !memory.IsExceeded() && rows.size() < INT32_MAX) continue;
-      RETURN_IF_ERROR(memory.Resize(rows.bytes()));
-      return StreamOf({rows.Finish()}, status, std::move(input));
+      RETURN_IF_ERROR(memory.Resize(rows.row_bytes()));
+      unbuilt_[number] = StreamOf({rows.TakeRows()}, status, std::move(input));
+      return OkStatus();
     }
-    rows.AddRow(OwnedRow(needed.size()));
-    step.table = stage.step.table = std::make_shared<const JoinTable>(rows.Finish(), stage.right_keys, step.types);
-    RETURN_IF_ERROR(memory.Resize(step.table->bytes()));
-    return StreamPtr();
+    ASSIGN_OR_RETURN(step.table, rows.Build(step.types, team_));
+    stage.step.table = step.table;
+    return memory.Resize(step.table->bytes());
   }
 
-  // The step that remains only counts.
-  void JoinByRows(size_t step, StreamPtr right) {
-    const PhysicalHashJoin& node = *pipeline_.stages[step].join;
-    const auto rows_of = [&](size_t side, StreamPtr stream) {
-      const auto once = std::make_shared<StreamPtr>(std::move(stream));
-      return RowsOfStream(node.inputs[side]->output.size(), [once](ExecState&) { return std::move(*once); });
-    };
-    row_joins_.push_back(MakeHashJoin(node, rows_of(0, std::move(stream_)), rows_of(1, std::move(right))));
+  static OperatorPtr InputOf(const PhysicalNode& node, size_t side, StreamPtr stream) {
+    const auto once = std::make_shared<StreamPtr>(std::move(stream));
+    return RowsOfStream(node.inputs[side]->output.size(), [once](ExecState&) { return std::move(*once); });
+  }
+
+  // These two replace `stream_` with the step's output. The step that remains only counts.
+  void JoinByRows(size_t step) {
+    const auto& node = pipeline_.stages[step].node->As<PhysicalHashJoin>();
+    row_operators_.push_back(
+        MakeHashJoin(node, InputOf(node, 0, std::move(stream_)), InputOf(node, 1, std::move(unbuilt_[step]))));
     steps_[step] = {.reads = ReadsAt(step + 1)};
-    stream_ = StreamOfRows(*row_joins_.back(), ReadsAt(step), state_);
+    stream_ = StreamOfRows(*row_operators_.back(), ReadsAt(step), state_);
+  }
+
+  Status Order(size_t step) {
+    SpillBudget& memory = ordered_memory_.emplace_back(state_.env.memory, state_.env.workspace);
+    const auto fits = [&memory](uint64_t bytes) -> StatusOr<bool> {
+      RETURN_IF_ERROR(memory.Resize(bytes));
+      return !memory.IsExceeded();
+    };
+    ASSIGN_OR_RETURN(OrderedRows ordered, ApplyOrdered(steps_[step], std::move(stream_), evaluator_, team_, fits));
+    steps_[step] = {.reads = ReadsAt(step + 1)};
+    stream_ = std::move(ordered.rows);
+    if (ordered.is_applied) return OkStatus();
+    const PhysicalNode& node = *pipeline_.stages[step].node;
+    OperatorPtr input = InputOf(node, 0, std::move(stream_));
+    row_operators_.push_back(node.kind == PhysicalKind::kSort
+                                 ? MakeSort(node.As<PhysicalSort>(), std::move(input))
+                                 : MakeWindow(node.As<PhysicalWindow>(), std::move(input)));
+    stream_ = StreamOfRows(*row_operators_.back(), ReadsAt(step), state_);
+    return OkStatus();
   }
 
   Pipeline& pipeline_;
   ExecState& state_;
-  const ColumnMask output_;
+  ColumnMask output_;
+  const std::span<StepCounts> tail_counts_;
   std::vector<Step> steps_;
   std::vector<StepCounts> counts_;
+  size_t first_local_ = SIZE_MAX;  // the first step that the gateway applies
+  ColumnMask deferred_reads_;
   BatchEvaluator evaluator_;
-  std::vector<OperatorPtr> row_joins_;
+  TaskTeam team_;
+  std::list<SpillBudget> ordered_memory_;
+  std::vector<StreamPtr> unbuilt_;  // by step: the right sides that need the row operator
+  std::vector<OperatorPtr> row_operators_;
   StreamPtr stream_;
 };
 
 }  // namespace
 
 StreamPtr Run(Pipeline& pipeline, ColumnMask needed, ExecState& state) {
-  needed.resize(pipeline.width);
-  return std::make_unique<PipelineStream>(pipeline, std::move(needed), state);
+  return std::make_unique<PipelineStream>(pipeline, StepRun{{}, needed, {}}, state);
 }
 
 }  // namespace orrery::sql::columnar

@@ -1,5 +1,5 @@
 // A Pipeline is a source of batches and the steps that follow it, for one execution. If the source is a scan, as many
-// steps as possible run in its fragment, and the others on the statement's own task. Not thread-safe.
+// steps as possible run in its fragment, and the others on the gateway or in a shuffle. Not thread-safe.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ struct Stage {
   size_t input_width = 0;
   std::vector<ExprPtr> exprs = {};
   ExprPtr limit = {};
-  const PhysicalHashJoin* join = nullptr;
+  const PhysicalNode* node = nullptr;  // of a join, a sort or a window
   std::shared_ptr<Pipeline> right = {};
   std::vector<uint32_t> right_keys = {};
   std::shared_ptr<SpillBudget> table_memory = {};  // of step.table, which the next run may reuse

@@ -56,6 +56,7 @@ class FilterStream final : public StepStream {
     if (out.size == 0) return End();
     if (step_.kind == Step::Kind::kKeyFilter)
       out = out.Take(step_.filter.Select(HashKeys(step_.types, out.Values(step_.keys), out.size)));
+    if (step_.kind == Step::Kind::kBucket) out = out.Take(RowsOfBucket(out));
     Status error;  // a later condition can only fail on an earlier row
     for (const BatchExpr& condition : step_.exprs) {
       Selection rows;
@@ -64,6 +65,18 @@ class FilterStream final : public StepStream {
       if (out.size == 0) break;
     }
     return error;
+  }
+  // By bits of the hash that tables and filters do not use.
+  Selection RowsOfBucket(ColumnBatch& batch) const {
+    const Buffer<uint64_t> hashes = HashKeys(step_.types, batch.Values(step_.keys), batch.size);
+    Selection rows(batch.size);
+    size_t count = 0;
+    for (uint32_t i = 0; i < batch.size; ++i) {
+      rows[count] = i;
+      count += (hashes[i] >> 32 & 0xFFFFF) * step_.limit >> 20 == step_.bucket ? 1 : 0;
+    }
+    rows.resize(count);
+    return rows;
   }
 };
 

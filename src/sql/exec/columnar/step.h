@@ -12,6 +12,21 @@
 
 namespace orrery::sql::columnar {
 
+// One call of a window function (window_columns.h).
+struct WindowColumn {
+  WindowFunction kind = WindowFunction::kRowNumber;
+  const Function* function = nullptr;  // of an aggregate
+  uint32_t argument = 0;               // in Step::exprs
+  bool counts_rows = false;            // ROWS: the frame does not extend to peers
+  WindowFrame::Bound start = WindowFrame::Bound::kUnboundedPreceding;
+  WindowFrame::Bound end = WindowFrame::Bound::kCurrentRow;
+  int64_t start_offset = 0;
+  int64_t end_offset = 0;
+  Datum missing = {};  // the result of lag and lead where there is no row
+
+  bool has_argument() const { return kind == WindowFunction::kAggregate || kind >= WindowFunction::kLag; }
+};
+
 struct Step {
   enum class Kind : uint8_t {
     kFilter,     // by all `exprs`, in their order
@@ -20,6 +35,9 @@ struct Step {
     kKeyFilter,  // drops most rows whose `keys` are not in a join's table
     kAggregate,  // partial results of `measures`, by the first types.size() columns
     kTopRows,    // drops rows that cannot be among the first `limit` in `order`
+    kBucket,     // keeps the rows whose `keys` belong to `bucket`, one of `limit`
+    kSort,       // the first `width` columns by `order`, whose cells are positions in `exprs`
+    kWindow,     // likewise, and adds `calls`. Its `keys` are those of the partition keys that are columns
   };
   Kind kind = Kind::kFilter;
   ColumnMask reads = {};  // the input columns that this step or a later one needs
@@ -33,15 +51,23 @@ struct Step {
   std::vector<Measurement> measures = {};
   std::vector<RowSorter::Key> order = {};
   uint64_t limit = 0;
+  uint32_t bucket = 0;
+  uint32_t partition_keys = 0;  // the first of `order`
+  std::vector<WindowColumn> calls = {};
 
-  // The exception to the above: such a join ends with the right rows that nothing has matched.
-  bool needs_whole_input() const { return join == JoinType::kRight || join == JoinType::kFull; }
+  // The exceptions to the above. Such a join ends with the right rows that nothing has matched.
+  bool needs_whole_input() const { return orders_rows() || join == JoinType::kRight || join == JoinType::kFull; }
+  bool orders_rows() const { return kind == Kind::kSort || kind == Kind::kWindow; }
   bool drops_unmatched() const { return kind == Kind::kJoin && (join == JoinType::kInner || join == JoinType::kSemi); }
 };
 
 struct StepCounts {
   uint64_t rows_in = 0;
   uint64_t rows_out = 0;
+  void operator+=(const StepCounts& other) {
+    rows_in += other.rows_in;
+    rows_out += other.rows_out;
+  }
   template <class V>
   void Visit(V& v) {
     v(1, rows_in);
@@ -49,7 +75,7 @@ struct StepCounts {
   }
 };
 
-// The references must outlive the stream.
+// Not for steps that order rows (ordered_step.h). The references must outlive the stream.
 StreamPtr Apply(const Step& step, StreamPtr input, BatchEvaluator& evaluator, StepCounts& counts);
 
 }  // namespace orrery::sql::columnar

@@ -33,8 +33,12 @@ bool ReadDecimal(std::string_view packed, int64_t& value, unsigned& scale) {
   for (size_t i = 2; i < packed.size() / 2; ++i) {
     const int exponent = 4 * (int16_t(field(1)) + 2 - int(i)) + int(scale);
     if (exponent < -3 || exponent > 14) return false;
-    value += exponent >= 0 ? field(i) * kPowersOfTen[size_t(exponent)]
-                           : field(i) / uint32_t(kPowersOfTen[size_t(-exponent)]);
+    // Constant divisors are much faster.
+    const uint32_t digit = field(i);
+    value += exponent >= 0    ? digit * kPowersOfTen[size_t(exponent)]
+             : exponent == -1 ? digit / 10
+             : exponent == -2 ? digit / 100
+                              : digit / 1000;
   }
   if ((field(0) & kNegativeBit) != 0) value = -value;
   return true;
@@ -117,6 +121,13 @@ Datum Vector::Convert(size_t i) const {
 
 uint64_t Vector::bytes() const {
   return sizeof(Vector) + words.size() * 8 + tags.size() + offsets.size() + datums.size() * sizeof(Datum) + heap_bytes;
+}
+
+void Vector::AppendNumeric(std::string_view packed) {
+  int64_t value = 0;
+  unsigned own_scale = 0;
+  if (form == Form::kDecimal && ReadDecimal(packed, value, own_scale) && own_scale == scale) return Push(value, 0);
+  AppendAny(Datum::BorrowedNumeric(packed));
 }
 
 void Vector::AppendAny(const Datum& value) {

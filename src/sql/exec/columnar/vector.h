@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -69,6 +70,7 @@ struct Vector {
     HasWordsLike(from) ? Push(from.words[i], from.tag(i)) : AppendAny(from.At(i));
   }
   void AppendAll(const Vector& from);
+  void AppendNumeric(std::string_view packed);
   void AppendAny(const Datum& value);
   bool HasWordsLike(const Vector& other) const { return form == other.form && scale == other.scale && !has_datums(); }
   void Push(int64_t word, uint8_t new_tag) {

@@ -2,6 +2,7 @@
 // through ordinary KV requests, so where it runs decides only its speed. docs/design/distributed_queries.md.
 #pragma once
 
+#include <span>
 #include <vector>
 
 #include "orrery/kv/api/batch.h"
@@ -9,6 +10,10 @@
 #include "sql/exec/columnar/step.h"
 
 namespace orrery::sql::columnar {
+
+inline constexpr Duration kPieceTime = 500ms;              // no statement holds a worker for longer
+inline constexpr uint64_t kTaskBytes = uint64_t{8} << 20;  // what one worker's piece may take
+inline constexpr size_t kWorkerStackBytes = size_t{1} << 20;
 
 struct Fragment {
   TablePtr table;
@@ -20,6 +25,7 @@ struct Fragment {
   uint64_t text_bytes_max = 0;
   ExecutionSettings settings = {};
   bool stamps_only = false;  // pieces have stamps instead of batches
+  bool builds_files = false;
 
   const ColumnMask& scanned() const { return steps.empty() ? output : steps[0].reads; }
 };
@@ -56,10 +62,20 @@ struct Piece {
   bool has_values_apart = false;  // in the columns that are needed: the gateway reads the span itself
 };
 
+// Replaces the piece's batches with the output of the steps. False, and it stays as it is, if that takes too much time
+// or memory, or fails.
+bool TryApplySteps(std::span<const Step> steps, const ColumnMask& output, BatchEvaluator& evaluator, Piece& piece);
+// The output of all steps, of which the piece has had the first ones. The references must outlive the stream.
+StreamPtr FinishPiece(Piece piece, std::span<const Step> steps, BatchEvaluator& evaluator,
+                      std::span<StepCounts> counts);
+
 struct Outcome {
   std::vector<Piece> pieces;  // disjoint, in any order
   FragmentWork work;
 };
+
+// Whether another node would meet the same error.
+bool IsErrorOfTransaction(const Status& error);
 
 // Runs on this node's workers. Errors are those of KV.
 StatusOr<Outcome> RunFragment(const runtime::Context& context, QueryEngine& engine, const Fragment& fragment,

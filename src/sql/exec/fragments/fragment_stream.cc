@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "orrery/kv/api/cold_keys.h"
-#include "orrery/runtime/activity.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/fragments/engine_parts.h"
 #include "sql/exec/fragments/fragment_wire.h"
+#include "sql/exec/fragments/unread_spans.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/table_rows.h"
 
@@ -19,7 +19,35 @@ namespace {
 
 constexpr uint64_t kRoundPiecesMax = 1024;  // for each node
 constexpr uint64_t kRoundRangesMax = 256;
-constexpr Duration kCallTimeout = 10s;
+
+// Dumps and data changes are no reason to expect more scans.
+bool IsReport(const PhysicalPlan& plan) {
+  const PhysicalNode* node = plan.root.get();
+  while (node->kind == PhysicalKind::kProject && !node->inputs.empty()) node = node->inputs[0].get();
+  return plan.read_only && (node->kind != PhysicalKind::kScan || node->As<PhysicalScan>().filter);
+}
+
+Fragment InSession(Fragment fragment, const ExecState& state) {
+  fragment.format = state.env.eval.format;
+  fragment.text_bytes_max = TextBytesMax(state);
+  fragment.settings = state.env.workspace->settings;
+  return fragment;
+}
+
+std::vector<SpanTarget> LocateSpans(const std::vector<kv::Span>& spans, size_t count, const ExecState& state) {
+  std::vector<SpanTarget> out;
+  for (const kv::Span& span : spans) {
+    for (std::string key = span.start; key < span.end && out.size() < count; key = out.back().span.end) {
+      auto range = state.env.workspace->engine->options().sender.Locate(*state.context, key);
+      if (!range.ok()) {  // the scan itself waits for the range, or reports the error
+        out.push_back({{key, span.end}, {}});
+        return out;
+      }
+      out.push_back({{key, std::min(span.end, range->descriptor->end)}, std::move(*range)});
+    }
+  }
+  return out;
+}
 
 class Rounds {
  public:
@@ -31,12 +59,9 @@ class Rounds {
         node_(engine_.options()),
         shown_(shown),
         memory_(state.env.memory, nullptr),
-        pieces_max_(first_pieces) {
-    for (const kv::Span& span : spans) unread_[span.start] = span.end;
-    span_ = {unread_.begin()->first, unread_.rbegin()->second};
-    fragment_.format = state.env.eval.format;
-    fragment_.text_bytes_max = TextBytesMax(state);
-    fragment_.settings = state.env.workspace->settings;
+        pieces_max_(first_pieces),
+        unread_(spans) {
+    span_ = {unread_.First().start, unread_.List().back().end};
   }
 
   const Fragment& fragment() const { return fragment_; }
@@ -46,10 +71,11 @@ class Rounds {
   StatusOr<std::optional<Piece>> Next() {
     // Leaseholders do not have cold rows. These never change, so they need no stamp either.
     if (!unread_.empty() && !kv::ColdAnchorOf(span_.start).empty()) {
-      const auto span = unread_.extract(unread_.begin());
-      return std::optional(Piece{.span = {span.key(), span.mapped()}, .has_values_apart = true});
+      const kv::Span span = unread_.First();
+      RETURN_IF_ERROR(unread_.Remove(span));
+      return std::optional(Piece{.span = span, .has_values_apart = true});
     }
-    while (!unread_.empty() && (ready_.empty() || unread_.begin()->first < ready_.begin()->first))
+    while (!unread_.empty() && (ready_.empty() || unread_.First().start < ready_.begin()->first))
       RETURN_IF_ERROR(RunRound());
     if (ready_.empty()) return std::optional<Piece>();
     Piece piece = std::move(ready_.extract(ready_.begin()).mapped());
@@ -62,56 +88,23 @@ class Rounds {
     Assignment assignment;
     StatusOr<Outcome> outcome = Outcome();
   };
-  struct Target {
-    kv::Span span;
-    kv::RangeLocation range;
-  };
-
-  // The first unread spans, cut at the borders of ranges.
-  std::vector<Target> Locate(size_t count) const {
-    std::vector<Target> out;
-    for (auto at = unread_.begin(); at != unread_.end() && out.size() < count; ++at) {
-      for (std::string key = at->first; key < at->second && out.size() < count; key = out.back().span.end) {
-        auto range = node_.sender.Locate(*state_.context, key);
-        if (!range.ok()) {  // the scan itself waits for the range, or reports the error
-          out.push_back({{key, at->second}, {}});
-          return out;
-        }
-        out.push_back({{key, std::min(at->second, range->descriptor->end)}, std::move(*range)});
-      }
-    }
-    return out;
-  }
-
-  // Reading an absent key of each range finds its leaseholder, and takes the reading of its clock that bounds the
-  // transaction's uncertainty there.
-  StatusOr<std::vector<Target>> FindLeaseholders(size_t count) const {
-    std::vector<Target> targets = Locate(count);
-    kv::Batch probes;
-    for (const Target& target : targets)
-      if (target.range.leaseholder != node_.node) probes.Get(target.span.start + '\0');
-    if (probes.requests.empty()) return targets;
-    RETURN_IF_ERROR(state_.RunKv(probes, fragment_.table.get()));
-    return Locate(count);
-  }
 
   bool CanSendTo(NodeId node) {
     if (!node || node == node_.node || failed_.contains(node) || !node_.version.IsActive(kv::Feature::kFragments))
       return false;
-    if (!std::exchange(is_encoded_, true)) program_ = EncodeFragment(fragment_, node_);
+    if (!std::exchange(is_encoded_, true)) program_ = EncodeFragment(fragment_, node_, Remainder::kFiltered);
     return !program_.bytes.empty();
   }
 
   StatusOr<std::map<NodeId, Call>> Assign() {
-    constexpr uint64_t kTaskBytes = uint64_t{8} << 20;  // what one worker's piece may take
     const uint64_t spare = state_.env.memory.spare_bytes();
     const uint64_t bytes_max = std::min(spare / 8, uint64_t{16} << 20);
     const uint64_t tasks_max = 1 + spare / kTaskBytes;
     // While much is waiting behind the first unread span, only that is read.
-    ASSIGN_OR_RETURN(const auto targets,
-                     FindLeaseholders(memory_.bytes() > 2 * bytes_max ? 1 : std::min(pieces_max_, kRoundRangesMax)));
+    const size_t count = memory_.bytes() > 2 * bytes_max ? 1 : std::min(pieces_max_, kRoundRangesMax);
+    ASSIGN_OR_RETURN(const auto targets, FindLeaseholders(unread_.List(count), count, *fragment_.table, state_));
     std::map<NodeId, Call> calls;
-    for (const Target& target : targets) {
+    for (const SpanTarget& target : targets) {
       const NodeId node = CanSendTo(target.range.leaseholder) ? target.range.leaseholder : node_.node;
       if (!calls.contains(node) && calls.size() >= tasks_max) break;
       Assignment& assignment = calls[node].assignment;
@@ -133,8 +126,7 @@ class Rounds {
 
   Status RunRound() {
     ASSIGN_OR_RETURN(auto calls, Assign());
-    const kv::DelegatedRead reads{span_,
-                                  state_.own_writes_up_to != 0 ? state_.own_writes_up_to : state_.env.own_writes_up_to,
+    const kv::DelegatedRead reads{span_, OwnWritesUpTo(state_),
                                   [&](const kv::BatchHeader& header) { return Perform(header, calls); }};
     RETURN_IF_ERROR(ToSqlError(state_.env.txn->Delegate(*state_.context, reads), fragment_.table.get()));
     for (auto& [node, call] : calls) {
@@ -156,7 +148,7 @@ class Rounds {
       entry.second.assignment.header = header;
       if (entry.first == node_.node) continue;
       group.Spawn({.name = "fragment call"}, [this, &entry](const runtime::Context& context) {
-        entry.second.outcome = CallNode(context, entry.first, entry.second.assignment);
+        entry.second.outcome = CallFragment(context, node_, entry.first, program_, entry.second.assignment);
         return OkStatus();
       });
     }
@@ -171,8 +163,7 @@ class Rounds {
         continue;
       }
       const Status& error = call.outcome.status();
-      if (node == node_.node || kv::GetError<kv::TxnRetryError>(error) || kv::GetError<kv::LockConflictError>(error))
-        return error;
+      if (node == node_.node || IsErrorOfTransaction(error)) return error;
       ORRERY_PROBE(node_.runtime, "sql: a fragment is retried");
       engine_.parts().fragments_failed.Add();
       failed_.insert(node);
@@ -181,25 +172,11 @@ class Rounds {
     return covered;
   }
 
-  StatusOr<Outcome> CallNode(const runtime::Context& context, NodeId node, const Assignment& assignment) const {
-    const runtime::ScopedSpan span(context, "fragment", [&] { return "node " + ToString(node); });
-    const runtime::ScopedWait waiting(context, runtime::WaitEvent::kRemote);
-    ASSIGN_OR_RETURN(const std::string response,
-                     node_.runtime.transport().Call(context.WithTimeout(kCallTimeout), node, runtime::Method::kFragment,
-                                                    EncodeRequest(program_, assignment)));
-    return DecodeOutcome(response, program_);
-  }
-
   // Each key is accepted once.
   Status Accept(Piece piece) {
     if (std::exchange(repeats_by_mistake_, false))
       ready_.emplace(piece.span.start + '\0', piece).first->second.bytes = 0;
-    auto at = unread_.upper_bound(piece.span.start);
-    if (at == unread_.begin() || (--at)->second < piece.span.end)
-      return InternalError("a fragment returned rows that were not assigned to it");
-    if (piece.span.end < at->second) unread_[piece.span.end] = at->second;
-    at->second = piece.span.start;
-    if (at->first == at->second) unread_.erase(at);
+    RETURN_IF_ERROR(unread_.Remove(piece.span));
     ++pieces_;
     RETURN_IF_ERROR(memory_.Add(piece.bytes));
     Piece& place = ready_[piece.span.start];
@@ -217,9 +194,9 @@ class Rounds {
   uint64_t pieces_max_;
   uint64_t pieces_ = 0;
   uint64_t rows_read_ = 0;
-  std::map<std::string, std::string> unread_;  // spans
-  std::map<std::string, Piece> ready_;         // by the start of their spans
-  std::set<NodeId> failed_;                    // the gateway reads their ranges itself
+  UnreadSpans unread_;
+  std::map<std::string, Piece> ready_;  // by the start of their spans
+  std::set<NodeId> failed_;             // the gateway reads their ranges itself
   std::set<RangeId> ranges_;
   Program program_;
   bool is_encoded_ = false;
@@ -260,10 +237,9 @@ class FragmentStream final : public Stream {
  public:
   FragmentStream(const FragmentPlan& plan, const std::vector<kv::Span>& spans, BatchEvaluator& evaluator,
                  ExecState& state)
-      : rounds_(
-            {plan.scan.table, plan.scan.index, plan.scan.ordinals, {plan.steps.begin(), plan.steps.end()}, plan.output},
-            spans, plan.scan.row_hint || state.env.workspace->settings.seed % 3 == 1 ? 1 : kRoundPiecesMax, state,
-            plan.counters != nullptr ? &plan.counters->traffic : nullptr),
+      : rounds_(MakeFragment(plan, state), spans,
+                plan.scan.row_hint || state.env.workspace->settings.seed % 3 == 1 ? 1 : kRoundPiecesMax, state,
+                plan.counters != nullptr ? &plan.counters->traffic : nullptr),
         counts_(plan.counts),
         evaluator_(evaluator),
         state_(state) {}
@@ -274,15 +250,13 @@ class FragmentStream final : public Stream {
       if (out.size > 0) return OkStatus();
       ASSIGN_OR_RETURN(std::optional<Piece> piece, rounds_.Next());
       if (!piece) return OkStatus();
-      current_ = StreamOf(std::move(piece->batches));
-      if (piece->has_values_apart) current_ = std::make_unique<PageStream>(rounds_.fragment(), piece->span, state_);
       const std::vector<Step>& steps = rounds_.fragment().steps;
-      for (size_t i = 0; i < piece->counts.size(); ++i) {
-        counts_[i].rows_in += piece->counts[i].rows_in;
-        counts_[i].rows_out += piece->counts[i].rows_out;
+      if (!piece->has_values_apart) {
+        current_ = FinishPiece(std::move(*piece), steps, evaluator_, counts_);
+        continue;
       }
-      for (size_t i = piece->counts.size(); i < steps.size(); ++i)
-        current_ = Apply(steps[i], std::move(current_), evaluator_, counts_[i]);
+      current_ = std::make_unique<PageStream>(rounds_.fragment(), piece->span, state_);
+      for (size_t i = 0; i < steps.size(); ++i) current_ = Apply(steps[i], std::move(current_), evaluator_, counts_[i]);
     }
   }
 
@@ -306,6 +280,31 @@ size_t TextBytesMax(const ExecState& state) {
   return state.env.eval.cache != nullptr ? state.env.eval.cache->text_bytes_max() : EvalCache::kTextBytesMax;
 }
 
+Fragment MakeFragment(const FragmentPlan& plan, const ExecState& state) {
+  return InSession({.table = plan.scan.table,
+                    .index = plan.scan.index,
+                    .ordinals = plan.scan.ordinals,
+                    .steps = {plan.steps.begin(), plan.steps.end()},
+                    .output = plan.output,
+                    .builds_files = IsReport(state.plan)},
+                   state);
+}
+
+uint32_t OwnWritesUpTo(const ExecState& state) {
+  return state.own_writes_up_to != 0 ? state.own_writes_up_to : state.env.own_writes_up_to;
+}
+
+StatusOr<std::vector<SpanTarget>> FindLeaseholders(const std::vector<kv::Span>& spans, size_t count, const Table& table,
+                                                   ExecState& state) {
+  std::vector<SpanTarget> targets = LocateSpans(spans, count, state);
+  kv::Batch probes;
+  for (const SpanTarget& target : targets)
+    if (target.range.leaseholder != state.env.workspace->engine->options().node) probes.Get(target.span.start + '\0');
+  if (probes.requests.empty()) return targets;
+  RETURN_IF_ERROR(state.RunKv(probes, &table));
+  return LocateSpans(spans, count, state);
+}
+
 StatusOr<StreamPtr> StartFragments(const FragmentPlan& plan, BatchEvaluator& evaluator, ExecState& state) {
   ASSIGN_OR_RETURN(const auto spans, SpansOf(plan.scan, state, plan.scan.table->indexes[plan.scan.index].key_prefix));
   if (spans.empty()) return StreamOf({});
@@ -319,8 +318,8 @@ StatusOr<std::optional<uint64_t>> StampTables(ExecState& state, double rows_max)
     if (!use.table || use.table->is_view() || use.table->virtual_table) continue;
     const std::string& prefix = use.table->key_prefix();
     const auto pieces = uint64_t(std::min(1 + rows_max / kRowsPerPiece, double{kRoundPiecesMax}));
-    Rounds rounds({.table = use.table, .stamps_only = true}, {{prefix, ordered::PrefixEnd(prefix)}}, pieces, state,
-                  nullptr);
+    Rounds rounds(InSession({.table = use.table, .stamps_only = true}, state), {{prefix, ordered::PrefixEnd(prefix)}},
+                  pieces, state, nullptr);
     while (true) {
       ASSIGN_OR_RETURN(const std::optional<Piece> piece, rounds.Next());
       if (!piece) break;

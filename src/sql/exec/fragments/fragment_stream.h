@@ -20,6 +20,18 @@ struct FragmentPlan {
   std::span<StepCounts> counts;  // receives those of the steps
   NodeCounters* counters;        // of the scan; may be null
 };
+Fragment MakeFragment(const FragmentPlan& plan, const ExecState& state);
+uint32_t OwnWritesUpTo(const ExecState& state);
+
+struct SpanTarget {
+  kv::Span span;
+  kv::RangeLocation range;  // empty if it is not known
+};
+// The first `count` parts of the spans, cut at the borders of ranges. It reads an absent key of each remote range,
+// which finds its leaseholder and takes the reading of its clock that bounds the transaction's uncertainty there.
+StatusOr<std::vector<SpanTarget>> FindLeaseholders(const std::vector<kv::Span>& spans, size_t count, const Table& table,
+                                                   ExecState& state);
+
 // The counts and the last two arguments must outlive the stream.
 StatusOr<StreamPtr> StartFragments(const FragmentPlan& plan, BatchEvaluator& evaluator, ExecState& state);
 

@@ -6,6 +6,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
+#include "orrery/runtime/activity.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/collation.h"
 
@@ -93,6 +94,22 @@ struct OrderMessage {
   }
 };
 
+struct WindowMessage {
+  WindowFunction kind = {};
+  Oid function = {};
+  uint32_t argument = {};
+  bool counts_rows = {};
+  WindowFrame::Bound start = {};
+  WindowFrame::Bound end = {};
+  int64_t start_offset = {};
+  int64_t end_offset = {};
+  std::string missing = {};
+  template <class V>
+  void Visit(V& v) {
+    VisitInOrder(v, kind, function, argument, counts_rows, start, end, start_offset, end_offset, missing);
+  }
+};
+
 struct StepMessage {
   Step::Kind kind = {};
   std::string reads = {};
@@ -107,9 +124,13 @@ struct StepMessage {
   std::vector<MeasureMessage> measures = {};
   std::vector<OrderMessage> order = {};
   uint64_t limit = {};
+  uint32_t bucket = {};
+  uint32_t partition_keys = {};
+  std::vector<WindowMessage> calls = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, kind, reads, exprs, keys, types, join, width, table, table_keys, filter, measures, order, limit);
+    VisitInOrder(v, kind, reads, exprs, keys, types, join, width, table, table_keys, filter, measures, order, limit,
+                 bucket, partition_keys, calls);
   }
 };
 
@@ -138,10 +159,11 @@ struct FragmentMessage {
   bool uses_column_cache = {};
   uint32_t seed = {};
   bool stamps_only = {};
+  bool builds_files = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, table, index, ordinals, steps, output, format, text_bytes_max, uses_column_cache, seed,
-                 stamps_only);
+    VisitInOrder(v, table, index, ordinals, steps, output, format, text_bytes_max, uses_column_cache, seed, stamps_only,
+                 builds_files);
   }
 };
 
@@ -149,9 +171,10 @@ struct RequestMessage {
   std::string fragment = {};
   uint64_t checksum = {};
   Assignment assignment = {};
+  std::optional<Bucket> bucket = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, fragment, checksum, assignment);
+    VisitInOrder(v, fragment, checksum, assignment, bucket);
   }
 };
 
@@ -171,9 +194,11 @@ struct OutcomeMessage {
   std::optional<kv::KvError> error = {};
   std::vector<PieceMessage> pieces = {};
   FragmentWork work = {};
+  bool is_declined = {};  // this and the next are of a bucket
+  std::vector<InputCounts> inputs = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, error, pieces, work);
+    VisitInOrder(v, error, pieces, work, is_declined, inputs);
   }
 };
 
@@ -240,10 +265,17 @@ class StepEncoder {
                     .join = step.join,
                     .width = step.width,
                     .filter = step.filter.words,
-                    .limit = step.limit};
+                    .limit = step.limit,
+                    .bucket = step.bucket,
+                    .partition_keys = step.partition_keys};
     for (const BatchExpr& e : step.exprs) out.exprs.push_back(Encode(*e.expr));
     for (const Measurement& measure : step.measures) out.measures.push_back({measure.kind, OidOf(measure.function)});
     for (const RowSorter::Key& key : step.order) out.order.push_back({key.cell, key.type, key.direction, key.nulls});
+    for (const WindowColumn& call : step.calls) {
+      out.calls.push_back({call.kind, OidOf(call.function), call.argument, call.counts_rows, call.start, call.end,
+                           call.start_offset, call.end_offset});
+      EncodeDatums({&call.missing, 1}, out.calls.back().missing);
+    }
     if (!step.table) return out;
     table_bytes_ += step.table->bytes();
     is_complete_ &= table_bytes_ <= kBroadcastBytesMax;
@@ -327,7 +359,7 @@ StatusOr<ExprPtr> DecodeExpr(const ExprMessage& message, const FunctionCatalog& 
 }
 
 StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& functions) {
-  if (message.kind > Step::Kind::kTopRows) return MalformedFragment();
+  if (message.kind > Step::Kind::kWindow) return MalformedFragment();
   Step step{.kind = message.kind,
             .reads = ColumnMask(message.reads.begin(), message.reads.end()),
             .keys = message.keys,
@@ -335,7 +367,9 @@ StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& fun
             .join = message.join,
             .width = message.width,
             .filter = {message.filter},
-            .limit = message.limit};
+            .limit = message.limit,
+            .bucket = message.bucket,
+            .partition_keys = message.partition_keys};
   for (const ExprMessage& e : message.exprs) {
     ASSIGN_OR_RETURN(ExprPtr decoded, DecodeExpr(e, functions));
     step.exprs.emplace_back(std::move(decoded));
@@ -345,9 +379,17 @@ StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& fun
     step.measures.push_back({measure.kind, function});
   }
   for (const OrderMessage& key : message.order) step.order.push_back({key.column, key.type, key.direction, key.nulls});
-  if (step.kind != Step::Kind::kJoin) return step;
+  for (const WindowMessage& call : message.calls) {
+    OwnedRow missing;
+    RETURN_IF_ERROR(DecodeDatums(call.missing, missing));
+    if (missing.size() != 1) return MalformedFragment();
+    ASSIGN_OR_RETURN(const Function* const function, DecodeFunction(call.function, functions));
+    step.calls.push_back({call.kind, function, call.argument, call.counts_rows, call.start, call.end, call.start_offset,
+                          call.end_offset, missing[0]});
+  }
+  if (message.table_keys.empty()) return step;
   ASSIGN_OR_RETURN(ColumnBatch rows, DecodeBatch(message.table));
-  step.table = std::make_shared<const JoinTable>(std::move(rows), message.table_keys, step.types);
+  ASSIGN_OR_RETURN(step.table, JoinTable::Build(std::move(rows), message.table_keys, step.types, nullptr));
   return step;
 }
 
@@ -364,9 +406,32 @@ std::string EncodeTable(const Fragment& fragment) {
   return is_known ? wire::Encode(table) : "";
 }
 
+PieceMessage EncodePiece(const Piece& piece) {
+  PieceMessage out{piece.span, piece.counts, {}, piece.stamp, piece.has_values_apart};
+  for (const ColumnBatch& batch : piece.batches) out.batches.push_back(EncodeBatch(batch));
+  return out;
+}
+
+StatusOr<Piece> DecodePiece(const PieceMessage& message) {
+  Piece piece{message.span, message.counts, {}, message.stamp, sizeof(Piece), message.has_values_apart};
+  for (const BatchMessage& batch : message.batches) {
+    ASSIGN_OR_RETURN(piece.batches.emplace_back(), DecodeBatch(batch));
+    piece.bytes += piece.batches.back().Compact();
+  }
+  return piece;
+}
+
+StatusOr<OutcomeMessage> DecodeResponse(std::string_view bytes) {
+  OutcomeMessage message;
+  RETURN_IF_ERROR(wire::Decode(bytes, message));
+  if (message.error) return kv::ToStatus(*message.error);
+  message.work.bytes_sent = bytes.size();
+  return message;
+}
+
 }  // namespace
 
-Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node) {
+Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node, Remainder remainder) {
   const FormatContext& format = fragment.format;
   FragmentMessage out{EncodeTable(fragment),
                       fragment.index,
@@ -378,7 +443,8 @@ Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node)
                       fragment.text_bytes_max,
                       fragment.settings.uses_column_cache,
                       fragment.settings.seed,
-                      fragment.stamps_only};
+                      fragment.stamps_only,
+                      fragment.builds_files};
   const auto zone = FindZone(out.format.zone, node);
   if (out.table.empty() || !zone.ok() || (*zone)->FixedOffset() != format.time_zone->FixedOffset()) return {};
   StepEncoder encoder(node.functions);
@@ -387,7 +453,7 @@ Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node)
     StepMessage message = encoder.Encode(step);
     if (!encoder.is_complete()) {
       out.output = message.reads;
-      if (!step.drops_unmatched()) break;
+      if (!step.drops_unmatched() || remainder == Remainder::kOmitted) break;
       out.steps.push_back(encoder.Encode({.kind = Step::Kind::kKeyFilter,
                                           .reads = step.reads,
                                           .keys = step.keys,
@@ -401,19 +467,11 @@ Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node)
   return {wire::Encode(out), count};
 }
 
-std::string EncodeRequest(const Program& program, const Assignment& assignment) {
-  return wire::Encode(RequestMessage{program.bytes, Hash64(program.bytes), assignment});
-}
-
-StatusOr<Fragment> DecodeRequest(std::string_view bytes, const QueryEngineOptions& node, Assignment& assignment) {
-  RequestMessage request;
+StatusOr<Fragment> DecodeProgram(std::string_view bytes, const QueryEngineOptions& node) {
   FragmentMessage message;
   TableDescriptor table;
-  RETURN_IF_ERROR(wire::Decode(bytes, request));
-  if (Hash64(request.fragment) != request.checksum) return MalformedFragment();
-  RETURN_IF_ERROR(wire::Decode(request.fragment, message));
+  RETURN_IF_ERROR(wire::Decode(bytes, message));
   RETURN_IF_ERROR(wire::Decode(message.table, table));
-  assignment = std::move(request.assignment);
   const FormatMessage& format = message.format;
   ASSIGN_OR_RETURN(const auto zone, FindZone(format.zone, node));
   Fragment out{MakeTable(std::move(table), ""),
@@ -425,39 +483,67 @@ StatusOr<Fragment> DecodeRequest(std::string_view bytes, const QueryEngineOption
                 format.bytea_output, format.transaction_time, &node.time_zones},
                message.text_bytes_max,
                {.uses_column_cache = message.uses_column_cache, .seed = message.seed},
-               message.stamps_only};
+               message.stamps_only,
+               message.builds_files};
   for (const StepMessage& step : message.steps) {
     ASSIGN_OR_RETURN(out.steps.emplace_back(), DecodeStep(step, node.functions));
   }
   return out;
 }
 
+StatusOr<Outcome> CallFragment(const runtime::Context& context, const QueryEngineOptions& node, NodeId to,
+                               const Program& program, const Assignment& assignment) {
+  const runtime::ScopedSpan span(context, "fragment", [&] { return "node " + ToString(to); });
+  const runtime::ScopedWait waiting(context, runtime::WaitEvent::kRemote);
+  ASSIGN_OR_RETURN(
+      const std::string response,
+      node.runtime.transport().Call(context.WithTimeout(kFragmentTimeout), to, runtime::Method::kFragment,
+                                    wire::Encode(RequestMessage{program.bytes, Hash64(program.bytes), assignment})));
+  ASSIGN_OR_RETURN(const OutcomeMessage message, DecodeResponse(response));
+  Outcome out{.work = message.work};
+  for (const PieceMessage& sent : message.pieces) {
+    ASSIGN_OR_RETURN(out.pieces.emplace_back(), DecodePiece(sent));
+    out.pieces.back().counts.resize(std::min(sent.counts.size(), program.steps));
+  }
+  return out;
+}
+
+std::string EncodeBucket(const Bucket& bucket) {
+  return wire::Encode(RequestMessage{.checksum = Hash64(bucket.program), .bucket = bucket});
+}
+
+StatusOr<BucketResult> DecodeBucketResult(std::string_view bytes) {
+  ASSIGN_OR_RETURN(OutcomeMessage message, DecodeResponse(bytes));
+  if (message.pieces.size() != 1) return MalformedFragment();
+  ASSIGN_OR_RETURN(Piece piece, DecodePiece(message.pieces[0]));
+  return BucketResult{message.is_declined, std::move(piece), std::move(message.inputs), message.work};
+}
+
+StatusOr<FragmentRequest> DecodeRequest(std::string_view bytes, const QueryEngineOptions& node) {
+  RequestMessage request;
+  RETURN_IF_ERROR(wire::Decode(bytes, request));
+  if (Hash64(request.bucket ? request.bucket->program : request.fragment) != request.checksum)
+    return MalformedFragment();
+  if (request.bucket) return FragmentRequest{std::move(request.bucket)};
+  ASSIGN_OR_RETURN(Fragment fragment, DecodeProgram(request.fragment, node));
+  const auto is_incomplete = [](const Step& step) {
+    return step.orders_rows() || (step.kind == Step::Kind::kJoin && !step.table);
+  };
+  if (std::ranges::any_of(fragment.steps, is_incomplete)) return MalformedFragment();
+  return FragmentRequest{std::nullopt, std::move(fragment), std::move(request.assignment)};
+}
+
 std::string EncodeOutcome(const StatusOr<Outcome>& outcome) {
   if (!outcome.ok()) return wire::Encode(OutcomeMessage{kv::FromStatus(outcome.status())});
   OutcomeMessage out{.work = outcome->work};
-  for (const Piece& piece : outcome->pieces) {
-    out.pieces.push_back({piece.span, piece.counts, {}, piece.stamp, piece.has_values_apart});
-    for (const ColumnBatch& batch : piece.batches) out.pieces.back().batches.push_back(EncodeBatch(batch));
-  }
+  for (const Piece& piece : outcome->pieces) out.pieces.push_back(EncodePiece(piece));
   return wire::Encode(out);
 }
 
-StatusOr<Outcome> DecodeOutcome(std::string_view bytes, const Program& program) {
-  OutcomeMessage message;
-  RETURN_IF_ERROR(wire::Decode(bytes, message));
-  if (message.error) return kv::ToStatus(*message.error);
-  Outcome out{.work = message.work};
-  out.work.bytes_sent = bytes.size();
-  for (const PieceMessage& sent : message.pieces) {
-    Piece& piece =
-        out.pieces.emplace_back(Piece{sent.span, sent.counts, {}, sent.stamp, sizeof(Piece), sent.has_values_apart});
-    piece.counts.resize(std::min(piece.counts.size(), program.steps));
-    for (const BatchMessage& batch : sent.batches) {
-      ASSIGN_OR_RETURN(piece.batches.emplace_back(), DecodeBatch(batch));
-      piece.bytes += piece.batches.back().Compact();
-    }
-  }
-  return out;
+std::string EncodeBucketResult(const StatusOr<BucketResult>& result) {
+  if (!result.ok()) return EncodeOutcome(result.status());
+  return wire::Encode(
+      OutcomeMessage{{}, {EncodePiece(result->piece)}, result->work, result->is_declined, result->inputs});
 }
 
 }  // namespace orrery::sql::columnar

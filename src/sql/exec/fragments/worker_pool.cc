@@ -31,6 +31,11 @@ void WorkerPool::WakeNextLocked() {
   if (free_slots_ > 0 && !waiting_.empty()) waiting_.begin()->second->NotifyOne();
 }
 
+uint64_t WorkerPool::arrivals() {
+  const runtime::MutexLock lock(mutex_);
+  return arrivals_;
+}
+
 size_t WorkerPool::AcquireHelpers(size_t wanted) {
   const runtime::MutexLock lock(mutex_);
   const size_t granted = std::min(wanted, free_helpers_);

@@ -20,6 +20,7 @@ class WorkerPool {
   // Tasks that a fragment may start beside its own. Returns how many of those wanted are granted.
   size_t AcquireHelpers(size_t wanted);
   void ReleaseHelpers(size_t count);
+  uint64_t arrivals();  // the number of calls of Run so far
 
  private:
   void WakeNextLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -7,6 +7,8 @@
 #include "orrery/base/stack_limit.h"
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
+#include "sql/exec/columnar/adapters.h"
+#include "sql/exec/columnar/shared_batches.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -18,6 +20,7 @@ class CommonTable {
   explicit CommonTable(CommonQuery query) : query_(std::move(query)) {}
 
   void Restart(ExecState& state) {
+    batches_.reset();
     rows_.reset();
     seen_.clear();
     state.env.memory.Release(charged_bytes_);
@@ -25,6 +28,19 @@ class CommonTable {
     round_begin_ = round_end_ = 0;
     opened_ = false;
     ended_ = false;
+  }
+
+  // Null unless its query returns batches. Otherwise all readers must use these.
+  StatusOr<columnar::StreamPtr> ReadBatches(ExecState& state, size_t width) {
+    auto* const source = dynamic_cast<columnar::BatchSource*>(query_.input.get());
+    if (!batches_ && source != nullptr && !query_.step && state.plan.read_only && !opened_ && !rows_) {
+      RETURN_IF_ERROR(CheckStackDepth());
+      RETURN_IF_ERROR(query_.input->Open(state));
+      ASSIGN_OR_RETURN(columnar::StreamPtr input, source->StartBatches(state));
+      opened_ = true;
+      if (input) batches_ = std::make_shared<columnar::SharedBatches>(std::move(input), width, state);
+    }
+    return batches_ ? columnar::SharedBatches::Read(batches_) : nullptr;
   }
 
   // Adds the row with this index to `out`. False: it is behind the last.
@@ -105,6 +121,7 @@ class CommonTable {
   }
 
   CommonQuery query_;
+  std::shared_ptr<columnar::SharedBatches> batches_;
   RowBatch batch_;
   std::optional<RowStore> rows_;
   std::unordered_multimap<uint64_t, size_t> seen_;  // hash of a row → its index
@@ -151,7 +168,7 @@ class WithOperator final : public RowOperator {
   std::vector<std::unique_ptr<CommonTable>> tables_;
 };
 
-class CommonScanOperator final : public RowOperator {
+class CommonScanOperator final : public RowOperator, public columnar::BatchSource {
  public:
   explicit CommonScanOperator(const PhysicalCommonScan& node) : node_(node) {}
 
@@ -159,9 +176,20 @@ class CommonScanOperator final : public RowOperator {
     if (node_.common >= state.commons.size() || !state.commons[node_.common])
       return InternalError("common table " + node_.name + " is read outside of its query");
     next_ = 0;
+    is_started_ = false;
+    batch_rows_.reset();
     return OkStatus();
   }
+  StatusOr<columnar::StreamPtr> StartBatches(ExecState& state) override {
+    return state.commons[node_.common]->ReadBatches(state, node_.output.size());
+  }
   Status Next(ExecState& state, RowBatch& out) override {
+    if (!std::exchange(is_started_, true)) {
+      ASSIGN_OR_RETURN(const columnar::StreamPtr batches, StartBatches(state));
+      if (batches)
+        batch_rows_ = columnar::RowsOfStream(node_.output.size(), [this](ExecState& s) { return StartBatches(s); });
+    }
+    if (batch_rows_) return batch_rows_->Next(state, out);
     out.Reset(node_.output.size());
     while (!out.full()) {
       ASSIGN_OR_RETURN(const bool found, state.commons[node_.common]->Row(state, next_, out));
@@ -174,6 +202,8 @@ class CommonScanOperator final : public RowOperator {
  private:
   const PhysicalCommonScan& node_;
   size_t next_ = 0;
+  bool is_started_ = false;
+  OperatorPtr batch_rows_;  // if the table is held in batches
 };
 
 }  // namespace

@@ -7,11 +7,8 @@
 #include "orrery/sql/types/alike.h"
 
 namespace orrery::sql {
-namespace {
 
-// An order-preserving summary of a key: if two differ, they order their keys; if not, the keys have to be compared
-// (PostgreSQL's "abbreviated keys").
-uint64_t Abbreviate(const RowSorter::Key& key, const Datum& value) {
+uint64_t AbbreviateSortKey(const RowSorter::Key& key, const Datum& value) {
   if (value.is_null()) return key.nulls == NullsOrder::kLast ? UINT64_MAX : 0;
   uint64_t bits = 0;
   switch (key.type) {
@@ -37,8 +34,6 @@ uint64_t Abbreviate(const RowSorter::Key& key, const Datum& value) {
   return key.direction == SortDirection::kAscending ? bits : ~bits;
 }
 
-}  // namespace
-
 RowSorter::RowSorter(ExecState& state, std::vector<Key> keys, uint64_t top)
     : state_(state), keys_(std::move(keys)), top_(top), budget_(state.env.memory, state.env.workspace) {
   constexpr Oid kExact[] = {oid::kInt2, oid::kInt4, oid::kInt8, oid::kDate, oid::kTimestamp, oid::kTimestamptz};
@@ -51,7 +46,7 @@ RowSorter::Abbreviations RowSorter::AbbreviationsOf(const Datum* cells) {
   Abbreviations out{};
   for (size_t i = 0; i < std::min(out.size(), keys_.size()); ++i) {
     const Datum& value = cells[keys_[i].cell];
-    out[i] = Abbreviate(keys_[i], value);
+    out[i] = AbbreviateSortKey(keys_[i], value);
     const bool looks_null = !value.is_null() && (out[i] == 0 || out[i] == UINT64_MAX);
     if (looks_null) exact_keys_ = std::min(exact_keys_, i);
   }

@@ -89,6 +89,10 @@ class RowSorter {
   std::vector<size_t> heap_;  // of readers
 };
 
+// An order-preserving summary of a key: if two differ, they order their keys; if not, the keys have to be compared
+// (PostgreSQL's "abbreviated keys").
+uint64_t AbbreviateSortKey(const RowSorter::Key& key, const Datum& value);
+
 // Passes the next rows of a sorter by hash to `take`, without the hash: `rows` of them, or fewer large ones, and then
 // all that have the same hash as the last.
 Status TakeHashSegment(RowSorter& sorter, size_t rows, const std::function<Status(std::span<const Datum>)>& take);

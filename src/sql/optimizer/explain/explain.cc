@@ -247,17 +247,33 @@ std::vector<std::pair<std::string, uint64_t>> RowCounts(const ExplainedRun::Node
   if (traffic.rows_read > 0 && options.verbose) out.emplace_back("Storage Rows Read", traffic.rows_read);
   if (traffic.bytes_spilled > 0) out.emplace_back("Bytes Spilled", traffic.bytes_spilled);
   if (traffic.ranges > 0) out.emplace_back("Ranges", traffic.ranges);
+  if (traffic.workers > 1) out.emplace_back("Workers", traffic.workers);
   return out;
 }
 
-// One object for each node that ran fragments of the scan.
+// One object for each node that ran fragments of the scan, or buckets of the shuffle.
 nlohmann::ordered_json FragmentsOf(const ExplainedRun::Node* actual) {
   nlohmann::ordered_json out;
   if (actual == nullptr) return out;
   for (const auto& [node, work] : actual->traffic.fragments) {
-    out.push_back({{"Node", node}, {"Rows Read", work.rows_read}, {"Bytes Read", work.bytes_read},
-                   {"Rows Sent", work.rows_sent}, {"Bytes Sent", work.bytes_sent}, {"Cache Hits", work.chunk_hits},
-                   {"Cache Misses", work.chunk_misses}, {"Chunks Skipped", work.chunks_skipped}});
+    if (work.buckets > 0) {
+      out.push_back({{"Node", node},
+                     {"Buckets", work.buckets},
+                     {"Rows Received", work.rows_read},
+                     {"Rows Sent", work.rows_sent},
+                     {"Bytes Sent", work.bytes_sent}});
+      continue;
+    }
+    out.push_back({{"Node", node},
+                   {"Rows Read", work.rows_read},
+                   {"Bytes Read", work.bytes_read},
+                   {"Rows Sent", work.rows_sent},
+                   {"Bytes Sent", work.bytes_sent},
+                   {"Cache Hits", work.chunk_hits},
+                   {"Cache Misses", work.chunk_misses},
+                   {"Chunks Skipped", work.chunks_skipped},
+                   {"File Reads", work.file_reads},
+                   {"File Bytes", work.file_bytes}});
   }
   return out;
 }

@@ -319,7 +319,7 @@ StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, s
                           .parameters = parameters,
                           .format = &format,
                           .remote_part = 1 - 1 / double(nodes),
-                          .column_cache_bytes = engine != nullptr ? nodes * engine->options().cache_bytes : 0,
+                          .column_cache_bytes = engine != nullptr ? nodes * engine->column_bytes_max() : 0,
                           .check = [this] { return state_.context.Check(); }});
 }
 

@@ -51,6 +51,7 @@ void Settings::RefreshExecution() {
   if (const int64_t n = number("max_parallel_workers_per_gather"); n >= 0) execution.workers_max = uint32_t(n) + 1;
   execution.seed = uint32_t(std::max<int64_t>(0, number("orrery.execution_seed")));
   execution.uses_column_cache = Get("orrery.column_cache") == "on";
+  execution.uses_shuffles = Get("orrery.shuffle") == "on";
   execution.uses_result_cache = Get("orrery.result_cache") == "on";
 }
 

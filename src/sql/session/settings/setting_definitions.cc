@@ -177,9 +177,11 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.certain_snapshots", K::kBool, "on", "Asks all nodes for their clocks before reads that cannot restart."},
       {"orrery.replay_transactions", K::kBool, "off", "Replays a transaction that conflicts, instead of failing it."},
       {"orrery.columnar", K::kBool, "on", "Lets large scans run in column batches at the leaseholders."},
-      {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache."},
+      {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache and column files."},
+      {"orrery.shuffle", K::kBool, "on", "Lets large joins, aggregates and windows be divided among the nodes."},
       {"orrery.result_cache", K::kBool, "off", "Reuses the results of queries whose tables have not changed."},
-      {"orrery.execution_seed", K::kInt, "0", "For tests: forces tiny batches and spilling.", kAnyone, false, "", 0},
+      {"orrery.execution_seed", K::kInt, "0", "For tests: forces tiny batches, spills, files and shuffles.", kAnyone,
+       false, "", 0},
       {"temp_file_limit", K::kInt, "-1", "Limits the size of a session's temporary files.", kAnyone, false, "", -1,
        2147483647, "kB"},
   };

@@ -1,0 +1,290 @@
+#include "sql/exec/fragments/shuffle.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <utility>
+
+#include "orrery/base/containment.h"
+#include "orrery/kv/api/cold_keys.h"
+#include "orrery/runtime/activity.h"
+#include "orrery/runtime/probe.h"
+#include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/fragments/bucket.h"
+#include "sql/exec/fragments/engine_parts.h"
+#include "sql/exec/fragments/fragment_wire.h"
+#include "sql/exec/key_spans.h"
+#include "sql/exec/parallel/row_order.h"
+
+namespace orrery::sql::columnar {
+namespace {
+
+// Each bucket scans both inputs, so their number is limited.
+constexpr size_t kOwnersMax = 8;
+constexpr size_t kBucketsPerOwnerMax = 4;
+constexpr size_t kShuffledRangesMax = 4096;
+constexpr double kShuffledRowsMin = 200'000;
+constexpr uint64_t kBucketResultBytesMax = uint64_t{32} << 20;
+
+bool ForcesShuffles(const ExecutionSettings& settings) { return settings.seed % 3 == 2; }
+
+// The input that a bucket holds in memory.
+const PhysicalNode& HeldInput(const PhysicalNode& node) { return *node.inputs.back(); }
+
+// Returns the pieces of all buckets, and releases their memory as it goes.
+class ShuffledStream final : public Stream {
+ public:
+  ShuffledStream(const ShufflePlan& plan, BatchEvaluator& evaluator, ExecState& state)
+      : steps_(plan.steps), counts_(plan.counts), evaluator_(evaluator), memory_(state.env.memory, nullptr) {}
+
+  Status Add(Piece piece) { return memory_.Add(pieces_.emplace_back(std::move(piece)).bytes); }
+  Status Next(ColumnBatch& out) override {
+    while (true) {
+      RETURN_IF_ERROR(current_->Next(out));
+      if (out.size > 0 || pieces_.empty()) return OkStatus();
+      RETURN_IF_ERROR(memory_.Resize(memory_.bytes() - std::exchange(current_bytes_, pieces_.back().bytes)));
+      current_ = FinishPiece(std::move(pieces_.back()), steps_, evaluator_, counts_);
+      pieces_.pop_back();
+    }
+  }
+
+ private:
+  const std::span<const Step> steps_;
+  const std::span<StepCounts> counts_;
+  BatchEvaluator& evaluator_;
+  SpillBudget memory_;
+  std::vector<Piece> pieces_;
+  uint64_t current_bytes_ = 0;
+  StreamPtr current_ = StreamOf({});
+};
+
+class Shuffle {
+ public:
+  Shuffle(const ShufflePlan& plan, ExecState& state)
+      : plan_(plan),
+        state_(state),
+        engine_(*state.env.workspace->engine),
+        node_(engine_.options()),
+        settings_(state.env.workspace->settings) {}
+
+  // False if the shuffle is not possible.
+  StatusOr<bool> Prepare() {
+    for (const ShuffleInput& input : plan_.inputs) {
+      ASSIGN_OR_RETURN(const bool is_located, Locate(input.fragment.scan));
+      if (!is_located) return false;
+    }
+    std::vector<NodeId> owners = {node_.node};
+    for (const std::vector<NodeSpans>& sources : sources_)
+      for (const NodeSpans& source : sources)
+        if (owners.size() < kOwnersMax && std::ranges::count(owners, source.node) == 0) owners.push_back(source.node);
+    if (owners.size() == 1 && !ForcesShuffles(settings_)) return false;
+    owner_count_ = owners.size();
+    const uint64_t spare = state_.env.memory.spare_bytes();
+    const double held = HeldInput(plan_.node).estimate.rows * double(HeldBytesPerRow());
+    const double each =
+        ForcesShuffles(settings_) ? 1 + settings_.seed % 2 : std::ceil(2 * held / double(owners.size() * spare + 1));
+    if (each > kBucketsPerOwnerMax) return false;
+    calls_.resize(owners.size() * size_t(std::max(1.0, each)));
+    for (size_t i = 0; i < calls_.size(); ++i) {
+      calls_[i].owner = owners[i % owners.size()];
+      calls_[i].bucket = {.memory_bytes_max = spare / 4 * 3,
+                          .result_bytes_max = std::min(kBucketResultBytesMax, spare / 2 / calls_.size()),
+                          .workers_max = std::min<uint64_t>(settings_.workers_max, 1 + spare / kTaskBytes)};
+    }
+    return Encode();
+  }
+
+  // False if a bucket was declined.
+  StatusOr<bool> Run(ShuffledStream& out) {
+    kv::Span all = spans_[0];
+    for (const kv::Span& span : spans_) all = {std::min(all.start, span.start), std::max(all.end, span.end)};
+    const kv::DelegatedRead reads{all, OwnWritesUpTo(state_),
+                                  [this](const kv::BatchHeader& header) { return Perform(header); }};
+    RETURN_IF_ERROR(
+        ToSqlError(state_.env.txn->Delegate(*state_.context, reads), plan_.inputs[0].fragment.scan.table.get()));
+    if (IsDeclined()) return false;
+    for (Call& call : calls_) {
+      Count(call, &call == calls_.data());
+      if (call.is_repeated && node_.planted == kv::PlantedBug::kBucketReadTwice)
+        RETURN_IF_ERROR(out.Add(call.result->piece));
+      RETURN_IF_ERROR(out.Add(std::move(call.result->piece)));
+    }
+    return true;
+  }
+
+ private:
+  struct Call {
+    NodeId owner;
+    Bucket bucket;
+    StatusOr<BucketResult> result = BucketResult();
+    bool is_repeated = false;  // on the gateway
+  };
+
+  StatusOr<bool> Locate(const PhysicalScan& scan) {
+    ASSIGN_OR_RETURN(const auto spans, SpansOf(scan, state_, scan.table->indexes[scan.index].key_prefix));
+    if (spans.empty() || !kv::ColdAnchorOf(spans[0].start).empty()) return false;
+    ASSIGN_OR_RETURN(const auto targets, FindLeaseholders(spans, kShuffledRangesMax, *scan.table, state_));
+    if (targets.back().span.end != spans.back().end) return false;
+    std::map<NodeId, std::vector<kv::Span>> by_node;
+    for (const SpanTarget& target : targets)
+      by_node[target.range.leaseholder ? target.range.leaseholder : node_.node].push_back(target.span);
+    std::vector<NodeSpans>& sources = sources_.emplace_back();
+    for (auto& [node, own] : by_node) sources.push_back({node, std::move(own)});
+    spans_.insert(spans_.end(), spans.begin(), spans.end());
+    range_counts_.push_back(targets.size());
+    return true;
+  }
+
+  uint64_t HeldBytesPerRow() const {
+    constexpr uint64_t kValueBytes = 12;
+    const ShuffleInput& held = plan_.inputs.back();
+    const auto columns = uint64_t(std::ranges::count(held.fragment.output, true));
+    return columns * kValueBytes + (plan_.inputs.size() == 2 ? JoinTable::IndexBytes(1, held.keys.size())
+                                                             : RowOrder::kBytesPerRow + columns * kValueBytes);
+  }
+
+  bool Encode() {
+    Fragment tail = MakeFragment({plan_.inputs[0].fragment.scan, plan_.steps, plan_.output, {}, nullptr}, state_);
+    tail.ordinals.clear();
+    const Program program = EncodeFragment(tail, node_, Remainder::kOmitted);
+    if (program.steps == 0) return false;
+    for (Call& call : calls_) call.bucket.program = program.bytes;
+    for (size_t input = 0; input < plan_.inputs.size(); ++input) {
+      const ShuffleInput& side = plan_.inputs[input];
+      Fragment fragment = MakeFragment(side.fragment, state_);
+      fragment.steps.push_back({.kind = Step::Kind::kBucket,
+                                .reads = fragment.output,
+                                .keys = side.keys,
+                                .types = plan_.key_types,
+                                .limit = calls_.size()});
+      for (size_t i = 0; i < calls_.size(); ++i) {
+        fragment.steps.back().bucket = uint32_t(i);
+        Program whole = EncodeFragment(fragment, node_, Remainder::kOmitted);
+        if (whole.steps < fragment.steps.size()) return false;
+        calls_[i].bucket.inputs.push_back({std::move(whole.bytes), sources_[input]});
+        calls_[i].bucket.right_keys = side.keys;
+      }
+    }
+    return true;
+  }
+
+  bool IsDeclined() const {
+    return std::ranges::any_of(calls_, [](const Call& call) { return call.result.ok() && call.result->is_declined; });
+  }
+
+  // Each owner runs its buckets one after the other. The gateway then repeats those that failed.
+  StatusOr<std::vector<kv::Span>> Perform(kv::BatchHeader header) {
+    header.lock_timeout_ns = uint64_t(state_.env.lock_timeout.count());
+    for (Call& call : calls_) {
+      call.bucket.header = header;
+      call.result = UnavailableError("the bucket has not run");
+    }
+    runtime::TaskGroup group(*state_.context, "shuffle");
+    const auto run_owner = [this, &group](const runtime::Context& context, size_t owner) {
+      for (size_t i = owner; i < calls_.size(); i += owner_count_) {
+        Call& call = calls_[i];
+        call.result = owner == 0 ? RunBucket(context, engine_, call.bucket) : CallOwner(context, call);
+        if (call.result.ok() ? call.result->is_declined : IsErrorOfTransaction(call.result.status())) group.Cancel();
+        if (!call.result.ok() || call.result->is_declined) break;
+      }
+      return OkStatus();
+    };
+    for (size_t owner = 1; owner < owner_count_; ++owner)
+      group.Spawn({.name = "bucket call"},
+                  [&, owner](const runtime::Context& context) { return run_owner(context, owner); });
+    const Status own = ContainStatus([&] { return run_owner(group.context(), 0); });
+    RETURN_IF_ERROR(group.Join());
+    RETURN_IF_ERROR(own);
+    RETURN_IF_ERROR(state_.context->Check());
+    for (const Call& call : calls_)
+      if (IsErrorOfTransaction(call.result.status())) return call.result.status();
+    for (Call& call : calls_) {
+      if (call.result.ok() || IsDeclined()) continue;
+      if (call.owner == node_.node) return call.result.status();
+      ORRERY_PROBE(node_.runtime, "sql: a bucket is repeated");
+      engine_.parts().fragments_failed.Add();
+      call.is_repeated = true;
+      call.result = RunBucket(*state_.context, engine_, call.bucket);
+      RETURN_IF_ERROR(call.result.status());
+    }
+    return IsDeclined() ? std::vector<kv::Span>() : spans_;
+  }
+
+  StatusOr<BucketResult> CallOwner(const runtime::Context& context, const Call& call) const {
+    constexpr double kPatienceMicrosPerRow = 2;  // several times what a row takes
+    double rows = 0;
+    for (const PhysicalNodePtr& input : plan_.node.inputs) rows += input->estimate.rows;
+    const Duration timeout =
+        kFragmentTimeout + std::chrono::microseconds(int64_t(std::min(rows, 1e10) * kPatienceMicrosPerRow));
+    const runtime::ScopedSpan span(context, "bucket", [&] { return "node " + ToString(call.owner); });
+    const runtime::ScopedWait waiting(context, runtime::WaitEvent::kRemote);
+    ASSIGN_OR_RETURN(const std::string response,
+                     node_.runtime.transport().Call(context.WithTimeout(timeout), call.owner,
+                                                    runtime::Method::kFragment, EncodeBucket(call.bucket)));
+    return DecodeBucketResult(response);
+  }
+
+  // All buckets have applied the steps of the inputs to the same rows, so those count once.
+  void Count(const Call& call, bool is_first) {
+    const BucketResult& result = *call.result;
+    if (plan_.counters != nullptr)
+      plan_.counters->traffic.fragments[(call.is_repeated ? node_.node : call.owner).value()].Add(result.work);
+    for (size_t input = 0; input < std::min(plan_.inputs.size(), result.inputs.size()); ++input) {
+      const FragmentPlan& fragment = plan_.inputs[input].fragment;
+      const InputCounts& counts = result.inputs[input];
+      for (size_t i = 0; is_first && i < std::min(fragment.steps.size(), counts.steps.size()); ++i)
+        fragment.counts[i] += counts.steps[i];
+      if (is_first && fragment.counters != nullptr) fragment.counters->traffic.ranges += range_counts_[input];
+      for (const auto& [node, work] : counts.scans) {
+        if (fragment.counters != nullptr) fragment.counters->traffic.fragments[node.value()].Add(work);
+        if (state_.env.traffic != nullptr)
+          *state_.env.traffic += {.bytes_read = work.bytes_read, .rows_read = work.rows_read};
+      }
+    }
+  }
+
+  const ShufflePlan& plan_;
+  ExecState& state_;
+  QueryEngine& engine_;
+  const QueryEngineOptions& node_;
+  const ExecutionSettings& settings_;
+  std::vector<kv::Span> spans_;                  // of all inputs
+  std::vector<std::vector<NodeSpans>> sources_;  // by input
+  std::vector<size_t> range_counts_;             // likewise
+  size_t owner_count_ = 0;                       // the first is the gateway
+  std::vector<Call> calls_;                      // by bucket
+};
+
+}  // namespace
+
+bool MayShuffle(const PhysicalNode& node, const PhysicalScan& left, const PhysicalScan* right, const ExecState& state) {
+  if (!CanRunFragments(state) || !state.plan.read_only || state.plan.calls_volatile || state.recursions > 0)
+    return false;
+  const ExecutionSettings& settings = state.env.workspace->settings;
+  if (!settings.uses_shuffles || !state.env.workspace->engine->options().version.IsActive(kv::Feature::kSpanWork))
+    return false;
+  const bool keeps_order = node.kind == PhysicalKind::kWindow
+                               ? node.As<PhysicalWindow>().keeps_order || node.As<PhysicalWindow>().partition_by.empty()
+                               : node.As<PhysicalHashJoin>().keeps_order;
+  if (keeps_order || left.row_hint) return false;
+  if (ForcesShuffles(settings)) return true;
+  const auto is_shared = [&](const PhysicalScan* scan) {
+    if (scan == nullptr) return false;
+    const auto range = state.env.workspace->engine->options().sender.cache().Find(scan->table->key_prefix());
+    return !range || range->descriptor->replicas.size() > 1;
+  };
+  return HeldInput(node).estimate.rows >= kShuffledRowsMin && (is_shared(&left) || is_shared(right));
+}
+
+StatusOr<StreamPtr> TryShuffle(const ShufflePlan& plan, BatchEvaluator& evaluator, ExecState& state) {
+  Shuffle shuffle(plan, state);
+  ASSIGN_OR_RETURN(const bool is_possible, shuffle.Prepare());
+  if (!is_possible) return StreamPtr();
+  auto out = std::make_unique<ShuffledStream>(plan, evaluator, state);
+  ASSIGN_OR_RETURN(const bool is_complete, shuffle.Run(*out));
+  if (is_complete) return StreamPtr(std::move(out));
+  state.env.workspace->engine->parts().shuffles_declined.Add();
+  return StreamPtr();
+}
+
+}  // namespace orrery::sql::columnar

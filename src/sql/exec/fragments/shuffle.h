@@ -1,0 +1,34 @@
+// The gateway's side of a shuffle. It divides a join or a window into buckets (bucket.h), has the leaseholders of its
+// tables run them, and holds all results before it returns any. Until then the statement can still run without it.
+#pragma once
+
+#include <span>
+
+#include "sql/exec/fragments/fragment_stream.h"
+
+namespace orrery::sql::columnar {
+
+struct ShuffleInput {
+  FragmentPlan fragment;
+  std::vector<uint32_t> keys;  // columns of its output
+};
+
+struct ShufflePlan {
+  const PhysicalNode& node;          // the hash join or the window
+  std::vector<ShuffleInput> inputs;  // as in Bucket
+  std::vector<Oid> key_types;
+  std::span<const Step> steps;  // that of the node, then others that do not need their whole input
+  const ColumnMask& output;
+  std::span<StepCounts> counts;
+  NodeCounters* counters;  // of the node; may be null
+};
+
+// Whether the estimates, the settings and the known replicas speak for a shuffle of this hash join or window. Its
+// inputs begin with these scans; a window has no right one.
+bool MayShuffle(const PhysicalNode& node, const PhysicalScan& left, const PhysicalScan* right, const ExecState& state);
+
+// The output of the steps, in no order. Null if the shuffle is not possible, or was given up. The counts and the last
+// two arguments must outlive the stream.
+StatusOr<StreamPtr> TryShuffle(const ShufflePlan& plan, BatchEvaluator& evaluator, ExecState& state);
+
+}  // namespace orrery::sql::columnar
