@@ -50,6 +50,11 @@ class Suite:
         self._setup, *rest = re.split(r"^-- query: (.*)\n", text, flags=re.M)
         self.queries = {title: sql.strip().rstrip(";") for title, sql in zip(rest[::2], rest[1::2])}
 
+    def chosen(self, run: Any) -> dict[str, str]:
+        """The queries that --only selects; those that change rows come last."""
+        ordered = sorted(self.queries.items(), key=lambda query: _is_change(query[1]))
+        return {title: sql for title, sql in ordered if re.search(run.options.only, title)}
+
     def setup(self) -> Iterator[str]:
         for statement in filter(str.strip, self._setup.split(";\n")):
             series = re.search(r"SERIES\((\d+)\)", statement)
@@ -97,7 +102,7 @@ def same_rows(first: Rows, second: Rows) -> bool:
         a[0] == b[0] and math.isclose(a[1], b[1], rel_tol=1e-12) for a, b in zip(left, right))
 
 
-def _timed(engine: Engine, sql: str) -> tuple[float, Rows]:
+def timed(engine: Engine, sql: str) -> tuple[float, Rows]:
     begin = time.monotonic()
     rows = engine.rows(sql)
     return 1000 * (time.monotonic() - begin), rows
@@ -107,26 +112,25 @@ def _is_change(sql: str) -> bool:
     return sql.startswith(("UPDATE", "DELETE"))
 
 
-def measure(run: Any, suite: Suite, engines: dict[str, Engine], cold: Optional[Engine] = None) -> list[dict[str, Any]]:
-    """One result for each query that --only selects. The first engine is ours, and the second its peer.
-    `cold` runs each query once more."""
+def measure(run: Any, suite: Suite, engines: dict[str, Engine],
+            single: Optional[dict[str, dict[str, tuple[float, Rows]]]] = None) -> list[dict[str, Any]]:
+    """One result for each chosen query. The first engine is ours, and the second its peer.
+    `single` has the outcomes of other runs of ours, by their kind and the query's title."""
     results = []
-    for title, sql in sorted(suite.queries.items(), key=lambda query: _is_change(query[1])):
-        if not re.search(run.options.only, title):
-            continue
+    for title, sql in suite.chosen(run).items():
         times: dict[str, list[float]] = {name: [] for name in engines}
         for _ in range(run.options.runs):
-            answers = {name: _timed(engine, sql) for name, engine in engines.items()}
+            answers = {name: timed(engine, sql) for name, engine in engines.items()}
             for name, (took, rows) in answers.items():
                 times[name].append(took)
                 check(same_rows(answers["ours"][1], rows), f"{title}: {name} returns other rows")
         medians = {f"{name} ms": statistics.median(taken) for name, taken in times.items()}
         ours, peer, *_others = medians.values()
         results.append({"query": title, **medians, "ratio": peer / ours})
-        if cold:
-            took, rows = _timed(cold, sql)
-            check(same_rows(answers["ours"][1], rows), f"{title}: a cold run returns other rows")
-            results[-1] |= {"cold ms": took, "cold ratio": peer / took}
+        for kind, outcomes in (single or {}).items():
+            took, rows = outcomes[title]
+            check(same_rows(answers["ours"][1], rows), f"{title}: a {kind} run returns other rows")
+            results[-1] |= {f"{kind} ms": took, f"{kind} ratio": peer / took}
         run.say(f"{title}: {ours:.2f} / {peer:.2f} ms")
     return results
 

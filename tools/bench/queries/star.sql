@@ -104,3 +104,59 @@ WHERE t.good = 0 AND NOT EXISTS (SELECT 1 FROM refunds r WHERE r.sale = t.id) GR
 -- query: s20 time between orders
 SELECT gap / 30, count(*) FROM (SELECT sold - lag(sold) OVER (PARTITION BY member ORDER BY sold) AS gap FROM web) s
 GROUP BY 1;
+-- query: s21 growth in both channels
+-- Here and in s22, equalities on the channel would make PostgreSQL expect one row, and join by nested loops.
+WITH spent AS (
+  SELECT member, yr, channel, sum(paid) AS amount FROM (
+    SELECT member, sold, paid, 'till' AS channel FROM till UNION ALL SELECT member, sold, paid, 'web' FROM web) s
+  JOIN days d ON d.id = s.sold GROUP BY 1, 2, 3)
+SELECT m.name, w2.amount FROM spent t1, spent t2, spent w1, spent w2, members m
+WHERE t2.member = t1.member AND w1.member = t1.member AND w2.member = t1.member AND m.id = t1.member
+  AND t1.channel < 'u' AND t2.channel < 'u' AND w1.channel > 'u' AND w2.channel > 'u'
+  AND t1.yr = 2021 AND t2.yr = 2022 AND w1.yr = 2021 AND w2.yr = 2022 AND t1.amount > 0 AND w1.amount > 0
+  AND w2.amount * t1.amount > t2.amount * w1.amount ORDER BY w2.amount DESC, m.name LIMIT 100;
+-- query: s22 three years in both channels
+WITH spent AS (
+  SELECT m.id, m.name, d.yr, 't' AS channel, sum(t.paid) AS amount FROM members m, till t, days d
+  WHERE t.member = m.id AND d.id = t.sold GROUP BY 1, 2, 3
+  UNION ALL
+  SELECT m.id, m.name, d.yr, 'w', sum(w.paid) FROM members m, web w, days d
+  WHERE w.member = m.id AND d.id = w.sold GROUP BY 1, 2, 3)
+SELECT t3.name FROM spent t1, spent t2, spent t3, spent w1, spent w2, spent w3
+WHERE t2.id = t1.id AND t3.id = t1.id AND w1.id = t1.id AND w2.id = t1.id AND w3.id = t1.id
+  AND t1.channel < 'u' AND t2.channel < 'u' AND t3.channel < 'u' AND w1.channel > 'u' AND w2.channel > 'u'
+  AND w3.channel > 'u' AND t1.yr = 2020 AND t2.yr = 2021 AND t3.yr = 2022 AND w1.yr = 2020 AND w2.yr = 2021
+  AND w3.yr = 2022 AND CASE WHEN w1.amount > 0 THEN w3.amount / w1.amount END > 2 AND t3.amount > t2.amount
+ORDER BY 1 LIMIT 100;
+-- query: s23 goods that were kept
+WITH at_till AS (
+  SELECT d.yr, t.good, t.member, sum(t.units) AS units, sum(t.paid) AS paid FROM till t JOIN days d ON d.id = t.sold
+  LEFT JOIN refunds r ON r.sale = t.id AND r.reason = t.units WHERE r.sale IS NULL GROUP BY 1, 2, 3),
+online AS (
+  SELECT d.yr, w.good, w.member, sum(w.units) AS units, sum(w.paid) AS paid FROM web w JOIN days d ON d.id = w.sold
+  LEFT JOIN refunds r ON r.sale = w.id AND r.reason = w.units WHERE r.sale IS NULL GROUP BY 1, 2, 3),
+late AS (
+  SELECT d.yr, w.good, w.member, sum(w.units) AS units FROM web w JOIN days d ON d.id = w.shipped
+  LEFT JOIN refunds r ON r.sale = w.id AND r.refunded = w.shipped WHERE r.sale IS NULL GROUP BY 1, 2, 3)
+SELECT t.good, t.member, t.paid, coalesce(o.units, 0) + coalesce(l.units, 0) FROM at_till t
+  LEFT JOIN online o ON o.yr = t.yr AND o.good = t.good AND o.member = t.member
+  LEFT JOIN late l ON l.yr = t.yr AND l.good = t.good AND l.member = t.member
+WHERE t.yr = 2023 AND (coalesce(o.units, 0) > 0 OR coalesce(l.units, 0) > 0) ORDER BY 1, 2 LIMIT 100;
+-- query: s24 share of campaigns
+SELECT advertised, everything, round(100 * advertised / everything, 4) FROM
+  (SELECT sum(t.paid) AS advertised FROM till t, shops s, campaigns c, days d, members m, towns n, goods g
+   WHERE s.id = t.shop AND c.id = t.campaign AND d.id = t.sold AND m.id = t.member AND n.id = m.town AND g.id = t.good
+     AND n.province = 1 AND g.aisle = 4 AND c.medium <> 'radio' AND s.staff > 20 AND d.yr = 2022 AND d.mon = 11) a,
+  (SELECT sum(t.paid) AS everything FROM till t, shops s, days d, members m, towns n, goods g
+   WHERE s.id = t.shop AND d.id = t.sold AND m.id = t.member AND n.id = m.town AND g.id = t.good
+     AND n.province = 1 AND g.aisle = 4 AND s.staff > 20 AND d.yr = 2022 AND d.mon = 11) b;
+-- query: s25 far above the average
+SELECT sum(w.paid) FROM web w JOIN goods g ON g.id = w.good JOIN days d ON d.id = w.sold
+WHERE g.brand = 77 AND d.yr = 2022 AND d.mon <= 3 AND w.paid > (
+  SELECT 1.3 * avg(o.paid) FROM web o JOIN days e ON e.id = o.sold WHERE o.good = g.id AND e.yr = 2022 AND e.mon <= 3);
+-- query: s26 members above a share of the best
+WITH spent AS (SELECT member, sum(units * paid) AS amount FROM till WHERE member IS NOT NULL GROUP BY member)
+SELECT count(*), sum(w.paid) FROM web w
+WHERE w.sold < 30 AND w.member IN (SELECT member FROM spent WHERE amount > (SELECT 0.01 * max(amount) FROM spent));
+-- query: s27 rank of every sale
+SELECT count(*), sum(place) FROM (SELECT rank() OVER (PARTITION BY good ORDER BY paid DESC) AS place FROM web) s;
