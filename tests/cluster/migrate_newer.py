@@ -75,7 +75,9 @@ def published_generated_columns(run, ports):
 
 
 def test(run):
+    os.environ["ORRERY_POSTGRES_BIN"] = str(PROGRAMS)
     postgres = start_postgres(run)
+    del os.environ["ORRERY_POSTGRES_BIN"]  # dbserver refuses a variable that is not one of its settings
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
         for case in roles, virtual_columns, published_generated_columns:
@@ -85,5 +87,4 @@ def test(run):
 
 if not PROGRAMS.exists():
     sys.exit(SKIPPED)
-os.environ["ORRERY_POSTGRES_BIN"] = str(PROGRAMS)
 run_module.main(test, "migrate_newer", 120)
