@@ -20,6 +20,10 @@ constexpr Duration kDeadlockPoll = 50ms;
 // How often a request whose push waits looks whether it still has to wait for that transaction. Shorter than the
 // polls that confirm a deadlock, so that no cycle is made of waits that are over.
 constexpr Duration kTargetPoll = 20ms;
+// How long a request whose lock timeout has expired may take to learn that the holder has finished.
+constexpr Duration kLastQueryTime = 1s;
+// A shorter lock timeout, which SQL cannot set, only probes for locks.
+constexpr Duration kLastQueryTimeoutMin = 1ms;
 
 }  // namespace
 
@@ -214,6 +218,14 @@ Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& req
     if (target) status = PushHolder(limited, request, *target);
   }
   if (!is_limited || limited.Check().ok() || !context.Check().ok()) return status;
+  // A finished transaction blocks no request, even if its locks have not been released yet.
+  if (request.lock_timeout >= kLastQueryTimeoutMin && !wait.is_claim) {
+    LockWait query = wait;
+    query.fail_if_pending = true;
+    const MonoTime deadline = request.lock_awaited_since + request.lock_timeout + kLastQueryTime;
+    if (PushHolder(context.WithDeadline(deadline), request, query).ok()) return OkStatus();
+    RETURN_IF_ERROR(context.Check());
+  }
   return ToStatus(KvError{LockConflictError{.locks = {{wait.key, wait.holder}}, .timed_out = 1}, std::nullopt});
 }
 

@@ -1,6 +1,8 @@
 // A lock wait may outlast any number of remote calls: it ends with the lock or with lock_timeout, on every node.
 #include <gtest/gtest.h>
 
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -68,6 +70,45 @@ TEST_F(LongWait, EndsWithTheLockTimeout) {
     EXPECT_NE(kv::GetError<kv::LockConflictError>(status), nullptr) << status.ToString();
     EXPECT_EQ(time / 1s, 25);
   }
+}
+
+// A commit is acknowledged before its locks in other ranges are released.
+Status WriteTwoRangesRepeatedly(ClientEnv& env, Duration lock_timeout) {
+  const std::string first = kv::TablePrefix(DescriptorId(1002));
+  const std::string second = kv::TablePrefix(DescriptorId(1003));
+  RETURN_IF_ERROR(env.context.runtime().scheduler().SleepFor(env.context, 20s));
+  RETURN_IF_ERROR(env.database.Split(env.context, second));
+  for (int round = 0; round < 20; ++round) {
+    RETURN_IF_ERROR(env.database.RunTxn(env.context, "write", [&](kv::Txn& txn) {
+      kv::Batch batch;
+      batch.lock_timeout = lock_timeout;
+      for (const std::string& key : {first, second}) {
+        batch.Get(key, kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+      }
+      return txn.Run(env.context, batch);
+    }));
+  }
+  return OkStatus();
+}
+
+TEST(LockTimeout, IgnoresTheLocksOfFinishedTransactions) {
+  SimClusterOptions options;
+  options.clients_per_node = 1;
+  options.stack = NodeStack::kKv;
+  options.simulator.buggify = false;
+  RunReport report;
+  SimCluster cluster(options, report);
+  bool has_client = false;
+  std::optional<Status> result;
+  cluster.SetClientBody([&](ClientEnv& env) {
+    if (!std::exchange(has_client, true)) result = WriteTwoRangesRepeatedly(env, 1ms);
+  });
+  const Status run = cluster.sim().Run([&](const runtime::Context& context) -> Status {
+    for (const NodeId node : cluster.nodes()) cluster.Start(node);
+    while (!result) RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+    return *result;
+  });
+  EXPECT_TRUE(run.ok()) << run.ToString();
 }
 
 }  // namespace
