@@ -22,14 +22,14 @@ constexpr std::string_view kReportTotals = "60 6000 ";
 // Each returns the number of accounts, their total, and the number of transfers.
 constexpr std::string_view kReportQueries[] = {
     "SELECT count(*)::text, sum(balance)::text, sum(debits)::text FROM accounts",
-    "SELECT count(DISTINCT owner)::text, sum(balance * rate)::text, sum(debits)::text FROM accounts "
-    "JOIN branches b ON b.id = owner % 3",
-    "SELECT sum(n)::text, sum(b)::text, sum(d)::text FROM (SELECT count(*) n, sum(balance) b, sum(debits) d "
-    "FROM accounts GROUP BY owner % 7) s",
-    "SELECT count(*)::text, sum(a.balance)::text, sum(b.debits)::text FROM accounts a "
-    "JOIN accounts b ON b.owner + 1 = a.owner + 1",
-    "SELECT count(n)::text, sum(balance)::text, sum(debits)::text FROM "
-    "(SELECT *, row_number() OVER (PARTITION BY debits ORDER BY balance) n FROM accounts) s",
+    ("SELECT count(DISTINCT owner)::text, sum(balance * rate)::text, sum(debits)::text FROM accounts "
+     "JOIN branches b ON b.id = owner % 3"),
+    ("SELECT sum(n)::text, sum(b)::text, sum(d)::text FROM (SELECT count(*) n, sum(balance) b, sum(debits) d "
+     "FROM accounts GROUP BY owner % 7) s"),
+    ("SELECT count(*)::text, sum(a.balance)::text, sum(b.debits)::text FROM accounts a "
+     "JOIN accounts b ON b.owner + 1 = a.owner + 1"),
+    ("SELECT count(n)::text, sum(balance)::text, sum(debits)::text FROM "
+     "(SELECT *, row_number() OVER (PARTITION BY debits ORDER BY balance) n FROM accounts) s"),
 };
 
 class ReportsWorkload final : public Workload {

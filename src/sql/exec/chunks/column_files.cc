@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <charconv>
-#include <ranges>
+#include <functional>
+#include <map>
 #include <utility>
 
 #include "orrery/base/containment.h"
@@ -101,7 +102,7 @@ void ColumnFiles::AwaitLoaded(const runtime::Context& context) {
 // A crash may have left files that overlap. Each of them is valid, and the newest is the most useful.
 void ColumnFiles::Load(const runtime::Context& context) {
   runtime::FileSystem& files = node_.runtime.file_system();
-  std::map<uint64_t, std::string> paths;
+  std::map<uint64_t, std::string, std::greater<>> paths;  // the newest first
   const StatusOr<std::vector<std::string>> names = files.List(directory_);
   for (size_t i = 0; names.ok() && i < names->size(); ++i) {
     const std::string& name = (*names)[i];
@@ -113,7 +114,7 @@ void ColumnFiles::Load(const runtime::Context& context) {
       (void)runtime::RemoveDisposable(files, directory_ + '/' + name).ok();
   }
   uint64_t loaded_bytes = 0;
-  for (const auto& [number, path] : std::views::reverse(paths)) {
+  for (const auto& [number, path] : paths) {
     if (context.cancelled()) return;
     const StatusOr<ColumnFilePtr> file = ColumnFile::Open(files, path);
     if (!file.ok()) discarded_.Add();
@@ -125,7 +126,7 @@ void ColumnFiles::Load(const runtime::Context& context) {
     }
   }
   const runtime::MutexLock lock(mutex_);
-  last_number_ = paths.empty() ? 0 : paths.rbegin()->first;
+  last_number_ = paths.empty() ? 0 : paths.begin()->first;
   is_loaded_ = true;
   changed_.NotifyAll();
 }

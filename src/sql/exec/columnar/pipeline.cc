@@ -338,7 +338,7 @@ class PipelineStream final : public Stream {
 
 }  // namespace
 
-StreamPtr Run(Pipeline& pipeline, ColumnMask needed, ExecState& state) {
+StreamPtr Run(Pipeline& pipeline, const ColumnMask& needed, ExecState& state) {
   return std::make_unique<PipelineStream>(pipeline, StepRun{{}, needed, {}}, state);
 }
 

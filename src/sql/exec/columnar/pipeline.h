@@ -36,6 +36,6 @@ struct Pipeline {
 };
 
 // One run, which begins when it is first read. The references must outlive the stream.
-StreamPtr Run(Pipeline& pipeline, ColumnMask needed, ExecState& state);
+StreamPtr Run(Pipeline& pipeline, const ColumnMask& needed, ExecState& state);
 
 }  // namespace orrery::sql::columnar

@@ -35,7 +35,7 @@ class PullStream final : public Stream {
     for (const NodeSpans& source : bucket.inputs[input].sources)
       sources_.push_back({source.node, UnreadSpans(source.spans)});
     // Each owner begins with its own rows, so that they do not all call the same node.
-    std::ranges::rotate(sources_, std::ranges::find(sources_, engine.options().node, &Source::node));
+    std::rotate(sources_.begin(), std::ranges::find(sources_, engine.options().node, &Source::node), sources_.end());
   }
   const Fragment& fragment() const { return fragment_; }
 
