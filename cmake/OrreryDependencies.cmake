@@ -43,6 +43,16 @@ foreach(library ${imported})
   endif()
 endforeach()
 
+# Debian's RocksDB has assertions, which only the builds with sanitizers keep (docs/design/dependencies.md).
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  get_target_property(packaged RocksDB::rocksdb IMPORTED_LOCATION_NONE)
+  add_custom_command(OUTPUT librocksdb.a COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/rocksdb.sh librocksdb.a ${packaged}
+    DEPENDS tools/dev/rocksdb.sh ${packaged} USES_TERMINAL)
+  add_custom_target(rocksdb DEPENDS librocksdb.a)
+  add_dependencies(RocksDB::rocksdb rocksdb)
+  set_target_properties(RocksDB::rocksdb PROPERTIES IMPORTED_LOCATION_NONE ${CMAKE_BINARY_DIR}/librocksdb.a)
+endif()
+
 # The allocator of dbserver: a tenth less CPU a transaction than glibc's (docs/design/dependencies.md). The sanitizers bring their own.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   find_library(JEMALLOC_LIBRARY NAMES libjemalloc.a REQUIRED)

@@ -8,7 +8,7 @@ die() {
 }
 
 # The Debian 12 packages for building and running a cluster, and psql for connecting to it.
-PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates
+PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates dpkg-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev librocksdb-dev libgflags-dev
   libsnappy-dev zlib1g-dev libbz2-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
