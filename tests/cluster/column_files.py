@@ -24,6 +24,7 @@ class Files:
         for number in self.cluster.nodes:
             self.cluster.start(number, *OPTIONS, *options)
         self.run.wait_until(lambda: all(self.cluster.readiness(n)[0] for n in self.cluster.nodes), 60, "all are ready")
+        self.await_built()  # includes loading the files of the previous start
         self.session = self.cluster.session(1, 120)
 
     def paths(self, node="?"):

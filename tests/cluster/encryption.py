@@ -41,11 +41,24 @@ def spills_reveal(cluster):
         return bool(found)
 
 
+def total(cluster, name):
+    return sum(cluster.metric(number, name) for number in cluster.nodes)
+
+
 def build_column_files(run, cluster):
-    before = set(cluster.folder.glob("n?/columns/*"))
-    cluster.session(1).query(f"ANALYZE {MARKER}")
-    cluster.session(1).query(f"SELECT max(v) FROM {MARKER}")
-    run.wait_until(lambda: set(cluster.folder.glob("n?/columns/*")) - before, 30, "a column file is built")
+    """Returns when every node has files, and a report leaves no more to be built. Earlier scans may have built them."""
+    def is_complete():
+        built = total(cluster, "orrery_column_files_built_total")
+        misses = total(cluster, "orrery_column_cache_misses_total")
+        session.query(f"SELECT max(v) FROM {MARKER}")
+        run.wait_until(lambda: total(cluster, "orrery_column_files_pending") == 0, 30, "no column file is pending")
+        return (built == total(cluster, "orrery_column_files_built_total") and
+                misses == total(cluster, "orrery_column_cache_misses_total") and
+                all(any(node.store.glob("columns/*")) for node in cluster.nodes.values()))
+
+    with cluster.session(1) as session:
+        session.query(f"ANALYZE {MARKER}")
+        run.wait_until(is_complete, 30, "the column files are built")
 
 
 def target_of(link):
@@ -71,7 +84,7 @@ def test(run):
     cluster.session(1).query(f"CREATE TABLE {MARKER} (k text PRIMARY KEY, v text); " + INSERT % (1, 20000))
     check(revealing(cluster.folder.glob("n?/engine/*")) and spills_reveal(cluster), "the search finds no plain text")
     build_column_files(run, cluster)
-    run.wait_until(lambda: revealing(cluster.folder.glob("n?/columns/*")), 30, "a column file has plain text")
+    check(revealing(cluster.folder.glob("n?/columns/*")), "no column file has plain text")
 
     first, second, third = (run.random.randbytes(32) for _ in range(3))
     key = run.folder / "store key"
@@ -121,8 +134,8 @@ def test(run):
     cluster.await_ready(*cluster.nodes)
     expect(cluster.session(3), COUNT, "40003")
     expect(cluster.session(3), f"SELECT count(v) FROM {MARKER}", "40003")
-    reads = [cluster.http(number, "/metrics") for number in cluster.nodes]
-    check(any("orrery_column_file_reads_total 0" not in text for text in reads), "no encrypted column file was read")
+    check(total(cluster, "orrery_column_file_reads_total") > 0, "no encrypted column file was read")
+    check(total(cluster, "orrery_column_files_corrupt_total") == 0, "an encrypted column file is unreadable")
     expect(cluster.session(1), "SELECT count(*) > 1 FROM orrery.events WHERE event = 'node ready' AND node = 1", "t")
     check(not list(cluster.folder.glob("n?/former-*")), "a store was replaced")
     cluster.stop(*cluster.nodes)

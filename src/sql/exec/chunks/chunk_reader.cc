@@ -30,6 +30,10 @@ bool ChunkReader::IsLeaseholder(std::string_view key) const {
   return location && location->leaseholder == node_.node;
 }
 
+bool ChunkReader::UsesCache() const {
+  return fragment_.settings.uses_column_cache && node_.images && node_.cache_bytes > 0;
+}
+
 kv::ImageSource::Limits ChunkReader::LimitsOf(const Morsel& morsel) const {
   constexpr size_t kChunkValues = 8 * kChunkRows;  // NULLs and defaults take more space decoded than stored
   const uint32_t seed = fragment_.settings.seed;
@@ -44,14 +48,13 @@ kv::ImageSource::Limits ChunkReader::LimitsWithSlack(const Morsel& morsel) const
 }
 
 Status ChunkReader::Delimit(const runtime::Context& context, Morsel& morsel) {
-  const bool uses_cache = fragment_.settings.uses_column_cache && node_.images && node_.cache_bytes > 0;
-  if (uses_cache) {
+  if (UsesCache()) {
     parts_.files.AwaitLoaded(context);
     // The first read may only bring the range's new descriptor.
     for (int reads = 0; reads < 2 && !IsLeaseholder(morsel.span.start); ++reads)
       RETURN_IF_ERROR(FindLeaseholder(context, morsel.span.start));
   }
-  if (uses_cache && IsLeaseholder(morsel.span.start)) {
+  if (UsesCache() && IsLeaseholder(morsel.span.start)) {
     morsel.cached = parts_.columns.Use(morsel.span);
     if (morsel.cached || Capture(context, morsel.span, LimitsOf(morsel), morsel)) return OkStatus();
   }
@@ -215,7 +218,8 @@ StatusOr<ChunkPtr> ChunkReader::LoadFromFile(const ChunkPtr& chunk, bool needs_k
 
 void ChunkReader::OrderFile(const runtime::Context& context, const Morsel& morsel, const Chunk& chunk) {
   constexpr size_t kFileRowsMin = 256;  // fewer are read from the store as quickly
-  if (!chunk.image || node_.file_bytes == 0) return;
+  // A leaseholder gets plain rows if its range cache was behind, or if a load has left too many locks for an image.
+  if (!UsesCache() || node_.file_bytes == 0 || (!chunk.image && !IsLeaseholder(chunk.span.start))) return;
   // The reader's own transaction may still write at its read timestamp.
   FileOrder order{chunk.span, read_ts().Prev(), fragment_.table, fragment_.index, {}, LimitsWithSlack(morsel)};
   if (chunk.file) {

@@ -37,6 +37,7 @@ class ChunkReader {
 
  private:
   Timestamp read_ts() const { return header_.txn ? header_.txn->read_ts : header_.ts; }
+  bool UsesCache() const;
   kv::ImageSource::Limits LimitsOf(const Morsel& morsel) const;
   kv::ImageSource::Limits LimitsWithSlack(const Morsel& morsel) const;
   Status FindLeaseholder(const runtime::Context& context, const std::string& key);

@@ -17,7 +17,7 @@ namespace orrery::sql::columnar {
 namespace {
 
 constexpr Duration kSweepInterval = 5s;
-constexpr Duration kFileBuildTimeout = 10s;
+constexpr Duration kFileBuildTimeout = 1min;
 
 std::vector<uint32_t> OrdinalsForFile(const FileOrder& order) {
   std::vector<uint32_t> out;
@@ -74,7 +74,7 @@ ColumnFiles::ColumnFiles(const QueryEngineOptions& node, ColumnCache& cache, Wor
   });
   node.metrics.AddCallbackGauge("orrery_column_files_pending", "Column files that are waiting to be built.", [this] {
     const runtime::MutexLock lock(mutex_);
-    return double(orders_.size() + (is_building_ ? 1 : 0));
+    return double(orders_.size() + (is_building_ || !is_loaded_ ? 1 : 0));
   });
 }
 
@@ -94,7 +94,7 @@ void ColumnFiles::Maintain(const runtime::Context& context) {
 
 void ColumnFiles::AwaitLoaded(const runtime::Context& context) {
   if (is_loaded_) return;
-  const runtime::Context limited = context.WithTimeout(200ms);
+  const runtime::Context limited = context.WithTimeout(10s);
   const runtime::MutexLock lock(mutex_);
   (void)runtime::WaitUntil(limited, mutex_, changed_, [this] { return is_loaded_.load(); }).ok();
 }
@@ -179,12 +179,12 @@ Status ColumnFiles::Build(const runtime::Context& context, const FileOrder& orde
     if (chunk->file && chunk->span.start <= order.span.start && chunk->file->path() != order.replaced)
       return OkStatus();
   for (std::string key = order.span.start; key < order.span.end && is_loaded_;) {
-    const std::optional<kv::RangeLocation> range = node_.sender.cache().Find(key);
-    if (!range) break;
-    kv::Span span{key, std::min(order.span.end, range->descriptor->end)};
-    if (range->leaseholder == node_.node && !IsFull()) {
+    ASSIGN_OR_RETURN(const kv::RangeLocation range, node_.sender.Locate(context, key));
+    kv::Span span{key, std::min(order.span.end, range.descriptor->end)};
+    // The lease may have moved since the order. The file is valid on every replica.
+    if (range.descriptor->FindNode(node_.node) != nullptr && !IsFull()) {
       ASSIGN_OR_RETURN(const std::string contents, BuildOne(context, order, span));
-      if (!contents.empty()) Distribute(context, *range->descriptor, contents);
+      if (!contents.empty()) Distribute(context, *range.descriptor, contents);
     }
     key = span.end;
   }
@@ -206,6 +206,10 @@ StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, con
   ASSIGN_OR_RETURN(const ColumnFilePtr file, Write(contents));
   built_.Add();
   Chunk chunk = Chunk::OfFile(file);
+  if (const auto range = node_.sender.cache().Find(span.start); !range || range->leaseholder != node_.node) {
+    cache_.Put(std::make_shared<const Chunk>(std::move(chunk)));
+    return contents;
+  }
   ASSIGN_OR_RETURN(chunk.image, node_.images->Open(file->header().snapshot));
   if (!chunk.image) return AbortedError("the span changes faster than its file is built");
   const ChunkPtr shared = std::make_shared<const Chunk>(std::move(chunk));
@@ -222,13 +226,22 @@ void ColumnFiles::Distribute(const runtime::Context& context, const kv::RangeDes
   for (const kv::ReplicaDescriptor& replica : range.replicas) {
     if (replica.node == node_.node || !replica.votes()) continue;
     // A replica that misses it builds its own file if it gets the lease.
-    (void)node_.runtime.transport()
-        .Call(context.WithTimeout(500ms), replica.node, runtime::Method::kFragment, contents)
-        .ok();
+    const runtime::Context limited = context.WithTimeout(SendTimeout(replica.node));
+    const bool is_sent =
+        node_.runtime.transport().Call(limited, replica.node, runtime::Method::kFragment, contents).ok();
+    const runtime::MutexLock lock(mutex_);
+    has_failed_[replica.node] = !is_sent;
   }
 }
 
-Status ColumnFiles::Adopt(std::string_view contents) {
+// A busy node gets time, but a dead one must not delay every file.
+Duration ColumnFiles::SendTimeout(NodeId node) {
+  const runtime::MutexLock lock(mutex_);
+  return has_failed_[node] ? Duration(500ms) : Duration(10s);
+}
+
+Status ColumnFiles::Adopt(const runtime::Context& context, std::string_view contents) {
+  AwaitLoaded(context);
   if (!is_loaded_ || !node_.images || IsFull()) return OkStatus();
   ASSIGN_OR_RETURN(const ColumnFilePtr file, Write(contents));
   cache_.Put(std::make_shared<const Chunk>(Chunk::OfFile(file)));

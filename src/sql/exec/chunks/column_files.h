@@ -34,7 +34,7 @@ class ColumnFiles {
 
   // As QueryEngine::MaintainColumnFiles.
   void Maintain(const runtime::Context& context);
-  // Waits a moment for the files of the previous incarnation.
+  // Waits up to ten seconds for the files of the previous incarnation.
   void AwaitLoaded(const runtime::Context& context);
 
   // Calls `open` once no other task is opening this file. A second image would end the first.
@@ -43,8 +43,8 @@ class ColumnFiles {
   // It is dropped if too many are waiting.
   void Order(FileOrder order);
   Status Build(const runtime::Context& context, const FileOrder& order);
-  // A file from the leaseholder of one of this node's replicas.
-  Status Adopt(std::string_view contents);
+  // A file that another replica of one of this node's ranges has built.
+  Status Adopt(const runtime::Context& context, std::string_view contents);
   // The chunk's file cannot be read.
   void Discard(const Chunk& chunk);
 
@@ -54,6 +54,7 @@ class ColumnFiles {
   void YieldToQueries(const runtime::Context& context);
   StatusOr<std::string> BuildOne(const runtime::Context& context, const FileOrder& order, kv::Span& span);
   void Distribute(const runtime::Context& context, const kv::RangeDescriptor& range, const std::string& contents);
+  Duration SendTimeout(NodeId node);
   bool IsFull();
   bool MakeSpace(uint64_t bytes);
   StatusOr<ColumnFilePtr> Write(std::string_view contents);
@@ -82,6 +83,7 @@ class ColumnFiles {
   std::vector<ColumnFilePtr> files_ ABSL_GUARDED_BY(mutex_);  // all that are on disk
   uint64_t disk_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t last_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<NodeId, bool> has_failed_ ABSL_GUARDED_BY(mutex_);  // to receive the last file
   MonoTime full_until_ ABSL_GUARDED_BY(mutex_) = {};
 };
 

@@ -39,7 +39,7 @@ void QueryEngine::MaintainColumnFiles(const runtime::Context& context) { parts_-
 
 StatusOr<std::string> QueryEngine::ServeFragment(const runtime::Context& context, std::string_view request) {
   if (columnar::ColumnFile::HasMagic(request)) {
-    RETURN_IF_ERROR(parts_->files.Adopt(request));
+    RETURN_IF_ERROR(parts_->files.Adopt(context, request));
     return std::string();
   }
   ASSIGN_OR_RETURN(const columnar::FragmentRequest decoded, columnar::DecodeRequest(request, options_));
