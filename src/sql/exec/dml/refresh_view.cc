@@ -9,7 +9,8 @@
 namespace orrery::sql {
 namespace {
 
-// The key of a materialized view is a hidden row id, so equal rows have equal stored values.
+// The key of a materialized view is a hidden row id, so equal rows have equal stored values, apart from the row
+// version. Both sides are compared with the version that this transaction writes.
 class ViewDifference {
  public:
   ViewDifference(const runtime::Context& context, const PhysicalInsert& insert, ExecEnv& env)
@@ -60,6 +61,9 @@ class ViewDifference {
   static constexpr uint64_t kOverheadBytes = 192;  // of a row
 
   Status ReadOldRows() {
+    const RowReader reader = RowReader::Full(table_);
+    const RowWriter encoder(table_);
+    std::vector<Datum> columns(table_.columns().size());
     for (std::optional<kv::Span> rest = kv::Span{table_.key_prefix(), ordered::PrefixEnd(table_.key_prefix())}; rest;) {
       kv::Batch read;
       read.Scan(*rest);
@@ -67,9 +71,12 @@ class ViewDifference {
       RETURN_IF_ERROR(SendKv(context_, env_, read, &table_));
       const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
       RETURN_IF_ERROR(env_.memory.Charge(page.rows.bytes() + page.rows.count() * kOverheadBytes));
-      for (auto row = page.rows.Begin(); row.Next();)
-        if (!unmatched_.emplace(std::string(row.value()), row.key()).second)
-          deleted_.emplace_back(row.key(), row.value());
+      for (auto row = page.rows.Begin(); row.Next();) {
+        RETURN_IF_ERROR(reader.Read(row.key(), row.value(), columns));
+        std::string value;
+        encoder.AppendValue(columns, value, env_.eval.row_version);
+        if (!unmatched_.emplace(std::move(value), row.key()).second) deleted_.emplace_back(row.key(), row.value());
+      }
       rest = page.resume;
     }
     return OkStatus();
