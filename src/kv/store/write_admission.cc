@@ -17,7 +17,8 @@ constexpr double kPauseSecondsMax = 0.05;
 constexpr double kVersionOverheadBytes = 64;
 constexpr double kSmallWriteBytes = 4 << 10;
 constexpr double kBulkWriteBytes = 256 << 10;
-constexpr double kSaturatedBelow = 4 << 20;  // bytes a second
+constexpr double kBulkWindowBytesMin = 3 << 20;  // a small block may have a second one in flight
+constexpr double kSaturatedBelow = 4 << 20;      // bytes a second
 constexpr double kBulkShareMin = 0.125;
 
 Status OverloadError(const runtime::Context& context, NodeId node, bool is_bulk) {
@@ -116,7 +117,8 @@ Status WriteAdmission::WaitLocked(const runtime::Context& context, const Write& 
     const double rate = target.rate.bytes_per_second();
     AddTokens(target, rate * double((now - std::exchange(target.filled, now)) / 1.0s));
     const bool is_first = place == queue.waiting.begin();
-    if (is_first && queue.tokens >= 0) break;
+    const double credit = write.of == kBulk && !target.rate.is_limited() ? kBulkWindowBytesMin : 0;
+    if (is_first && queue.tokens + credit >= 0) break;
     target.has_queued = true;
     const runtime::ScopedWait waiting(context, runtime::WaitEvent::kReplication);
     const Duration pause(int64_t(1e9 * std::clamp(-queue.tokens / rate, 0.001, kPauseSecondsMax)));
