@@ -102,7 +102,9 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
     return store().changer().AdminSplit(context, replica, *border, Boundary::kMergeable);
   }
   const auto is_small = [&] {
-    return replica->applied_state().stats.TotalBytes() <= int64_t(options().range_bytes_max);
+    // Locks end with their transaction, so they count only beyond the size of a range.
+    const storage::MvccStats stats = replica->applied_state().stats;
+    return std::max(stats.key_bytes + stats.version_bytes, stats.lock_bytes) <= int64_t(options().range_bytes_max);
   };
   if (is_small()) return OkStatus();
   RETURN_IF_ERROR(replica->Recount(context));
@@ -117,7 +119,7 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
 
 void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica,
                               const InsertManyRequest& block) {
-  if (!store().limits().IsLargeLoad(block.rows.bytes()) || !replica->IsLeaseholder()) return;
+  if (block.is_changes || !store().limits().IsLargeLoad(block.rows.bytes()) || !replica->IsLeaseholder()) return;
   const auto range = replica->descriptor();
   const std::string& key = block.span.start;
   if (std::string_view(range->start) < kTableDataStart || key <= range->start || key >= range->end) return;
@@ -125,7 +127,13 @@ void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr&
   const uint64_t eighths = IndexOfKey(range->start) == IndexOfKey(key) ? 4 : 7;
   if (replica->applied_state().stats.TotalBytes() < int64_t(options().range_bytes_max / 8 * eighths)) return;
   const auto rest = storage::MvccComputeStatsUpTo(deps().engine, key, range->end, options().versions_counted_max);
-  if (!rest.ok() || !*rest || !store().changer().BeginChange(range->range)) return;
+  if (!rest.ok() || !*rest) return;
+  if (!store().changer().BeginChange(range->range)) {
+    // Probably the preceding block is splitting it. Rows that got beyond its key would cost a recount of the range.
+    const runtime::Context briefly = context.WithTimeout(200ms);
+    while (replica->descriptor()->generation == range->generation && Sleep(briefly, 2ms).ok()) continue;
+    return;
+  }
   ORRERY_PROBE(context.runtime(), "store: a range is split ahead of a load");
   (void)store().changer().AdminSplit(context, replica, key, Boundary::kMergeable).ok();
   store().changer().EndChange(range->range);
