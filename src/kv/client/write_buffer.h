@@ -31,7 +31,7 @@ namespace orrery::kv {
 class WriteBuffer {
  public:
   struct Limits {
-    size_t keys_max = 128;  // entries of indexes not counted: as many rows wait, whatever indexes they have
+    size_t keys_max = 256;  // entries of indexes not counted: as many rows wait, whatever indexes they have
     size_t bytes_max = size_t{256} << 10;
   };
   explicit WriteBuffer(Limits limits) : limits_(limits) {}
