@@ -8,6 +8,7 @@ for a plain DELETE includes one.
 
 import re
 import statistics
+import tempfile
 import time
 from argparse import ArgumentParser
 from typing import Any, NamedTuple
@@ -65,13 +66,15 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--rows", type=int, default=100_000, help="of the table (default 100000)")
     parser.add_argument("--runs", type=int, default=3, help="of each case on each server (default 3)")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1)
+    parser.add_argument("--feed", action="store_true", help="run a change feed on the table, to a directory")
     parser.set_defaults(pairs=0, noise=False)
 
 
-def measure(session: Any, case: Case, rows: int, vacuums: bool) -> tuple[float, suites.Rows]:
+def measure(session: Any, case: Case, rows: int, vacuums: bool, sink: str = "") -> tuple[float, suites.Rows]:
     """Returns the milliseconds that the statement took, and a summary of the data afterwards."""
     for statement in ("DROP TABLE IF EXISTS t, c CASCADE", *TABLE, *case.setup, "VACUUM ANALYZE t", case.result):
         session.query(statement.format(rows=rows))
+    feed = session.value(f"SELECT orrery.create_change_feed('{{t}}', '{sink}', false)") if sink else None
     times = []
     for _ in range(case.repeats):
         begin = time.monotonic()
@@ -79,7 +82,13 @@ def measure(session: Any, case: Case, rows: int, vacuums: bool) -> tuple[float, 
         if vacuums:
             session.query("VACUUM t")
         times.append(1000 * (time.monotonic() - begin))
+    if feed:
+        session.query(f"SELECT orrery.cancel_job({feed})")
     return statistics.median(times), session.rows(case.result)
+
+
+def new_sink(run: Any) -> str:
+    return "file://" + tempfile.mkdtemp(dir=run.folder) if run.options.feed else ""
 
 
 def bench(run: Any) -> Any:
@@ -89,7 +98,7 @@ def bench(run: Any) -> Any:
             for title, case in CASES.items():
                 if not re.search(run.options.only, title):
                     continue
-                runs = [(measure(ours, case, run.options.rows, False),
+                runs = [(measure(ours, case, run.options.rows, False, new_sink(run)),
                          measure(theirs, case, run.options.rows, case.vacuums)) for _ in range(run.options.runs)]
                 check(all(a[1] == b[1] for a, b in runs), f"{title}: the servers have different rows afterwards")
                 here, peer = (statistics.median(pair[side][0] for pair in runs) for side in (0, 1))
