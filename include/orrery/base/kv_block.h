@@ -17,12 +17,14 @@ namespace orrery {
 class KvBlock {
  public:
   void Append(std::string_view key, std::string_view value) {
-    wire::AppendVarint(bytes_, key.size());
-    wire::AppendVarint(bytes_, value.size());
+    AppendSize(key.size());
+    AppendSize(value.size());
     bytes_.append(key);
     bytes_.append(value);
     ++count_;
   }
+  // Avoids copying a large block as it grows.
+  void Reserve(size_t bytes) { bytes_.reserve(bytes); }
   void Clear() {
     bytes_.clear();
     count_ = 0;
@@ -45,14 +47,13 @@ class KvBlock {
       if (rest_.empty()) return false;
       uint64_t key_size = 0;
       uint64_t value_size = 0;
-      if (!wire::ReadVarint(rest_, key_size) || !wire::ReadVarint(rest_, value_size) ||
-          key_size > rest_.size() || value_size > rest_.size() - key_size) {
+      if (!ReadSizes(key_size, value_size) || key_size > rest_.size() || value_size > rest_.size() - key_size) {
         malformed_ = true;
         rest_ = {};
         return false;
       }
-      key_ = rest_.substr(0, key_size);
-      value_ = rest_.substr(key_size, value_size);
+      key_ = {rest_.data(), key_size};
+      value_ = {rest_.data() + key_size, value_size};
       rest_.remove_prefix(key_size + value_size);
       return true;
     }
@@ -61,6 +62,15 @@ class KvBlock {
     bool malformed() const { return malformed_; }
 
    private:
+    bool ReadSizes(uint64_t& key_size, uint64_t& value_size) {
+      if (rest_.size() < 2 || uint8_t(rest_[0] | rest_[1]) > kOneByteMax) [[unlikely]]
+        return wire::ReadVarint(rest_, key_size) && wire::ReadVarint(rest_, value_size);
+      key_size = uint8_t(rest_[0]);
+      value_size = uint8_t(rest_[1]);
+      rest_.remove_prefix(2);
+      return true;
+    }
+
     std::string_view rest_;
     std::string_view key_;
     std::string_view value_;
@@ -75,6 +85,11 @@ class KvBlock {
   }
 
  private:
+  static constexpr size_t kOneByteMax = 0x7F;  // of a varint
+  void AppendSize(size_t size) {
+    size <= kOneByteMax ? bytes_.push_back(char(size)) : wire::AppendVarint(bytes_, size);
+  }
+
   std::string bytes_;
   uint64_t count_ = 0;
 };

@@ -50,6 +50,8 @@ struct MvccReadOptions {
   // Ids of transactions known to have been pending after the reader began: what they commit was not committed
   // before it, so their intents above ts are no uncertainty. Null: none.
   const std::vector<std::string>* seen_pending = nullptr;
+  // Their intents count as if they had been moved.
+  std::span<const PushedTxn> pushed;
   LockPolicy lock_policy = LockPolicy::kFail;
   // For a read that will lock (FOR UPDATE, FOR SHARE): conflicts with foreign locks of a conflicting
   // strength at any timestamp, and meets a version newer than ts with WriteTooOldError.

@@ -39,6 +39,8 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kCommitsApart, "commits-apart"},
     {PlantedBug::kInsertsUnchecked, "inserts-unchecked"},
     {PlantedBug::kMixesBlocks, "mixes-blocks"},
+    {PlantedBug::kPassesCommitted, "passes-committed"},
+    {PlantedBug::kLosesBlockErrors, "loses-block-errors"},
     {PlantedBug::kPreparedMoves, "prepared-moves"},
     {PlantedBug::kRecoversUnprevented, "recovers-unprevented"},
     {PlantedBug::kPushEndsStaged, "push-ends-staged"},

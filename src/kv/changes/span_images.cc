@@ -130,6 +130,7 @@ class WatchedImage final : public SpanImage {
     ASSIGN_OR_RETURN(const auto changed, KeysChangedSince(engine_, span_, snapshot.ts, ChangedKeysMax()));
     if (!changed) return false;
     watches_.Record(watch_, *changed);
+    RETURN_IF_ERROR(RecordLockedKeys());
     return state() != State::kEnded;
   }
 
@@ -159,6 +160,14 @@ class WatchedImage final : public SpanImage {
  private:
   size_t WatchBytesMax() const { return kWatchBytesMin + keys_ * kWatchBytesPerRow; }
   size_t ChangedKeysMax() const { return keys_ / 4 + 16; }
+
+  // The snapshot may have passed intents below its timestamp (T45). The watch sees those that are resolved meanwhile.
+  Status RecordLockedKeys() {
+    const auto locks = engine_.NewIterator(storage::ColumnFamily::kLock, {watch_.lower, watch_.upper, true});
+    for (locks->SeekToFirst(); locks->Valid() && state() != State::kEnded; locks->Next())
+      watches_.Record(watch_, KeyPrefixes{std::string(locks->key().substr(0, storage::KeyPrefixBytes(locks->key())))});
+    return locks->status();
+  }
 
   // Once the catch-up is known to have missed nothing, the watch suffices.
   bool KnowsHistory(const Span& span, Timestamp gc_threshold) const {

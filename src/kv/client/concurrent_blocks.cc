@@ -1,10 +1,14 @@
 #include "kv/client/concurrent_blocks.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "kv/client/cold_reads.h"
+#include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/runtime/runtime.h"
+#include "orrery/runtime/scheduler.h"
 
 namespace orrery::kv {
 
@@ -15,6 +19,20 @@ struct ConcurrentBlocks::Beside {
   uint32_t first_sequence = 0;  // 0: to be sent alone
   bool is_sent() const { return first_sequence != 0; }
 };
+
+struct ConcurrentBlocks::Started {
+  explicit Started(const runtime::Context& context) : task(context, "block") {}
+
+  runtime::TaskGroup task;  // uses `beside` and `response` until it is joined
+  Batch batch;
+  Span span;
+  Beside beside;
+  BatchResponse response;
+};
+
+ConcurrentBlocks::ConcurrentBlocks(TxnCoordinator& owner) : owner_(owner) {}
+
+ConcurrentBlocks::~ConcurrentBlocks() { ORRERY_ASSERT(started_.empty(), "no block outlives its transaction"); }
 
 bool ConcurrentBlocks::MayGoBeside(const Batch& batch) const {
   return owner_.left_locks_ && !owner_.buffer_.has_unsent() && batch.requests.size() == 1 &&
@@ -125,6 +143,72 @@ Status ConcurrentBlocks::Run(const runtime::Context& context, Batch& batch) {
   status = beside.is_sent() ? Resend(context, batch, beside.first_sequence, status) : owner_.Run(context, batch);
   EndAlone();
   return status;
+}
+
+bool ConcurrentBlocks::OverlapsStarted(const Request& request) const {
+  const KeySpan keys = KeySpanOf(request, owner_.request_.header);
+  return std::ranges::any_of(started_, [&](const auto& block) {
+    return keys.is_point() ? block->span.Contains(keys.start)
+                           : keys.start < block->span.end && block->span.start < keys.end;
+  });
+}
+
+// Such a read cannot move the read timestamp.
+bool ConcurrentBlocks::MayOvertake(const Batch& batch) const {
+  return owner_.isolation_ == IsolationLevel::kReadCommitted && !owner_.MayMoveReads() &&
+         std::ranges::all_of(batch.requests, [&](const Request& r) { return ReadsOnly(r) && !OverlapsStarted(r); });
+}
+
+Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes, const Options& options) {
+  ORRERY_ASSERT(!changes.empty(), "a block has changes");
+  ORRERY_ASSERT(options.in_flight_max > 0, "a pipeline holds a block");
+  auto block = std::make_unique<Started>(context);
+  Batch& batch = block->batch;
+  batch.lock_timeout = options.lock_timeout;
+  batch.InsertMany(std::move(changes));
+  std::get<InsertManyRequest>(batch.requests[0]).is_changes = true;
+  block->span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  owner_.env_.CheckPriority(owner_.priority_, batch);
+  RETURN_IF_ERROR(DrainTo(context, OverlapsStarted(batch.requests[0]) ? 0 : options.in_flight_max - 1));
+  if (!MayGoBeside(batch)) return failure_ = owner_.Run(context, batch);
+  RETURN_IF_ERROR(BeginBeside(context, batch, block->beside));
+  block->task.Spawn({.name = "kv block"}, [&sender = owner_.env_.sender, &own = *block](const runtime::Context& c) {
+    own.response = sender.Route(c, own.beside.request, DistSender::Pieces::kMany);
+    return OkStatus();
+  });
+  started_.push_back(std::move(block));
+  return OkStatus();
+}
+
+// Leaves at most `count` blocks in flight, and none if one has to be sent again.
+Status ConcurrentBlocks::DrainTo(const runtime::Context& context, size_t count) {
+  std::vector<std::pair<std::unique_ptr<Started>, Status>> failed;
+  for (; started_.size() > (failed.empty() ? count : 0); started_.erase(started_.begin())) {
+    Started& block = *started_.front();
+    if (const Status joined = block.task.Join(); !joined.ok()) block.response = ErrorResponse(joined);
+    Status status = EndBeside(block.batch, block.beside, block.response);
+    if (!status.ok()) failed.emplace_back(std::move(started_.front()), std::move(status));
+  }
+  for (const auto& [block, error] : failed) {
+    const Status waited = BeginAlone(context, block->beside);
+    ORRERY_ASSERT(waited.ok(), "only the owner's task uses a transaction that has a pipeline");
+    Status status = Resend(context, block->batch, block->beside.first_sequence, error);
+    EndAlone();
+    if (failure_.ok() && !owner_.Planted(PlantedBug::kLosesBlockErrors)) failure_ = std::move(status);
+  }
+  return failure_;
+}
+
+Status ConcurrentBlocks::Await(const runtime::Context& context) {
+  (void)DrainTo(context, 0).ok();
+  return std::exchange(failure_, OkStatus());
+}
+
+void ConcurrentBlocks::Abandon() {
+  for (const auto& block : std::exchange(started_, {})) {
+    block->task.Cancel();
+    (void)block->task.Join().ok();
+  }
 }
 
 }  // namespace orrery::kv

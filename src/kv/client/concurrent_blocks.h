@@ -6,8 +6,11 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
+#include "orrery/kv/client/block_pipeline.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/sync.h"
 
@@ -15,15 +18,30 @@ namespace orrery::kv {
 
 class TxnCoordinator;
 
-class ConcurrentBlocks {
+class ConcurrentBlocks final : public BlockPipeline {
  public:
-  explicit ConcurrentBlocks(TxnCoordinator& owner) : owner_(owner) {}
+  explicit ConcurrentBlocks(TxnCoordinator& owner);
+  ~ConcurrentBlocks();
 
   // Txn::RunBeside. Thread-safe.
   Status Run(const runtime::Context& context, Batch& batch);
 
+  // The pipeline's tasks only route their requests. All else happens in the task of the transaction's owner.
+  Status Start(const runtime::Context& context, KvBlock changes, const Options& options) override;
+  Status Await(const runtime::Context& context) override;
+  // Waits for the pipeline, unless `next` may overtake it. An error is retained for Await.
+  Status Drain(const runtime::Context& context, const Batch* next = nullptr) {
+    return started_.empty() ? failure_ : DrainTo(context, next != nullptr && MayOvertake(*next) ? started_.size() : 0);
+  }
+  // Cancels the pipeline, for a rollback.
+  void Abandon();
+
  private:
   struct Beside;
+  struct Started;
+  bool MayOvertake(const Batch& batch) const;
+  bool OverlapsStarted(const Request& request) const;
+  Status DrainTo(const runtime::Context& context, size_t count);
   bool MayGoBeside(const Batch& batch) const;
   bool IsClearOfOthers(const Batch& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside);
@@ -33,6 +51,8 @@ class ConcurrentBlocks {
   Status Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, const Status& error);
 
   TxnCoordinator& owner_;
+  std::vector<std::unique_ptr<Started>> started_;  // oldest first; empty after a failure
+  Status failure_;
   runtime::Mutex mutex_{"txn.beside"};  // also guards the owner while blocks are in flight
   runtime::CondVar changed_;
   std::map<std::string, std::string, std::less<>> in_flight_ ABSL_GUARDED_BY(mutex_);  // the ends of spans, by start

@@ -65,12 +65,6 @@ BatchResponse DistSender::Send(const runtime::Context& context, const BatchReque
 BatchResponse DistSender::Route(const runtime::Context& context, BatchRequest& request, Pieces pieces) {
   Effort effort;
   if (!version_ || version_->IsActive(Feature::kKeyLocks)) [[likely]] {
-    if (pieces == Pieces::kMany && IsManyEntries(request)) {
-      return RouteInHalves(context, request, [this](const runtime::Context& c, BatchRequest& half) {
-        Effort own;
-        return RouteWithEffort(c, half, Pieces::kMany, own);
-      });
-    }
     return RouteWithEffort(context, request, pieces, effort);
   }
   ReplaceKeyLocks(request);

@@ -125,50 +125,6 @@ StatusOr<Request> TakeNextPart(const runtime::Context& context, DistSender& send
 
 }  // namespace
 
-bool IsManyEntries(const BatchRequest& request) {
-  constexpr size_t kEntriesMin = 24'000;  // each half is still large enough to be ingested
-  if (request.requests.size() < kEntriesMin || !request.header.txn) return false;
-  std::string_view last;
-  const auto follows = [&](const auto* write) {
-    return write != nullptr && write->is_entry && std::exchange(last, write->key) < write->key;
-  };
-  return std::ranges::all_of(request.requests, [&](const Request& r) {
-    return follows(std::get_if<DeleteRequest>(&r)) || follows(std::get_if<PutRequest>(&r));
-  });
-}
-
-BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& request, const SendHalf& send) {
-  auto& requests = request.requests;
-  const auto half = uint32_t(requests.size() / 2);
-  const auto could_forward = std::exchange(request.header.can_forward_read, 0);
-  BatchRequest second{request.header, {}};
-  if (second.header.txn) second.header.txn->meta.sequence += half;
-  second.requests.assign(std::make_move_iterator(requests.begin() + half), std::make_move_iterator(requests.end()));
-  requests.resize(half);
-
-  BatchResponse other;
-  runtime::TaskGroup group(context, "kv batch");
-  group.Spawn({.name = "kv piece"}, [&](const runtime::Context& c) {
-    other = send(c, second);
-    return OkStatus();
-  });
-  BatchResponse out = send(context, request);
-  if (const Status joined = group.Join(); !joined.ok()) other = ErrorResponse(joined);
-
-  std::ranges::move(second.requests, std::back_inserter(requests));
-  request.header.can_forward_read = could_forward;
-  MergeTxn(out.txn, other.txn);
-  out.ts.Forward(other.ts);
-  out.now.Forward(other.now);
-  if (other.error) {
-    if (other.error->request_index) *other.error->request_index += half;
-    out.error = KvError(out.error ? WorseOf(*out.error, *other.error) : *other.error);
-  }
-  out.responses.clear();  // all are empty, and would be moved one by one
-  out.responses.resize(out.error ? 0 : requests.size(), EmptyResponse{});
-  return out;
-}
-
 Status DistSender::SplitByRange(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<Piece>& pieces) {
   absl::btree_multimap<RangeId, size_t> by_range;

@@ -71,6 +71,7 @@ void LoadedRows::AppendEntry(std::string_view key, std::string_view value) {
 }
 
 void LoadedRows::AppendKey(std::string_view key, std::string_view value) {
+  if (rows_.empty()) rows_.Reserve(taken_bytes_ + taken_bytes_ / 8);
   ascending_ = ascending_ && (rows_.empty() || key > last_key_);
   last_key_.assign(key);
   key_hashes_.push_back(KeyHash(key));
@@ -86,6 +87,7 @@ void LoadedRows::Reset() {
 }
 
 StatusOr<KvBlock> LoadedRows::Take() {
+  taken_bytes_ = rows_.bytes();
   StatusOr<KvBlock> sorted = ascending_ ? StatusOr<KvBlock>(std::move(rows_)) : Sort();
   Reset();
   return sorted;
@@ -103,6 +105,7 @@ StatusOr<KvBlock> LoadedRows::Sort() const {
   for (auto row = rows_.Begin(); row.Next();) pairs.emplace_back(row.key(), row.value());
   std::stable_sort(pairs.begin(), pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
   KvBlock sorted;
+  sorted.Reserve(rows_.bytes());
   size_t again = 0;  // the earliest row whose key another had before it; they lie in one buffer in their order
   for (size_t i = 0; i < pairs.size(); ++i) {
     const bool is_again = i > 0 && pairs[i].first == pairs[i - 1].first;

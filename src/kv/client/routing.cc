@@ -65,6 +65,7 @@ Request WithSpan(const Request& request, Span span) {
       if (span.Contains(row.key())) part.rows.Append(row.key(), row.value());
     }
     part.backfill_of = many->backfill_of;
+    part.is_changes = many->is_changes;
     part.span = std::move(span);
     return part;
   }

@@ -19,13 +19,6 @@ bool ReadsOnly(const Request& request);
 // The request with its span replaced by a part of it. Precondition: it has a span.
 Request WithSpan(const Request& request, Span span);
 
-// Whether the batch is a transaction's many index entries, by ascending key. Their rows are locked already, so they may
-// be written in any order.
-bool IsManyEntries(const BatchRequest& request);
-// Sends the halves of such a batch side by side, as if they were for two ranges, so that two cores work on them.
-using SendHalf = std::function<BatchResponse(const runtime::Context&, BatchRequest&)>;
-BatchResponse RouteInHalves(const runtime::Context& context, BatchRequest& request, const SendHalf& send);
-
 // The more telling of two errors of parts of one batch.
 const KvError& WorseOf(const KvError& a, const KvError& b);
 

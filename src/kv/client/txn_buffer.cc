@@ -182,7 +182,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     }
   }
   TrackLocks(entries);
-  NumberMoves(batch.requests);
+  NumberMoves(batch.requests, last_sequence_);
   const uint32_t before = last_sequence_;
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const auto* cput = std::get_if<ConditionalPutRequest>(&batch.requests[i]);

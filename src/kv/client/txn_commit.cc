@@ -102,6 +102,7 @@ bool FitsOnePhase(const Batch& batch) {
 }
 
 Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batch) {
+  RETURN_IF_ERROR(blocks_.Drain(context));
   env_.CheckPriority(priority_, batch);
   RETURN_IF_ERROR(CheckUsable());
   // Beside locks that the commit confirms nothing may be held: such writes have conditions of their own.
@@ -170,6 +171,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
 }
 
 Status TxnCoordinator::Commit(const runtime::Context& context) {
+  RETURN_IF_ERROR(blocks_.Drain(context));
   RETURN_IF_ERROR(CheckUsable());
   if (buffer_.has_unsent()) return CommitBuffered(context);
   // T23: the writes have left as intents, and without what was locked in memory before them.
@@ -358,6 +360,7 @@ void TxnCoordinator::Release(const runtime::Context& context, TxnStatus status, 
 }
 
 Status TxnCoordinator::Rollback(const runtime::Context& context) {
+  blocks_.Abandon();
   if (state_ == State::kFinished) return OkStatus();
   if (is_prepared_) return RollBackPrepared(context);
   Release(context, TxnStatus::kAborted);

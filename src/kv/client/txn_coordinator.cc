@@ -7,6 +7,7 @@
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/change_block.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -92,6 +93,7 @@ TxnCoordinator::TxnCoordinator(CoordinatorEnv env, const TxnOptions& options)
 }
 
 TxnCoordinator::~TxnCoordinator() {
+  blocks_.Abandon();
   if (state_ == State::kFinished || is_prepared_) return;
   env_.background.Unregister(heartbeat_);
   if (!locks_.empty()) env_.background.Enqueue({txn(), TxnStatus::kAborted, locks_.Normalised()});
@@ -137,6 +139,12 @@ void TxnCoordinator::Reset() {
 }
 
 std::string TxnCoordinator::id() const { return HexEncode(txn().meta.id); }
+
+Txn::Anchor TxnCoordinator::anchor() const {
+  const std::string& key = txn().meta.anchor_key;
+  const std::optional<RangeLocation> location = key.empty() ? std::nullopt : env_.sender.cache().Find(key);
+  return {key, location ? location->descriptor->range : RangeId()};
+}
 
 Status TxnCoordinator::CheckUsable() {
   if (state_ == State::kOpen && heartbeat_) {
@@ -238,7 +246,7 @@ void TxnCoordinator::NumberRequests() {
     txn().meta.sequence = view_sequence_;  // only reads come here then
     return;
   }
-  NumberMoves(request_.requests);
+  NumberMoves(request_.requests, last_sequence_);
   txn().meta.sequence = last_sequence_ + 1;
   last_sequence_ += uint32_t(request_.requests.size());
 }
@@ -264,10 +272,10 @@ bool TxnCoordinator::ClaimLocks(const BatchResponse& response) {
 
 // T34. The step of a move is the last sequence number of its batch: a row that arrives at a key comes after the rows
 // that the same batch takes from there, in whatever parts the batch is sent.
-void TxnCoordinator::NumberMoves(std::vector<Request>& requests) const {
+void NumberMoves(std::vector<Request>& requests, uint32_t last_sequence) {
   for (Request& request : requests) {
     auto* del = std::get_if<DeleteRequest>(&request);
-    if (del && del->is_move) del->departures[0].step = last_sequence_ + uint32_t(requests.size());
+    if (del && del->is_move) del->departures[0].step = last_sequence + uint32_t(requests.size());
   }
 }
 
@@ -282,8 +290,14 @@ void TxnCoordinator::MoveTo(Timestamp ts) {
   refreshed_to_ = txn().read_ts;
 }
 
+// A block cannot name the newer versions that the statement has locked.
+BlockPipeline* TxnCoordinator::pipeline() {
+  return env_.Has(kChangeBlocks) && newer_.empty() && view_sequence_ == 0 ? &blocks_ : nullptr;
+}
+
 Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   env_.CheckPriority(priority_, batch);
+  RETURN_IF_ERROR(blocks_.Drain(context, &batch));
   RETURN_IF_ERROR(CheckUsable());
   batch.responses.clear();
   if (batch.requests.empty()) return OkStatus();
@@ -401,6 +415,7 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
 }
 
 Status TxnCoordinator::Delegate(const runtime::Context& context, const DelegatedRead& reads) {
+  RETURN_IF_ERROR(blocks_.Drain(context));
   RETURN_IF_ERROR(CheckUsable());
   const uint32_t view = view_sequence_ != 0 ? view_sequence_ : reads.own_writes_up_to;
   if (view == 0 && buffer_.OverlapsUnsent(reads.span)) RETURN_IF_ERROR(Flush(context));
@@ -486,7 +501,7 @@ void TxnCoordinator::NoteReads(const std::vector<Request>& requests, const std::
     const auto* get = std::get_if<GetRequest>(&requests[i]);
     const auto* cput = std::get_if<ConditionalPutRequest>(&requests[i]);
     const auto* many = std::get_if<InsertManyRequest>(&requests[i]);
-    if (!scan && !get && !cput && !many) continue;
+    if (!scan && !get && !cput && (!many || many->is_changes)) continue;
     txn_has_read_ = true;
     statement_has_read_ = true;
     const bool is_newest = get && get->must_exist != 0 && get->must_exist != kLockIfAbsent;  // its lock keeps it true

@@ -67,6 +67,7 @@ class TxnCoordinator : public Txn {
     env_.CheckPriority(priority_, batch);
     return blocks_.Run(context, batch);
   }
+  BlockPipeline* pipeline() override;
   Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override;
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override;
   Status Commit(const runtime::Context& context) override;
@@ -101,6 +102,7 @@ class TxnCoordinator : public Txn {
   Timestamp commit_timestamp() const override { return commit_ts_; }
   std::string id() const override;
   bool has_writes() const override { return !write_sequences_.empty() || buffer_.has_unsent(); }
+  Anchor anchor() const override;
   bool MayReadOutside() const override {
     return state_ == State::kOpen && isolation_ == IsolationLevel::kReadCommitted && locks_.empty() && !has_writes();
   }
@@ -134,7 +136,6 @@ class TxnCoordinator : public Txn {
   void NumberRequests();
   void VoidRequests();
   bool ClaimLocks(const BatchResponse& response);
-  void NumberMoves(std::vector<Request>& requests) const;
   bool MayMoveReads() const;
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
   void TakeTxn(const BatchResponse& response);
@@ -152,7 +153,6 @@ class TxnCoordinator : public Txn {
   // txn_savepoint.cc
   void NoteSinceSavepoint(std::string_view start, std::string_view end, uint32_t sequence);
   Status GiveBackLocks(const runtime::Context& context, uint32_t savepoint);
-  Status SendGivenBack(const runtime::Context& context, BatchRequest release);
   Status RunAsOfNow(const runtime::Context& context, Batch& batch);
 
   // txn_buffer.cc
@@ -245,6 +245,7 @@ class TxnCoordinator : public Txn {
   ConcurrentBlocks blocks_{*this};
 };
 
+void NumberMoves(std::vector<Request>& requests, uint32_t last_sequence);
 bool LocksWhatItFinds(const Batch& batch);
 bool FitsOnePhase(const Batch& batch);
 void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);

@@ -5,6 +5,18 @@
 #include "kv/client/txn_coordinator.h"
 
 namespace orrery::kv {
+namespace {
+
+Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release) {
+  const BatchResponse response = sender.Route(context, release, DistSender::Pieces::kMany);
+  if (!response.error) return OkStatus();
+  const Status error = ToStatus(*response.error);
+  // It may be repeated: nothing is unknown but whether it has to be.
+  if (error.code() != Code::kAmbiguous) return error;
+  return UnavailableError("locks could not be given back: " + std::string(error.message()));
+}
+
+}  // namespace
 
 uint32_t TxnCoordinator::CreateSavepoint(SavepointUse use) {
   if (use == SavepointUse::kClient && !std::exchange(has_savepoint_, true))
@@ -94,7 +106,7 @@ Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t s
     give_back.span = span;
     release.requests.emplace_back(give_back);
   }
-  RETURN_IF_ERROR(SendGivenBack(context, std::move(release)));
+  RETURN_IF_ERROR(SendGivenBack(context, env_.sender, std::move(release)));
   while (!locked_since_savepoint_.empty() && locked_since_savepoint_.back().sequence > savepoint) {
     const Span& span = locked_since_savepoint_.back().span;
     if (locked_bytes_ <= env_.options.span_bytes_max)
@@ -102,15 +114,6 @@ Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t s
     locked_since_savepoint_.pop_back();
   }
   return OkStatus();
-}
-
-Status TxnCoordinator::SendGivenBack(const runtime::Context& context, BatchRequest release) {
-  const BatchResponse response = env_.sender.Route(context, release, DistSender::Pieces::kMany);
-  if (!response.error) return OkStatus();
-  const Status error = ToStatus(*response.error);
-  // It may be repeated: nothing is unknown but whether it has to be.
-  if (error.code() != Code::kAmbiguous) return error;
-  return UnavailableError("locks could not be given back: " + std::string(error.message()));
 }
 
 Status TxnCoordinator::GiveBack(const runtime::Context& context, const std::vector<TakenLock>& locks) {
@@ -122,7 +125,7 @@ Status TxnCoordinator::GiveBack(const runtime::Context& context, const std::vect
     give_back.txn.write_ts = {};
     release.requests.emplace_back(std::move(give_back));
   }
-  return locks.empty() ? OkStatus() : SendGivenBack(context, std::move(release));
+  return locks.empty() ? OkStatus() : SendGivenBack(context, env_.sender, std::move(release));
 }
 
 // What waits in the buffer goes out first: the ranges keep the values of each sequence number apart, the buffer's

@@ -46,7 +46,8 @@ bool PassesLocks(const Admission& request, LockStrength strength) {
 bool StandsInTheWay(const Admission& request, const LockHolder& holder, LockStrength strength) {
   if (IsOwn(request, holder.txn)) return false;
   if (storage::Conflicts(holder.strength, strength)) return !PassesLocks(request, strength);
-  return storage::IsIntent(holder.strength) && holder.txn.write_ts <= request.spec().read_ts;
+  return storage::IsIntent(holder.strength) &&
+         storage::EarliestCommit(holder.txn, request.pushed()) <= request.spec().read_ts;
 }
 
 // A write that is buffered on its gateway shows as a lock in memory. One that was replicated later covers none.
@@ -283,6 +284,11 @@ bool LockTable::IsHeldBy(const TxnMeta& txn, std::string_view key) const {
   const KeyLocks* found = Find(key);
   const auto is_holder = [&](const LockHolder& holder) { return holder.txn.id == txn.id; };
   return found != nullptr && std::any_of(found->holders.begin(), found->holders.end(), is_holder);
+}
+
+bool LockTable::HasKeysIn(SpanRef span) const {
+  const auto next = keys_.lower_bound(span.start);
+  return next != keys_.end() && span.Contains(next->first);
 }
 
 const TxnMeta* LockTable::UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const {

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/replica/command_effects.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/storage/load.h"
@@ -45,6 +46,18 @@ Status PrepareLoad(ReplicaHost& host, storage::WriteBatch& effects, size_t new_r
   load->rows.Append(effects);
   effects = std::move(load->rows);
   return status;
+}
+
+void SetEffects(ReplicaHost& host, storage::WriteBatch effects, Proposal& proposal) {
+  Command& command = proposal.command;
+  const bool compresses = command.new_rows != LoadedVersions::kNone && host.HasFeature(kCompressedEffects);
+  if (std::optional<std::string> compressed = compresses ? CompressEffects(effects.bytes()) : std::nullopt) {
+    command.effects = std::move(*compressed);
+    command.is_compressed = true;
+    proposal.effects = std::move(effects);
+  } else {
+    command.effects = std::move(effects).TakeBytes();
+  }
 }
 
 }  // namespace orrery::kv

@@ -18,4 +18,7 @@ bool HoldsRows(std::string_view version_key);
 // where they are. `new_rows`: versions of keys that had none.
 Status PrepareLoad(ReplicaHost& host, storage::WriteBatch& effects, size_t new_rows, Proposal& proposal);
 
+// Gives the command its effects, after PrepareLoad. Those of a load are compressed.
+void SetEffects(ReplicaHost& host, storage::WriteBatch effects, Proposal& proposal);
+
 }  // namespace orrery::kv

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/kv/api/change_block.h"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/seen_rows.h"
 
@@ -55,7 +56,8 @@ class SpecBuilder {
   void Add(const InsertManyRequest& r) {
     spec_.locks.reserve(spec_.locks.size() + r.rows.count());
     for (auto row = r.rows.Begin(); row.Next();) {
-      spec_.locks.push_back({storage_.Keep(row.key()), LockStrength::kIntent});
+      const LockStrength intent = r.is_changes ? DecodeBlockChange(row.value()).intent() : LockStrength::kIntent;
+      spec_.locks.push_back({storage_.Keep(row.key()), intent});
     }
     Latch(storage_.Keep(r.span), Access::kWrite, write_ts_);
   }

@@ -134,6 +134,7 @@ struct Proposal {
   TxnMeta txn;                              // the evaluating transaction; id empty: none
   eval::LocalEffects local;
   std::unique_ptr<storage::PreparedLoad> load;  // of the command's rows, if they are to be ingested here
+  std::optional<storage::WriteBatch> effects;   // the originals, if those of the command are compressed
   RangeGeneration cut_at;                   // a CommitPart's: of the descriptor by which the whole was cut
   Status status;                            // set before the waiter is notified
   bool is_answered = false;                 // ahead of its effects (T32)

@@ -148,6 +148,7 @@ struct Command {
   Boundary boundary = Boundary::kUnchanged;
   bool erases = false;  // with ClearRange; from Feature::kZones on
   std::optional<Attendance> attendance = {};  // replaces the lease's; from Feature::kLockRecovery on
+  bool is_compressed = false;                 // `effects` (command_effects.h)
   template <class V>
   void Visit(V& v) {
     v(3, lease_sequence);
@@ -177,6 +178,7 @@ struct Command {
     v(27, boundary);
     v(28, erases);
     v(29, attendance);
+    v(30, is_compressed);
   }
 };
 

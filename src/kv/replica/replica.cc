@@ -4,6 +4,7 @@
 
 #include "kv/replica/active_request.h"
 #include "kv/replica/care.h"
+#include "kv/replica/eval/written_keys.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
 #include "orrery/base/hash.h"
@@ -45,20 +46,6 @@ void MaybeLosePatience(const runtime::Context& context, eval::Evaluation& e) {
   const TxnRecord& pushee = std::get<PushTxnResponse>(e.responses.back()).pushee;
   if (pushee.status != TxnStatus::kStaging || !probes.enabled()) return;
   if (probes.Buggify("replica: a push recovers a living transaction", 250)) e.left_staged = pushee;
-}
-
-bool IsDeletion(const Request& request) {
-  const auto* cput = std::get_if<ConditionalPutRequest>(&request);
-  return std::holds_alternative<DeleteRequest>(request) || (cput && cput->deletes != 0);
-}
-
-// The key, or the first of many.
-std::optional<std::string_view> WrittenKey(const Request& request) {
-  if (const auto* many = std::get_if<InsertManyRequest>(&request)) return many->span.start;
-  if (const auto* put = std::get_if<PutRequest>(&request)) return put->key;
-  if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) return cput->key;
-  if (const auto* del = std::get_if<DeleteRequest>(&request)) return del->key;
-  return std::nullopt;
 }
 
 // Whether the batch may read at a later timestamp than it says without being sent again: it has read nothing so
@@ -371,9 +358,7 @@ void Replica::ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) {
   if (attempt.writes && !Planted(PlantedBug::kWritesUnderReads)) {  // T7
     for (const auto& request : batch.requests) {
       if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-        const ReadMark read = reads_.GetMax(SpanRef(many->span));
-        const bool own = !read.txn_id.empty() && read.txn_id == attempt.txn.id;
-        if (read.ts >= write_ts) write_ts.Forward(own ? read.ts : read.ts.Next());
+        write_ts = BlockWritableAt(reads_, *many, write_ts, attempt.txn.id);
       } else if (const auto key = WrittenKey(request)) {
         write_ts = reads_.WritableAt(*key, write_ts, attempt.txn.id);
       }
@@ -456,6 +441,10 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       MutexLock lock(mutex_);
       return concurrency_.WouldWaitAt(*request, key, strength);
     };
+    view.tracks_locks_in = [this](const Span& span) {
+      MutexLock lock(mutex_);
+      return concurrency_.TracksLocksIn(SpanRef(span));
+    };
     view.has_older_coordinators = !host_.HasFeature(Feature::kZones);
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
     view.lease_start = attempt.lease_start;
@@ -473,6 +462,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     e.write_ts = attempt.write_ts;
     e.one_phase = attempt.one_phase;
     e.seen_pending = &request->seen_pending;
+    e.pushed = request->pushed();
     const bool has_looked = attempt.has_looked || (request->to_look_at == nullptr && WantsSeenRow(batch));
     e.local_limit = has_looked ? Timestamp() : attempt.local_limit;
     // T11: where the timestamp was chosen here, what is committed above it here is not uncertain, except for intents
@@ -579,7 +569,7 @@ void Replica::RememberReads(const BatchRequest& batch, const Attempt& attempt,
       if (attempt.one_phase && !responses.empty()) continue;
       reads_.AddRead(SpanRef(cput->key), attempt.read_ts, attempt.txn.id);
     } else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-      if (attempt.one_phase && !responses.empty()) continue;
+      if (many->is_changes || (attempt.one_phase && !responses.empty())) continue;
       reads_.AddRead(SpanRef(many->span), attempt.read_ts, attempt.txn.id);
     } else if (const auto* refresh = std::get_if<RefreshRequest>(&request)) {
       reads_.AddRead(SpanRef(refresh->span), attempt.read_ts, attempt.txn.id);
@@ -719,7 +709,7 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
     Abandon(*attempt.request);
     return possible;
   }
-  command.effects = std::move(effects).TakeBytes();
+  SetEffects(host_, std::move(effects), *proposal);
   {
     MutexLock lock(mutex_);
     RememberReads(batch, attempt, e.responses);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kv/replica/care.h"
+#include "kv/replica/command_effects.h"
 #include "kv/replica/joint.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/replica.h"
@@ -113,7 +114,8 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
     return true;
   }
   if (!ReplicaMerge(*this).Admits(command)) return false;
-  auto effects = storage::WriteBatch::FromBytes(std::move(command.effects));
+  StatusOr<storage::WriteBatch> effects =
+      own && own->effects ? *std::exchange(own->effects, std::nullopt) : TakeEffects(command);
   if (!effects.ok()) {
     Quarantine(effects.status(), out);
     return false;

@@ -35,10 +35,9 @@ bool Replica::MayCommitAlone(const raft::Ready& ready) const {
   if (const CommandSink* const sink = host_.changes(); sink != nullptr && sink->needs_log()) return false;
   const raft::HardState& written = log_.hard_state();
   if (ready.hard_state && (ready.hard_state->term != written.term || ready.hard_state->vote != written.vote)) return false;
-  const bool ordinary = std::all_of(in_flight_.begin(), in_flight_.end(), [this](const auto& item) {
+  const bool ordinary = std::all_of(in_flight_.begin(), in_flight_.end(), [](const auto& item) {
     const Command& command = item.second->command;
-    const bool load = command.new_rows != LoadedVersions::kNone && host_.limits().IsLargeLoad(command.effects.size());
-    return !ChangesTheRange(command) && !command.truncate.index && !load;
+    return !ChangesTheRange(command) && !command.truncate.index && command.new_rows == LoadedVersions::kNone;
   });
   return ordinary && std::all_of(ready.entries.begin(), ready.entries.end(), [](const raft::Entry& entry) {
            return entry.kind == raft::EntryKind::kNormal && !entry.payload.empty();

@@ -24,6 +24,8 @@ constexpr Duration kTargetPoll = 20ms;
 constexpr Duration kLastQueryTime = 1s;
 // A shorter lock timeout, which SQL cannot set, only probes for locks.
 constexpr Duration kLastQueryTimeoutMin = 1ms;
+// Fewer intents of pushed transactions are moved, which spares the readers up to that timestamp a conflict.
+constexpr size_t kPassedIntentsMin = 8;
 
 }  // namespace
 
@@ -76,6 +78,25 @@ Status Replica::WaitWoken(const runtime::Context& context, PendingRequest& reque
 }
 
 namespace {
+
+// T45. A plain read that meets many intents of a pushed transaction leaves them where they are. Each later reader would
+// have to move them again. Precondition: the replica's mutex is held.
+void PassPushed(PendingRequest& request, std::vector<ResolveIntentRequest>& resolve, PlantedBug planted) {
+  const auto is_plain = [](const LockSpan& lock) { return lock.strength == LockStrength::kNone; };
+  if (!std::ranges::all_of(request.spec().locks, is_plain)) return;
+  std::erase_if(resolve, [&](ResolveIntentRequest& intent) {
+    if (intent.status != TxnStatus::kPending) {
+      if (planted != PlantedBug::kPassesCommitted) return false;
+      intent.txn.write_ts = Timestamp::Max();
+    }
+    ORRERY_ASSERT(intent.txn.write_ts > request.spec().read_ts, "T45: only a pushed transaction is passed");
+    const auto is_it = [&](const storage::PushedTxn& txn) {
+      return txn.id == intent.txn.id && txn.to >= intent.txn.write_ts;
+    };
+    if (std::ranges::none_of(request.pushed(), is_it)) request.AddPushed({intent.txn.id, intent.txn.write_ts});
+    return true;
+  });
+}
 
 // A scan that meets many locks for the second time is likely to go over all of a large update, which was committed or
 // pushed out of its way: the locks from here to its end are resolved at once, or it would look again for each few of
@@ -185,6 +206,10 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
       case Outcome::Kind::kResolve:
         for (const auto& resolve : outcome.resolve) {
           if (resolve.status == TxnStatus::kCommitted) request.committed_in_the_way.Forward(resolve.txn.write_ts);
+        }
+        if (outcome.resolve.size() >= kPassedIntentsMin) {
+          MutexLock lock(mutex_);
+          PassPushed(request, outcome.resolve, host_.limits().planted);
         }
         WidenToScan(request, outcome.resolve);
         WidenToRequest(request, outcome.resolve);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "kv/replica/command_effects.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/replica_applier.h"
@@ -87,7 +88,7 @@ StatusOr<AppliedStateRecord> ReplayLog(storage::Engine& engine, const SurvivingR
       return OkStatus();
     }
     applier.Apply(command, entry.index);
-    ASSIGN_OR_RETURN(const storage::WriteBatch effects, storage::WriteBatch::FromBytes(std::move(command.effects)));
+    ASSIGN_OR_RETURN(const storage::WriteBatch effects, TakeEffects(command));
     return effects.empty() ? OkStatus() : engine.Write(effects, storage::SyncMode::kNoSync);
   };
   const Status replayed = VisitLogTail(engine, range, applier.state().index, apply);

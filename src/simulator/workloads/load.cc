@@ -5,6 +5,7 @@
 
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/block_pipeline.h"
 #include "orrery/kv/client/loader.h"
 #include "simulator/workloads/workload.h"
 
@@ -17,6 +18,7 @@ const std::string kConditionRule = "I11 rows are inserted where there were none"
 const std::string kErasedRule = "I11 what was acknowledged as deleted is gone";
 const std::string kSavepointRule = "T30 what is rolled back to a savepoint has no effect";
 const std::string kOrderRule = "T19 what a transaction writes keeps its order";
+const std::string kPipelineRule = "T46 a transaction sees the blocks that it has started";
 const std::string kSnapshotRule = "I12 reads equal the model at their timestamp";
 
 std::string Prefix() { return TestTable(2); }
@@ -70,6 +72,7 @@ class LoadWorkload final : public Workload {
   void LoadSeveral(ClientEnv& env);
   void LoadInTxn(ClientEnv& env);
   void Erase(ClientEnv& env);
+  Status EraseInBlocks(const runtime::Context& context, Rng& rng, kv::Txn& txn, const SeenReads& rows);
   void Read(ClientEnv& env);
   void CheckBlock(size_t id, const VersionModel& model);
 
@@ -207,10 +210,34 @@ void LoadWorkload::LoadInTxn(ClientEnv& env) {
   if (!status.ok()) (void)txn->Rollback(env.context).ok();
 }
 
+// As a large DELETE does, which reads on while its blocks are in flight (T46).
+Status LoadWorkload::EraseInBlocks(const runtime::Context& context, Rng& rng, kv::Txn& txn, const SeenReads& rows) {
+  kv::BlockPipeline& pipeline = *txn.pipeline();
+  Status status;
+  for (size_t next = 0; next < rows.keys.size() && status.ok();) {
+    KvBlock block;
+    for (uint64_t left = 1 + rng.Below(20); left > 0 && next < rows.keys.size(); --left)
+      block.Append(rows.keys[next++].first, "");
+    status = pipeline.Start(context, std::move(block), {.in_flight_max = 1 + rng.Below(3)});
+    if (!status.ok() || rng.Percent(60)) continue;
+    const size_t chosen = rng.Below(rows.keys.size());
+    kv::Batch read;
+    read.Get(rows.keys[chosen].first);
+    status = txn.Run(context, read);
+    if (status.ok() && std::get<kv::GetResponse>(read.responses[0]).value.has_value() != (chosen >= next))
+      report_.Violate(kPipelineRule, "a read of " + Printable(rows.keys[chosen].first) + " disagrees with them");
+  }
+  RETURN_IF_ERROR(pipeline.Await(context));
+  RETURN_IF_ERROR(status);
+  return txn.Commit(context);
+}
+
 void LoadWorkload::Erase(ClientEnv& env) {
   const runtime::Context context = env.context.WithTimeout(15s);
   const kv::Span span = RegionSpan(env.rng.Below(regions_));
-  auto txn = env.database.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "erase"});
+  const bool in_blocks = env.rng.Percent(50);
+  const auto isolation = in_blocks ? kv::IsolationLevel(env.rng.Below(3)) : kv::IsolationLevel::kSerializable;
+  auto txn = env.database.Begin({.isolation = isolation, .name = "erase"});
   kv::Batch scan;
   scan.Scan(span);
   Status status = txn->Run(context, scan);
@@ -226,7 +253,8 @@ void LoadWorkload::Erase(ClientEnv& env) {
       (void)txn->Rollback(env.context).ok();
       return;
     }
-    status = txn->RunAndCommit(context, erase);
+    status = in_blocks && txn->pipeline() != nullptr ? EraseInBlocks(context, env.rng, *txn, seen)
+                                                     : txn->RunAndCommit(context, erase);
   }
   if (!status.ok() || env.life->fenced) {
     report_.Count("erasures that failed");
@@ -236,7 +264,7 @@ void LoadWorkload::Erase(ClientEnv& env) {
   report_.Count("operations committed");
   seen.ts = txn->commit_timestamp();
   seen.who = "erasure by client " + std::to_string(env.id);
-  seen.span.emplace(span);
+  if (isolation == kv::IsolationLevel::kSerializable) seen.span.emplace(span);  // the others allow phantoms
   Erased& erased = erased_.emplace_back();
   erased.ts = seen.ts;
   for (const auto& [key, value] : seen.keys) {

@@ -157,6 +157,7 @@ std::optional<EntryRun::Found> EntryRun::Merge(std::span<EntryRun* const> runs, 
   for (EntryRun* run : runs) {
     if (!run->is_at_end()) left.push_back(run);
   }
+  if (!left.empty() && left[0]->chunks_.size() > 1) out.Reserve(bytes + bytes / 16);
   // Heads of different runs say something if the same bytes come before them.
   const bool by_head =
       std::all_of(left.begin(), left.end(), [&](const EntryRun* run) { return run->common() == left[0]->common(); });

@@ -17,7 +17,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr uint64_t kFilledPageBytes = uint64_t{512} << 10;  // of rows that are read: still near when they are used
-constexpr uint64_t kEntryBlockBytes = uint64_t{4} << 20;    // of entries that are written together
+constexpr uint64_t kEntryBlockBytes = uint64_t{2} << 20;    // of entries that are written together
 constexpr uint64_t kEntriesBytesMax = uint64_t{256} << 20;  // of entries that are sorted together
 constexpr size_t kTasks = 2;
 constexpr size_t kSpans = 16;  // that tasks take one by one: they hold unequal numbers of rows

@@ -16,7 +16,7 @@
 namespace orrery::sql {
 namespace {
 
-constexpr uint64_t kPageBytes = uint64_t{4} << 20;   // of rows that are read
+constexpr uint64_t kPageBytes = uint64_t{1} << 18;   // of rows that are read, and still cached when they are used
 constexpr uint64_t kBlockBytes = uint64_t{4} << 20;  // of keys that are written together
 
 // The work of one job: pages of rows come from the transaction, sorted blocks go where the caller wants them.

@@ -14,6 +14,8 @@ namespace {
 constexpr uint8_t kKindShift = 4;
 constexpr uint8_t kFamilyMask = 0x0F;
 constexpr size_t kShortMax = 0x7F;  // its length is one byte, as that of nearly all keys is
+// Prefetched: each length depends on the one before, which hides the stream from the CPU.
+constexpr size_t kBytesAhead = 1024;
 
 void AppendBytes(std::string& out, std::string_view bytes) {
   wire::AppendVarint(out, bytes.size());
@@ -34,11 +36,8 @@ bool ReadBytes(std::string_view& in, std::string_view& bytes) {
   return true;
 }
 
-// One of very many, as a load has them: written in one step. What has grown to a part of a block gets room for a whole
-// one, or its megabytes would be copied once more.
+// One of very many, as a load has them: written in one step.
 constexpr size_t kManyBytes = 4096;
-constexpr size_t kPartOfBlock = size_t{2} << 20;
-constexpr size_t kBlockRoom = (size_t{8} << 20) - kManyBytes;
 void AppendShortPut(std::string& out, ColumnFamily cf, std::string_view key, std::string_view value) {
   char op[3 + 2 * kShortMax];
   char* to = op;
@@ -47,10 +46,7 @@ void AppendShortPut(std::string& out, ColumnFamily cf, std::string_view key, std
   to = std::copy(key.begin(), key.end(), to);
   *to++ = char(value.size());
   to = std::copy(value.begin(), value.end(), to);
-  const auto bytes = size_t(to - op);
-  const bool is_full = out.capacity() - out.size() < bytes;
-  if (is_full && out.size() >= kPartOfBlock && out.size() < kBlockRoom / 2) out.reserve(kBlockRoom);
-  out.append(op, bytes);
+  out.append(op, size_t(to - op));
 }
 
 }  // namespace
@@ -182,7 +178,6 @@ std::string WriteBatch::TakeBytes() && {
 
 bool WriteBatch::ReadOp(std::string_view& rest, Op& op) {
   if (rest.empty()) return false;
-  constexpr size_t kBytesAhead = 1024;  // each length depends on the one before, which hides the stream from the CPU
   if (rest.size() > kBytesAhead) __builtin_prefetch(rest.data() + kBytesAhead);
   const uint8_t head = uint8_t(rest[0]);
   rest.remove_prefix(1);
@@ -198,6 +193,16 @@ bool WriteBatch::ReadOp(std::string_view& rest, Op& op) {
 }
 
 void WriteBatch::NextOp(std::string_view& rest, Op& op) {
+  // A load is walked several times, and its short puts lie within the bytes ahead.
+  const char* const at = rest.data();
+  if (rest.size() > kBytesAhead && uint8_t(at[0]) < kColumnFamilyCount && uint8_t(at[1]) <= kShortMax) {
+    const size_t key_bytes = uint8_t(at[1]);
+    if (const size_t value_bytes = uint8_t(at[2 + key_bytes]); value_bytes <= kShortMax) {
+      __builtin_prefetch(at + kBytesAhead);
+      op = {OpKind::kPut, ColumnFamily(at[0]), {at + 2, key_bytes}, {at + 3 + key_bytes, value_bytes}};
+      return rest.remove_prefix(3 + key_bytes + value_bytes);
+    }
+  }
   ORRERY_ASSERT(ReadOp(rest, op), "WriteBatch: bytes() is well-formed");
 }
 

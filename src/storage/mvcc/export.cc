@@ -23,13 +23,72 @@ SuffixBounds SuffixesOf(const MvccExportOptions& options) {
   return bounds;
 }
 
+// The intents of an export's span. They must be of an earlier state than the versions: an export's latch does not keep
+// a transaction from replacing its intent with a later one, and the first value would then pass for committed.
+class ExportedIntents {
+ public:
+  ExportedIntents(const Reader& reader, const EngineBounds& bounds, const MvccExportOptions& options)
+      : locks_(reader.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper})), options_(options) {
+    locks_->SeekToFirst();
+  }
+
+  // Returns the timestamp of the key's provisional version, or zero. Prefixes ascend from call to call.
+  StatusOr<Timestamp> Find(std::string_view prefix) {
+    RETURN_IF_ERROR(CheckBefore(prefix));
+    if (!locks_->Valid() || !locks_->key().starts_with(prefix) || !IsAtIntent()) return Timestamp();
+    RETURN_IF_ERROR(Decode());
+    return record_.txn.write_ts;
+  }
+
+  // LockConflictError if intents before `end` may commit in the interval, or before it.
+  Status Finish(std::string_view end) {
+    RETURN_IF_ERROR(CheckBefore(end));
+    return conflicts_.empty() ? OkStatus() : LockConflictStatus(std::move(conflicts_));
+  }
+
+ private:
+  bool IsAtIntent() const {
+    const std::string_view key = locks_->key();
+    return key.ends_with(internal::kIntentKeyByte) && KeyPrefixBytes(key) + 1 == key.size();
+  }
+
+  Status Decode() {
+    if (internal::HoldsSameRecord(locks_->key(), locks_->value(), record_bytes_)) return OkStatus();
+    record_ = {};
+    record_bytes_ = locks_->value();
+    return DecodeLockRecord(locks_->key(), record_bytes_, record_);
+  }
+
+  Status CheckBefore(std::string_view end) {
+    for (; locks_->Valid() && locks_->key() < end; locks_->Next()) {
+      if (!IsAtIntent()) continue;
+      RETURN_IF_ERROR(Decode());
+      if (EarliestCommit(record_.txn, options_.pushed) > options_.to) continue;
+      std::string user_key;
+      std::string txn_id;
+      LockStrength strength = LockStrength::kNone;
+      if (!DecodeLockKey(locks_->key(), user_key, strength, txn_id)) return DataLossError("malformed lock key");
+      conflicts_.push_back(internal::ConflictOf(user_key, record_, strength));
+      if (conflicts_.size() == kConflictsMax) return LockConflictStatus(std::move(conflicts_));
+    }
+    return locks_->status();
+  }
+
+  const std::unique_ptr<Iterator> locks_;
+  const MvccExportOptions& options_;
+  std::string record_bytes_;  // the intents of a block have the same record
+  LockRecord record_;
+  std::vector<LockConflict> conflicts_;
+};
+
 class Exporter {
  public:
-  Exporter(const Reader& reader, const EngineBounds& bounds, const MvccExportOptions& options,
+  Exporter(const Reader& reader, const EngineBounds& bounds, const MvccExportOptions& options, ExportedIntents& intents,
            const ExportVisitor& visitor)
       : versions_(NewSuffixIterator(reader, {.lower = bounds.lower, .upper = bounds.upper, .once = true},
                                     SuffixesOf(options))),
         options_(options),
+        intents_(intents),
         visitor_(visitor) {}
 
   StatusOr<std::optional<std::string>> Run() {
@@ -77,8 +136,11 @@ class Exporter {
         Step(steps, options_.to);
         continue;
       }
-      RETURN_IF_ERROR(Take(ts));
-      if (options_.versions == VersionsWanted::kNewest) break;
+      ASSIGN_OR_RETURN(const Timestamp provisional, intents_.Find(prefix_));
+      if (ts != provisional) {
+        RETURN_IF_ERROR(Take(ts));
+        if (options_.versions == VersionsWanted::kNewest) break;
+      }
       Step(0, {});
     }
     for (int steps = 0; !options_.keys && OnKey(ts); ++steps) Step(steps, {});
@@ -121,6 +183,7 @@ class Exporter {
 
   const std::unique_ptr<Iterator> versions_;
   const MvccExportOptions& options_;
+  ExportedIntents& intents_;
   const ExportVisitor& visitor_;
   std::string prefix_;  // of the current key
   std::string user_key_;
@@ -130,37 +193,19 @@ class Exporter {
   uint64_t looked_at_ = 0;
 };
 
-// Provisional versions stand at their intents' timestamps: where no intent lies at or below `to`, no version there is
-// provisional.
-Status CheckForIntents(const Reader& reader, const EngineBounds& bounds, Timestamp to) {
-  std::vector<LockConflict> conflicts;
-  const auto locks = reader.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper});
-  std::string user_key;
-  std::string txn_id;
-  LockStrength strength;
-  for (locks->SeekToFirst(); locks->Valid() && conflicts.size() < kConflictsMax; locks->Next()) {
-    if (!DecodeLockKey(locks->key(), user_key, strength, txn_id)) return DataLossError("malformed lock key");
-    if (!IsIntent(strength)) continue;
-    LockRecord record;
-    RETURN_IF_ERROR(DecodeLockRecord(locks->key(), locks->value(), record));
-    if (record.txn.write_ts <= to) conflicts.push_back(internal::ConflictOf(user_key, record, strength));
-  }
-  RETURN_IF_ERROR(locks->status());
-  return conflicts.empty() ? OkStatus() : LockConflictStatus(std::move(conflicts));
-}
-
 }  // namespace
 
 StatusOr<std::optional<std::string>> MvccExport(const Reader& reader, std::string_view start, std::string_view end,
                                                 const MvccExportOptions& options, const ExportVisitor& visitor) {
   if (!end.empty() && end <= start) return std::optional<std::string>();
   EngineBounds bounds = BoundsOf(start, end);
+  ExportedIntents intents(reader, bounds, options);
   std::optional<std::string> rest;
   if (options.newest > options.from && !(options.keys && options.keys->empty())) {
-    ASSIGN_OR_RETURN(rest, Exporter(reader, bounds, options, visitor).Run());
+    ASSIGN_OR_RETURN(rest, Exporter(reader, bounds, options, intents, visitor).Run());
   }
   if (rest) bounds = BoundsOf(start, *rest);
-  RETURN_IF_ERROR(CheckForIntents(reader, bounds, options.to));
+  RETURN_IF_ERROR(intents.Finish(bounds.upper));
   return rest;
 }
 

@@ -8,11 +8,12 @@
 namespace orrery::storage {
 namespace internal {
 
-StatusOr<IntentView> ViewIntent(const LockRecord& intent, Timestamp ts, const TxnMeta* txn,
-                                const std::vector<SequenceRange>* ignored) {
+StatusOr<IntentView> ViewIntent(const LockRecord& intent, Timestamp ts, const MvccReadOptions& options) {
   using Kind = IntentView::Kind;
+  const TxnMeta* const txn = options.txn;
+  const std::vector<SequenceRange>* const ignored = options.ignored;
   if (!IsOwn(txn, intent)) {
-    return IntentView{intent.txn.write_ts <= ts ? Kind::kForeignBelow : Kind::kForeignAbove};
+    return IntentView{EarliestCommit(intent.txn, options.pushed) <= ts ? Kind::kForeignBelow : Kind::kForeignAbove};
   }
   if (intent.txn.epoch > txn->epoch) {
     return AbortedError("request of epoch " + std::to_string(txn->epoch) + " met an intent of epoch " +
@@ -81,6 +82,7 @@ StatusOr<bool> HasUncertainVersion(const Reader& reader, std::string_view prefix
 StatusOr<bool> IsUncertainIntent(const Reader& reader, std::string_view prefix, const LockRecord& intent,
                                  const MvccReadOptions& options) {
   if (SeenPending(options, intent.txn)) return false;
+  if (EarliestCommit(intent.txn, options.pushed) > options.uncertainty_limit) return false;
   if (intent.txn.write_ts <= options.local_limit) return true;
   const std::string key = WithSuffix(prefix, intent.txn.write_ts);
   std::string bytes;
@@ -135,8 +137,7 @@ class PointReader {
     ASSIGN_OR_RETURN(const bool has_intent,
                      internal::ReadIntent(reader_, std::string_view(target_).substr(0, prefix_bytes_), intent));
     if (!has_intent) return ReadCommitted(Limit(), std::nullopt);
-    ASSIGN_OR_RETURN(const IntentView view,
-                     internal::ViewIntent(intent, ts_, options_.txn, options_.ignored));
+    ASSIGN_OR_RETURN(const IntentView view, internal::ViewIntent(intent, ts_, options_));
     return ReadUnder(intent, view);
   }
 

@@ -66,8 +66,7 @@ StatusOr<bool> IsUncertainIntent(const Reader& reader, std::string_view prefix, 
                                  const MvccReadOptions& options);
 
 // Aborted if the reader's epoch is older than the intent's.
-StatusOr<IntentView> ViewIntent(const LockRecord& intent, Timestamp ts, const TxnMeta* txn,
-                                const std::vector<SequenceRange>* ignored);
+StatusOr<IntentView> ViewIntent(const LockRecord& intent, Timestamp ts, const MvccReadOptions& options);
 
 // The intent on the key with this prefix; false if there is none.
 StatusOr<bool> ReadIntent(const Reader& reader, std::string_view prefix, LockRecord& record);

@@ -353,8 +353,7 @@ class Scanner final : private NewestEntries::Visitor {
   }
 
   Status ViewIntentInto(KeyView& view, LockStrength strength) {
-    ASSIGN_OR_RETURN(const IntentView seen,
-                     internal::ViewIntent(intent_, ts_, options_.txn, options_.ignored));
+    ASSIGN_OR_RETURN(const IntentView seen, internal::ViewIntent(intent_, ts_, options_));
     switch (seen.kind) {
       case Kind::kOwnProvisional: view.own_ts = intent_.txn.write_ts; return OkStatus();
       case Kind::kOwnHistory: view.own = seen.history; return OkStatus();

@@ -16,8 +16,10 @@ constexpr int kOldVersionsMax = 8;  // stepped over before the next key is sough
 
 // To the first entry at or behind `key`, which lies ahead.
 void MoveAhead(Iterator& it, std::string_view key) {
-  for (int i = 0; i < kOldVersionsMax && it.Valid() && it.key() < key; ++i) it.Next();
-  if (it.Valid() && it.key() < key) it.Seek(key);
+  for (int steps = 0; it.Valid() && it.key() < key; ++steps) {
+    if (steps == kOldVersionsMax) return it.Seek(key);
+    it.Next();
+  }
 }
 
 class ManyWriter {
@@ -80,10 +82,10 @@ class ManyWriter {
       version.writer = options_.txn->id;
       version.writer_sequence = options_.txn->sequence;
     }
-    const std::string bytes = EncodeVersionValue(key_, version);
-    batch_.Put(ColumnFamily::kMvcc, key_, bytes);
-    stats_.AddVersion(VersionBytes(bytes.size()));
-    stats_.NewestChanged(write.key.size(), before, {true, version.tombstone, VersionBytes(bytes.size())});
+    internal::EncodeVersionValue(key_, version, value_);
+    batch_.Put(ColumnFamily::kMvcc, key_, value_);
+    stats_.AddVersion(VersionBytes(value_.size()));
+    stats_.NewestChanged(write.key.size(), before, {true, version.tombstone, VersionBytes(value_.size())});
     key_.resize(prefix_bytes);
   }
 
@@ -108,6 +110,7 @@ class ManyWriter {
   const std::unique_ptr<Iterator> locks_;
   std::string suffix_;
   std::string key_;
+  std::string value_;
   std::string lock_bytes_;
   LockStrength strength_ = LockStrength::kNone;
 };

@@ -63,6 +63,30 @@ TEST_F(Export, GivesTheNewestVersionOfTheInterval) {
   EXPECT_EQ(Newest(4, 5), "");
 }
 
+TEST_F(Export, OmitsTheIntentsOfAPushedTransaction) {
+  const TxnMeta txn = Txn(5);
+  Put("a", 3);
+  for (const char* key : {"a", "b"}) Put(key, 5, &txn);
+  Put("c", 5);
+  const PushedTxn pushed[] = {{txn.id, {8, 0}}};
+  EXPECT_EQ(Run({.to = {7, 0}, .pushed = pushed}).value(), "a@3=v3 c@5=v5 ");
+  EXPECT_EQ(Run({.from = {4, 0}, .to = {7, 0}, .versions = VersionsWanted::kAll, .pushed = pushed}).value(), "c@5=v5 ");
+  EXPECT_NE(Run({.from = {7, 0}, .to = {8, 0}, .pushed = pushed}).status().payload<LockConflictError>(), nullptr);
+}
+
+// The export's latch does not exclude writes above its timestamp.
+TEST_F(Export, AnIntentThatIsReplacedMeanwhileDoesNotPassForCommitted) {
+  const TxnMeta first = Txn(5);
+  TxnMeta second = Txn(9);
+  second.sequence = 2;
+  Put("a", 3);
+  Put("b", 5, &first);
+  const auto replace = [&](std::string_view key, Timestamp, std::optional<std::string_view>) {
+    if (key == "a") Put("b", 9, &second);
+  };
+  EXPECT_NE(MvccExport(engine_, "a", "z", {.to = {7, 0}}, replace).status().payload<LockConflictError>(), nullptr);
+}
+
 TEST_F(Export, GivesAllVersionsIfAskedFor) {
   for (const int64_t ts : {2, 4, 6, 8}) Put("a", ts);
   Put("b", 5);

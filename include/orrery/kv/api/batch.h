@@ -106,7 +106,14 @@ struct InsertManyRequest {
   // Not zero: a backfill of pairs that were computed from a snapshot at this time. Keys that have a value or a
   // later version are skipped (T38). From cluster version 18 on.
   Timestamp backfill_of{};
-  template <class V> void Visit(V& v) { v(1, span); v(2, rows); v(13, backfill_of); }
+  bool is_changes = false;  // the pairs are unconditional puts and deletions instead (change_block.h)
+  template <class V>
+  void Visit(V& v) {
+    v(1, span);
+    v(2, rows);
+    v(13, backfill_of);
+    v(14, is_changes);
+  }
 };
 // Erases a span without history: only for spans no reader can address any more (dropped or truncated tables).
 struct ClearRangeRequest {
@@ -180,7 +187,12 @@ struct GcRequest {
 // Administration: runs a transaction of its own on the leaseholder; not combined with other requests.
 struct AdminSplitRequest {
   std::string split_key;  // OK without effect if a range starts there already
-  template <class V> void Visit(V& v) { v(1, split_key); }
+  bool is_mergeable = false;  // from Feature::kSpanWork on
+  template <class V>
+  void Visit(V& v) {
+    v(1, split_key);
+    v(2, is_mergeable);
+  }
 };
 struct AdminTransferLeaseRequest {
   NodeId target;

@@ -109,6 +109,8 @@ enum class PlantedBug : uint8_t {
   kAcksBeforeSync,     // B2: entries count as durable while their write is still in progress
   kAppliesOutOfOrder,  // A3: later entries of a range are applied before earlier ones
   kTruncatesEarly,     // A3: the log is truncated beyond the entries whose effects are written
+  kPassesCommitted,    // T45: a reader passes the intents of a committed transaction like those of a pushed one
+  kLosesBlockErrors,   // T46: the error of a block in the pipeline is not reported
   // Reports.
   kStaleColumnFile,  // a scan uses a column file without the changes since its timestamp
   kBucketReadTwice,  // a shuffle counts the rows of a repeated span twice

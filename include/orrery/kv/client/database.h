@@ -18,6 +18,8 @@
 
 namespace orrery::kv {
 
+class BlockPipeline;
+
 // Whether others may be about to write a key that is inserted.
 enum class InsertedKey : uint8_t {
   kAnyones,  // a transaction that buffers such a write looks and locks first
@@ -117,6 +119,8 @@ class Txn {
   // As Run. Several tasks may call this at once, as long as nobody calls anything else: a load's blocks (InsertMany) of different
   // keys are on their way side by side then; other batches, and those of the same keys, go one after the other.
   virtual Status RunBeside(const runtime::Context& context, Batch& batch) = 0;
+  // Null if the next changes must be sent as single requests.
+  virtual BlockPipeline* pipeline() { return nullptr; }
   // Isolates the reads as if Run had performed them. Errors are those of Run.
   virtual Status Delegate(const runtime::Context&, const DelegatedRead&) { return UnsupportedError("delegated reads"); }
   // As Run, and commits with it: one consensus round when all of it is one range's (1PC). On an error the
@@ -193,6 +197,12 @@ class Txn {
   virtual Timestamp commit_timestamp() const = 0;
   virtual std::string id() const = 0;  // printable
   virtual bool has_writes() const = 0;
+  // The first key that it has locked, if any, and that key's range if the range cache has it.
+  struct Anchor {
+    std::string_view key;
+    RangeId range;
+  };
+  virtual Anchor anchor() const { return {}; }
   // Whether a read outside of it (Database::Read) gives what a statement of it would read: under READ COMMITTED, while
   // it has written and locked nothing.
   virtual bool MayReadOutside() const { return false; }
@@ -214,6 +224,8 @@ class Database {
   virtual StatusOr<uint64_t> AllocateIds(const runtime::Context& context, std::string_view counter, uint64_t count) = 0;
   // A table begins at `key`. Makes it the start of a range, unless tables share ranges (TableRanges).
   virtual Status Split(const runtime::Context& context, std::string_view key) = 0;
+  // Makes `key` the start of a range, until the allocator finds both sides idle. Only the performance depends on it.
+  virtual Status SplitWhileBusy(const runtime::Context&, std::string_view /*key*/) { return OkStatus(); }
   // Erases the data of spans nobody can address any more.
   virtual Status ClearSpan(const runtime::Context& context, const Span& span) = 0;
   virtual Timestamp Now() = 0;  // the node's HLC

@@ -44,6 +44,7 @@ class LoadedRows {
   KvBlock rows_;
   std::vector<uint32_t> key_hashes_;
   std::vector<uint32_t> key_rows_;
+  size_t taken_bytes_ = 0;  // of the last block, which the next will resemble
   std::string last_key_;
   bool ascending_ = true;  // strictly
 };

@@ -100,6 +100,9 @@ class Admission {
   const AdmissionSpec& spec() const { return spec_; }
   // Order of arrival; 0 before the first Sequence().
   uint64_t sequence() const { return sequence_; }
+  // T45: its plain reads pass the intents of these transactions.
+  std::span<const storage::PushedTxn> pushed() const { return pushed_; }
+  void AddPushed(storage::PushedTxn txn) { pushed_.push_back(std::move(txn)); }
 
  protected:
   ~Admission() = default;
@@ -119,6 +122,7 @@ class Admission {
   enum class Stage : uint8_t { kNew, kWaitsForLatch, kHoldsLatches, kWaitsForLock, kFinished };
 
   AdmissionSpec spec_;
+  std::vector<storage::PushedTxn> pushed_;
   uint64_t sequence_ = 0;
   Stage stage_ = Stage::kNew;
   bool passes_by_ = false;  // SKIP LOCKED: its only key is being locked right now, which it does not wait to see

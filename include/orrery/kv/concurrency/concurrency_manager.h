@@ -85,6 +85,8 @@ class ConcurrencyManager {
     return locks_.UnheardHolder(txn, key, strength);
   }
 
+  // If not, OnLockAcquired has no effect for the intents in this span.
+  bool TracksLocksIn(SpanRef span) const { return locks_.HasKeysIn(span); }
   // T33: whether `txn` has lost the lock that it took at `locked_at`, and another may have held the key since.
   bool WasLostToAnother(const TxnMeta& txn, std::string_view key, LockStrength strength, Timestamp locked_at) const {
     return granted_.MayInclude(key, strength, locked_at) && !locks_.IsHeldBy(txn, key);

@@ -58,6 +58,7 @@ class LockTable {
   // heard here. Null: none. Valid until the table changes.
   const TxnMeta* UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const;
   bool IsHeldBy(const TxnMeta& txn, std::string_view key) const;
+  bool HasKeysIn(SpanRef span) const;
   // Leaves all queues; keys it claimed go to the next.
   void Dequeue(Admission& request, Woken& woken);
 

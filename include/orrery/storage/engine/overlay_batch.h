@@ -36,6 +36,8 @@ class OverlayBatch final : public Reader {
     Note(cf, end);
   }
 
+  void ReserveFor(size_t bytes) { batch_.ReserveFor(bytes); }
+
   // Iterators see the writes made before they were made, not later ones.
   StatusOr<bool> GetInto(ColumnFamily cf, std::string_view key, std::string& value) const override;
   std::unique_ptr<Iterator> NewIterator(ColumnFamily cf, IteratorOptions options) const override;

@@ -53,6 +53,8 @@ class WriteBatch {
   // Adds the operations of `other` after ours.
   void Append(const WriteBatch& other);
   void Clear();
+  // About so many bytes will be added.
+  void ReserveFor(size_t bytes);
   // A promise of the writer, no part of the serialised form: each version put here (kMvcc) is the newest of its key
   // by then. So it is with the effects of commands: their evaluation has looked.
   void PromiseNewestVersions() { newest_versions_ = true; }
@@ -110,7 +112,6 @@ class WriteBatch {
 
  private:
   void AppendOp(OpKind kind, ColumnFamily cf, std::string_view key);
-  void ReserveFor(size_t bytes);
   size_t BeginValue(ColumnFamily cf, std::string_view key, size_t bytes_about);  // bytes left for its length
   void EndValue(size_t value, size_t room);
   static bool ReadOp(std::string_view& rest, Op& op);

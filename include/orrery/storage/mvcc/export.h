@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
 #include "orrery/storage/engine/engine.h"
+#include "orrery/storage/mvcc/txn_meta.h"
 
 namespace orrery::storage {
 
@@ -33,6 +35,7 @@ struct MvccExportOptions {
   Timestamp newest = Timestamp::Max();
   // If known: the only keys of the span that may have versions in the interval, in order.
   std::optional<std::vector<std::string>> keys = {};
+  std::span<const PushedTxn> pushed = {};  // as in MvccReadOptions
 };
 
 // `value` is absent for a deletion. Views live until the visitor returns.

@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -108,5 +109,20 @@ struct LockConflict {
     v(3, strength);
   }
 };
+
+// A transaction that was pushed while its intents stayed in place (T45).
+struct PushedTxn {
+  std::string id;
+  Timestamp to;  // its record allows no commit below this
+};
+
+// The lowest timestamp at which an intent of `holder` can commit.
+inline Timestamp EarliestCommit(const TxnMeta& holder, std::span<const PushedTxn> pushed) {
+  Timestamp earliest = holder.write_ts;
+  for (const PushedTxn& txn : pushed) {
+    if (txn.id == holder.id) earliest.Forward(txn.to);
+  }
+  return earliest;
+}
 
 }  // namespace orrery::storage

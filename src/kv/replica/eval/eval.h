@@ -68,6 +68,7 @@ struct RangeView {
   std::function<void(const Transaction& txn, RecordMark& mark)> remember;
   // SKIP LOCKED: what is known in memory to keep the request from locking the key.
   std::function<std::optional<LockWait>(std::string_view key, LockStrength strength)> would_wait_at;
+  std::function<bool(const Span& span)> tracks_locks_in;  // ConcurrencyManager::TracksLocksIn. Null: always
   uint64_t scan_bytes_max = 0;
   PlantedBug planted = PlantedBug::kNone;
   std::function<storage::MvccStats()> stats;
@@ -107,6 +108,7 @@ struct Evaluation {
   bool push_must_wait = false;
   std::optional<TxnRecord> left_staged;  // the pushee was left behind STAGING: to be evaluated again after that
   const std::vector<std::string>* seen_pending = nullptr;  // see MvccReadOptions
+  std::span<const storage::PushedTxn> pushed;              // the same
   Timestamp uncertainty_limit;                             // the same, of a batch without transaction
   Timestamp local_limit = Timestamp::Max();                // the same
   size_t new_rows = 0;            // put into the overlay as new versions, in key order

@@ -17,6 +17,7 @@ storage::MvccReadOptions Evaluation::ReadOptions() const {
   storage::MvccReadOptions options;
   options.txn = txn;
   options.seen_pending = seen_pending;
+  options.pushed = pushed;
   if (header.txn) options.ignored = &header.txn->ignored;
   options.uncertainty_limit = header.txn ? header.txn->uncertainty_limit : uncertainty_limit;
   options.local_limit = local_limit;
@@ -172,7 +173,7 @@ bool IsOnePhase(const BatchRequest& batch, std::vector<std::string_view>* beside
   for (size_t i = 0; i + 1 < batch.requests.size(); ++i) {
     const Request& request = batch.requests[i];
     if (const auto* insert = std::get_if<InsertManyRequest>(&request)) {
-      if (many) return false;
+      if (many || insert->is_changes) return false;
       many = insert;
     } else if (const auto* put = std::get_if<PutRequest>(&request)) {
       written.push_back(put->key);
@@ -260,7 +261,9 @@ std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& b
       if (resolve->span.is_point()) walk.Visit(resolve->span.start);
     }
     else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-      for (auto row = many->rows.Begin(); row.Next();) walk.Visit(row.key());
+      walk.Visit(many->span.start);
+      walk.Visit(many->span.end);
+      walk.count += many->rows.count();
     }
   }
   if (end) {

@@ -41,7 +41,8 @@ StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
       .versions = request.versions == ExportedVersions::kAll ? VersionsWanted::kAll : VersionsWanted::kNewest,
       .bytes_max = e.bytes_left,
       .versions_max = kVersionsPerRequestMax,
-      .newest = e.view.write_ts_max};
+      .newest = e.view.write_ts_max,
+      .pushed = e.pushed};
   if (e.view.recent_writes != nullptr && !request.from.IsZero() && options.newest > options.from)
     options.keys = e.view.recent_writes->Find(e.view.range->range, request.span, options.from, options.to);
   ExportResponse response;

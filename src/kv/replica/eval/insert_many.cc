@@ -1,5 +1,11 @@
+#include <algorithm>
+#include <span>
+#include <vector>
+
 #include "kv/replica/eval/eval.h"
+#include "orrery/kv/api/change_block.h"
 #include "orrery/storage/mvcc/backfill.h"
+#include "orrery/storage/mvcc/write_many.h"
 
 namespace orrery::kv::eval {
 
@@ -26,10 +32,65 @@ Status PutAll(Evaluation& e, const InsertManyRequest& request) {
   return OkStatus();
 }
 
+// An estimate that is rather too large, because memory that is never touched costs nothing.
+size_t BytesOfEffects(const Evaluation& e, const InsertManyRequest& request) {
+  constexpr size_t kVersionBytes = 32;
+  constexpr size_t kIntentBytes = 96;
+  const size_t key_bytes = std::min(request.span.end.size(), request.rows.bytes() / (request.rows.count() + 1));
+  const size_t of_intent = e.txn && !e.one_phase ? kIntentBytes + key_bytes + e.txn->anchor_key.size() : 0;
+  return std::min<size_t>(request.rows.bytes() + request.rows.count() * (kVersionBytes + of_intent), size_t{64} << 20);
+}
+
+bool TracksLocks(const Evaluation& e, const Span& span) {
+  return !e.view.tracks_locks_in || e.view.tracks_locks_in(span);
+}
+
+Status WriteChange(Evaluation& e, const storage::MvccManyWrite& write) {
+  const storage::MvccWriteOptions options = e.WriteOptions(write.strength);
+  ASSIGN_OR_RETURN(const auto result, write.value
+                                          ? storage::MvccPut(e.overlay, write.key, write.read_ts, *write.value, options)
+                                          : storage::MvccDelete(e.overlay, write.key, write.read_ts, options));
+  e.NoteWritten(result, write.key, write.strength);
+  return OkStatus();
+}
+
+// Keys are written in one pass up to the next that has a lock or a newer version. Where those are frequent, ever more
+// are written singly before the next attempt, which costs two iterators.
+Status WriteChanges(Evaluation& e, const InsertManyRequest& request) {
+  constexpr size_t kPayingRun = 16;
+  if (!e.txn || e.one_phase) return InvalidArgumentError("a block of changes leaves intents");
+  std::vector<storage::MvccManyWrite> writes;
+  writes.reserve(std::min<size_t>(request.rows.count(), request.rows.bytes()));
+  const Timestamp read_ts = e.written_over({});
+  for (auto pair = request.rows.Begin(); pair.Next();) {
+    if (!writes.empty() && pair.key() <= writes.back().key) break;
+    const BlockChange change = DecodeBlockChange(pair.value());
+    writes.push_back({pair.key(), change.value, read_ts, change.intent()});
+  }
+  if (writes.size() != request.rows.count()) return InvalidArgumentError("malformed block of changes");
+  const bool tracks_locks = TracksLocks(e, request.span);
+  size_t singles = 1;
+  for (std::span<const storage::MvccManyWrite> rest = writes; !rest.empty();) {
+    ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, rest, e.WriteOptions()));
+    for (const storage::MvccManyWrite& write : rest.first(tracks_locks ? done : 0))
+      e.local.acquired.push_back({std::string(write.key), write.strength, LockDurability::kReplicated});
+    singles = std::min(done < kPayingRun ? 2 * singles : 1, rest.size() - done);
+    for (const storage::MvccManyWrite& write : rest.subspan(done, singles)) RETURN_IF_ERROR(WriteChange(e, write));
+    rest = rest.subspan(done + singles);
+  }
+  e.write_ts.Forward(e.txn->write_ts);
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<Response> Evaluate(Evaluation& e, const InsertManyRequest& request) {
   RETURN_IF_ERROR(CheckInSpan(request));
+  e.overlay.ReserveFor(BytesOfEffects(e, request));
+  if (request.is_changes) {
+    RETURN_IF_ERROR(WriteChanges(e, request));
+    return Response(EmptyResponse{});
+  }
   if (!request.backfill_of.IsZero()) {
     if (request.backfill_of <= e.view.gc_threshold)
       return Status(Code::kOutOfRange, "72000", "snapshot too old: its versions were collected");
@@ -55,7 +116,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const InsertManyRequest& request) {
   e.write_ts.Forward(result->written_ts);
   if (!e.txn) return Response(EmptyResponse{});
   e.txn->write_ts.Forward(result->written_ts);
-  if (e.one_phase) return Response(EmptyResponse{});
+  if (e.one_phase || !TracksLocks(e, request.span)) return Response(EmptyResponse{});
   for (auto row = request.rows.Begin(); row.Next();) {
     e.local.acquired.push_back({std::string(row.key()), LockStrength::kIntent, LockDurability::kReplicated});
   }

@@ -51,7 +51,7 @@ class MergeOperator final : public RowOperator {
       if (in_.empty()) return writes_.Flush(state, updater_);
       status = MergeBatch(state);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      if (writes_.full()) RETURN_IF_ERROR(writes_.FlushRows(state, updater_, DeferredEntries::Which::kNonUnique));
+      if (writes_.full()) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
     }
   }
 

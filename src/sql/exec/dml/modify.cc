@@ -104,7 +104,6 @@ class ModifyOperator : public RowOperator {
       : writer_(table, rules, arbiters), node_(node), returning_(returning), input_(std::move(input), buffering) {}
 
   Status Open(ExecState& state) override {
-    writes_ = PendingWrites();
     const auto reads_table = [&](const PhysicalSubplan& subplan) { return Reads(*subplan.root, writer_.table()); };
     holds_writes_ = state.own_writes_up_to == 0 &&
                     std::any_of(state.plan.subplans.begin(), state.plan.subplans.end(), reads_table);
@@ -117,6 +116,9 @@ class ModifyOperator : public RowOperator {
     }
     is_root_ = &node_ == state.plan.root.get();
     changed_ = state.changed_rows && state.changed_rows->IsShared(writer_.table()) ? state.changed_rows : nullptr;
+    const bool defers_rows = node_.kind != PhysicalKind::kInsert && !holds_writes_ && !is_watched && RunsAlone() &&
+                             PendingWrites::MayDefer(state.env, writer_);
+    writes_ = PendingWrites({.rows = defers_rows, .unique_deletions = node_.kind == PhysicalKind::kDelete});
     returned_.clear();
     emitter_.Start();
     finished_ = false;
@@ -126,7 +128,11 @@ class ModifyOperator : public RowOperator {
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    if (!holds_writes_) return NextRows(state, out);
+    if (!holds_writes_) {
+      const Status status = NextRows(state, out);
+      RETURN_IF_ERROR(writes_.Await(*state.context, writer_.table()));
+      return status;
+    }
     while (!finished_) {
       RETURN_IF_ERROR(NextRows(state, out));
       finished_ = out.empty();
@@ -142,12 +148,11 @@ class ModifyOperator : public RowOperator {
  protected:
   virtual Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) = 0;
   Status SendWrites(ExecState& state) {
-    using enum DeferredEntries::Which;
     if (holds_writes_) return writes_.Hold(state);
-    // A portal may be left before all rows of RETURNING are read, and other parts of the statement may write the table.
-    if (!is_root_ || !returning_.empty() || changed_) return writes_.Flush(state, writer_);
-    return writes_.FlushRows(state, writer_, node_.kind == PhysicalKind::kDelete ? kAll : kNonUnique);
+    return RunsAlone() ? writes_.FlushRows(state, writer_) : writes_.Flush(state, writer_);
   }
+  // A portal may be left before all rows of RETURNING are read, and other parts of the statement may write the table.
+  bool RunsAlone() const { return is_root_ && returning_.empty() && !changed_; }
 
   // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
   bool IsChanged(std::string_view key) const { return changed_ && changed_->Has(key); }

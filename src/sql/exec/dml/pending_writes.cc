@@ -24,6 +24,14 @@ std::optional<std::string_view> KeyOfBlindWrite(const kv::Request& request) {
   return cput->key;
 }
 
+// Null unless it overwrites or deletes a row, without a condition or a move.
+const std::string* KeyOfPlainRow(const kv::Request& request) {
+  if (const auto* put = std::get_if<kv::PutRequest>(&request))
+    return !put->is_entry && put->departures.empty() && put->unless_marked == 0 ? &put->key : nullptr;
+  const auto* del = std::get_if<kv::DeleteRequest>(&request);
+  return del != nullptr && !del->is_entry && del->departures.empty() ? &del->key : nullptr;
+}
+
 struct NewPair {
   std::string_view key;
   std::string_view value;
@@ -110,35 +118,78 @@ Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const 
   return status;
 }
 
+// Moves the writes that may wait out of the batch. Once a batch has any other write, rows are not deferred any more.
+void PendingWrites::Collect(const Table& table) {
+  has_collected_ = true;
+  const std::string rows_end = ordered::PrefixEnd(table.key_prefix());
+  const auto key_of_entry = [&](const kv::Request& request) {
+    const auto* const put = std::get_if<kv::PutRequest>(&request);
+    const auto* const del = std::get_if<kv::DeleteRequest>(&request);
+    const auto* const unique = std::get_if<kv::ConditionalPutRequest>(&request);
+    if (put != nullptr) return put->is_entry && put->key >= rows_end ? &put->key : nullptr;
+    if (del != nullptr) return del->is_entry && del->key >= rows_end ? &del->key : nullptr;
+    const bool deletes = deferred_.unique_deletions && unique != nullptr && unique->deletes != 0;
+    return deletes && unique->key >= rows_end ? &unique->key : nullptr;
+  };
+  const auto may_wait = [&](const kv::Request& request) {
+    return KeyOfPlainRow(request) != nullptr || key_of_entry(request) != nullptr;
+  };
+  deferred_.rows = deferred_.rows && std::ranges::all_of(batch_.requests, may_wait);
+  std::erase_if(batch_.requests, [&](const kv::Request& request) {
+    const auto* const put = std::get_if<kv::PutRequest>(&request);
+    const kv::BlockChange change = put != nullptr ? kv::BlockChange{put->value, put->key_columns} : kv::BlockChange();
+    const std::string* const entry = key_of_entry(request);
+    if (entry != nullptr) entries_.Add(*entry, change);
+    else if (deferred_.rows) rows_.Add(*KeyOfPlainRow(request), change);
+    return entry != nullptr || deferred_.rows;
+  });
+}
+
+Status PendingWrites::SendRows(const runtime::Context& context, ExecEnv& env, const TableWriter& writer) {
+  RETURN_IF_ERROR(rows_.Start(context, env, writer.table()));
+  if (batch_.requests.empty()) return OkStatus();
+  RETURN_IF_ERROR(rows_.Await(context, writer.table()));
+  return Send(context, env, writer, batch_);
+}
+
+// Precondition: their rows have been sent.
+Status PendingWrites::SendEntries(const runtime::Context& context, ExecEnv& env, const Table& table) {
+  entries_.Sort();  // while the last rows are in flight
+  RETURN_IF_ERROR(rows_.Await(context, table));
+  const Status started = entries_.Start(context, env, table);
+  RETURN_IF_ERROR(entries_.Await(context, table));
+  RETURN_IF_ERROR(started);
+  return env.memory.Resize(charged_, 0);
+}
+
 Status PendingWrites::Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer) {
   for (kv::Batch& batch : held_) RETURN_IF_ERROR(Send(context, env, writer, batch));
   held_.clear();
   bytes_ = counted_ = 0;
-  kept_bytes_ = kept_ = 0;
-  if (deferred_.empty()) return Send(context, env, writer, batch_);
-  deferred_.Take(writer.table(), defers_, batch_, 0);
-  return deferred_.Send(context, env, writer.table(), [&] { return Send(context, env, writer, batch_); });
+  if (!has_collected_) return Send(context, env, writer, batch_);
+  Collect(writer.table());
+  RETURN_IF_ERROR(SendRows(context, env, writer));
+  return SendEntries(context, env, writer.table());
 }
 
-Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which) {
-  const bool is_large = !deferred_.empty() || batch_.requests.size() >= kSortedMin;
-  if (!is_large || state.env.hooks != nullptr || writer.table().descriptor.change || writer.family() != nullptr)
-    return Flush(state, writer);
-  bytes_ = std::exchange(kept_bytes_, 0);
-  counted_ = std::exchange(kept_, 0);
-  defers_ = which;
-  deferred_.Take(writer.table(), which, batch_, counted_);
-  // Without their entries the deleted rows may be a small batch, and each batch becomes a file.
-  Count();
-  if (which == DeferredEntries::Which::kAll && batch_.requests.size() < kRequestsMax * 3 / 2 && !full() &&
-      deferred_.uncharged_bytes() < 2 * kBytesMax) {
-    kept_ = counted_;
-    kept_bytes_ = bytes_;
-    return OkStatus();  // entries must not be written before their rows
-  }
+bool PendingWrites::MayDefer(const ExecEnv& env, const TableWriter& writer) {
+  return env.hooks == nullptr && !writer.table().descriptor.change && writer.family() == nullptr;
+}
+
+Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer) {
+  constexpr uint64_t kEntryBytesMax = uint64_t{64} << 20;
+  constexpr size_t kRowsMax = 32'000;
+  const bool is_large = has_collected_ || batch_.requests.size() >= kSortedMin;
+  if (!is_large || !MayDefer(state.env, writer)) return Flush(state, writer);
   bytes_ = counted_ = 0;
-  RETURN_IF_ERROR(Send(*state.context, state.env, writer, batch_));
-  return deferred_.SendIfFull(*state.context, state.env, writer.table());
+  Collect(writer.table());
+  MemoryAccount& memory = state.env.memory;
+  const bool entries_fit = entries_.bytes() < std::min(kEntryBytesMax, memory.free_bytes() / 4) &&
+                           memory.Resize(charged_, entries_.bytes()).ok();
+  if (entries_fit && deferred_.rows && rows_.count() < rows_max_ && rows_.bytes() < kBytesMax) return OkStatus();
+  rows_max_ = std::min(2 * rows_max_, kRowsMax);
+  RETURN_IF_ERROR(SendRows(*state.context, state.env, writer));
+  return entries_fit ? OkStatus() : SendEntries(*state.context, state.env, writer.table());
 }
 
 }  // namespace orrery::sql

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "sql/exec/dml/deferred_entries.h"
+#include "sql/exec/dml/sorted_writes.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/operator.h"
 
@@ -13,19 +13,32 @@ namespace orrery::sql {
 // Writes collected for one KV batch.
 class PendingWrites {
  public:
+  // What FlushRows may retain, in addition to the entries of indexes that are not unique.
+  struct Deferred {
+    bool rows = false;              // changed and deleted ones; Await must then follow an error
+    bool unique_deletions = false;  // correct if the statement inserts no unique keys
+  };
+  PendingWrites() = default;
+  explicit PendingWrites(Deferred deferred) : deferred_(deferred) {}
+
   // Whoever adds to it calls Count afterwards.
   kv::Batch& batch() { return batch_; }
   void Count() {
     for (; counted_ < batch_.requests.size(); ++counted_) bytes_ += BytesOf(batch_.requests[counted_]);
   }
   bool full() const {
-    return batch_.requests.size() >= (deferred_.empty() ? 1 : 2) * kRequestsMax || bytes_ >= kBytesMax;
+    const size_t requests_max = deferred_.rows ? kCollectedAtOnce : (entries_.empty() ? 1 : 2) * kRequestsMax;
+    return batch_.requests.size() >= requests_max || bytes_ >= kBytesMax;
   }
   Status Flush(ExecState& state, const TableWriter& writer) { return Flush(*state.context, state.env, writer); }
   Status Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);
   // Like Flush, but the index entries of a large statement may wait for a later one, which must follow. Until then the
   // statement must not reach the rows that it has changed through those indexes.
-  Status FlushRows(ExecState& state, const TableWriter& writer, DeferredEntries::Which which);
+  Status FlushRows(ExecState& state, const TableWriter& writer);
+  // Whether FlushRows ever differs from Flush.
+  static bool MayDefer(const ExecEnv& env, const TableWriter& writer);
+  // Waits for the rows that FlushRows has left in flight.
+  Status Await(const runtime::Context& context, const Table& table) { return rows_.Await(context, table); }
   // Keeps what Flush would send, as full batches.
   Status Hold(ExecState& state) {
     if (!full()) return OkStatus();
@@ -40,19 +53,25 @@ class PendingWrites {
   // Enough for a command that stores take in as a load (docs/design/bulk_load.md).
   static constexpr size_t kRequestsMax = 16384;
   static constexpr size_t kBytesMax = size_t{4} << 20;
+  static constexpr size_t kCollectedAtOnce = 1024;  // these requests stay in the CPU's cache
 
   static size_t BytesOf(const kv::Request& request);
   static void SortByKey(kv::Batch& batch);
   static Status Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch);
+  Status SendRows(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);
+  Status SendEntries(const runtime::Context& context, ExecEnv& env, const Table& table);
+  void Collect(const Table& table);
 
   std::vector<kv::Batch> held_;
   kv::Batch batch_;
-  DeferredEntries deferred_;
-  DeferredEntries::Which defers_ = DeferredEntries::Which::kNonUnique;
+  Deferred deferred_;
+  SortedWrites rows_{SortedWrites::Of::kRows};  // these precede batch_
+  SortedWrites entries_{SortedWrites::Of::kEntries};
+  size_t rows_max_ = 10'000;  // the first block is small, because nothing overlaps with it
+  uint64_t charged_ = 0;      // for entries_
+  bool has_collected_ = false;
   size_t bytes_ = 0;
   size_t counted_ = 0;  // requests of batch_ that are in bytes_
-  size_t kept_ = 0;     // leading requests of batch_ that FlushRows has left there
-  size_t kept_bytes_ = 0;
 };
 
 }  // namespace orrery::sql

@@ -1,0 +1,49 @@
+// SortedWrites collects unconditional writes from many batches of one statement, and sends them in key order as blocks
+// (docs/design/bulk_load.md). Of several writes to a key, the last counts. Not thread-safe.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/kv/api/change_block.h"
+#include "orrery/sql/exec/executor.h"
+
+namespace orrery::sql {
+
+class SortedWrites {
+ public:
+  // Rows are written a block at a time, because two statements that lock them out of order could deadlock. Index
+  // entries are protected by the locks of their rows, which must have been written.
+  enum class Of : uint8_t { kRows, kEntries };
+  explicit SortedWrites(Of of) : of_(of) {}
+
+  bool empty() const { return writes_.empty(); }
+  size_t count() const { return writes_.size(); }
+  uint64_t bytes() const { return bytes_.size() + writes_.size() * sizeof(Write); }
+
+  void Add(std::string_view key, const kv::BlockChange& change);
+  void Sort();
+  // Sends all that was added. The last blocks may still be in flight, so Await must follow even after an error.
+  Status Start(const runtime::Context& context, ExecEnv& env, const Table& table);
+  Status Await(const runtime::Context& context, const Table& table);
+
+ private:
+  struct Write {
+    __uint128_t head;  // the key's first bytes, which decide most comparisons
+    size_t offset;     // in bytes_, of the key and then the change
+    uint32_t key_bytes;
+    uint32_t change_bytes;
+  };
+  std::string_view KeyOf(const Write& write) const { return {bytes_.data() + write.offset, write.key_bytes}; }
+  KvBlock TakeBlock(std::span<const Write>& rest) const;
+  Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block);
+
+  Of of_;
+  std::string bytes_;
+  std::vector<Write> writes_;
+  kv::BlockPipeline* pipeline_ = nullptr;  // until Await
+};
+
+}  // namespace orrery::sql
