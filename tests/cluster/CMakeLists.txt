@@ -60,6 +60,7 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(led_together 360 led_together)
   # Leases move by requests and commits a second, which other tests must not take from it.
   set_tests_properties(cluster_led_together PROPERTIES RUN_SERIAL ON LABELS "cluster;full")
+  cluster_test(append_stripes 120 append_stripes)
   cluster_test(copy_load 240 copy_load)
   cluster_test(fault_suite 240 fault_suite --nodes 3 --faults kill-all,pause,isolate,full-disk,schema-change)
   # With the pools of a large machine, whatever this one has.

@@ -137,6 +137,10 @@ class KvClientImpl : public KvClient, public Database {
     if (options_.table_ranges == TableRanges::kShared) return OkStatus();
     return SendAlone(context, AdminSplitRequest{.split_key = std::string(key)});
   }
+  Status SplitWhileBusy(const runtime::Context& context, std::string_view key) override {
+    if (version_ && !version_->IsActive(Feature::kSpanWork)) return UnavailableError("a node runs an older release");
+    return SendAlone(context, AdminSplitRequest{.split_key = std::string(key), .is_mergeable = true});
+  }
   Status ClearSpan(const runtime::Context& context, const Span& span) override {
     return SendAlone(context, ClearRangeRequest{.span = span});
   }

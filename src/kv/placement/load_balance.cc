@@ -148,11 +148,14 @@ class LoadPass {
     return splits;
   }
 
-  // Splits a range only if one half would then be worth moving.
+  // Splits a range only if one half would then be worth moving. The others of its group must have no steady middle, as
+  // stripes of appends, which follow the halves. If they do not follow, the group has two middles and stays as it is.
   void MaybeHalve(const RangeGroup& group) {
-    const AllocatorRange& range = *group.ranges[0];
-    if (group.ranges.size() > 1 || range.middle.empty() || group.requests < kHalvedRequestsMin || !MaySplit(range))
-      return;
+    const auto requests_of = [](const AllocatorRange* one) { return one->rates.TotalRequests(); };
+    const AllocatorRange& range = *std::ranges::max(group.ranges, {}, requests_of);
+    const auto has_middle = [](const AllocatorRange* one) { return !one->middle.empty(); };
+    if (std::ranges::count_if(group.ranges, has_middle) > 1 || 2 * requests_of(&range) < group.requests) return;
+    if (range.middle.empty() || group.requests < kHalvedRequestsMin || !MaySplit(range)) return;
     const std::optional<Choice> half = Choose(group, 0.5);
     if (!half || half->worth <= 4 * kGainMin * mean_ || half->voters[0] == range.voters[0]) return;
     allocation_.Add({range.range, MoveReason::kLoad, range.voters, range.voters, {range.middle}});

@@ -167,7 +167,8 @@ BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPt
   const Request& only = request.requests.front();
   Status status;
   if (const auto* split = std::get_if<AdminSplitRequest>(&only)) {
-    status = AdminSplit(context, replica, split->split_key, Boundary::kPinned);
+    const Boundary boundary = split->is_mergeable ? Boundary::kMergeable : Boundary::kPinned;
+    status = AdminSplit(context, replica, split->split_key, boundary);
   } else if (const auto* move = std::get_if<AdminTransferLeaseRequest>(&only)) {
     status = AdminTransferLease(context, replica, move->target,
                                 move->for_company != 0 ? LeaseMove::kPutOff : LeaseMove::kRequired);

@@ -89,14 +89,13 @@ std::vector<Notification> CancelSlot::TakeNotifications() {
 }
 
 int64_t SharedSessions::NextRowId(runtime::Clock& clock) {
-  constexpr int kNodeBits = 15;
   int64_t now = clock.WallNowNs() / 10'000;
   int64_t last = last_row_id.load(std::memory_order_relaxed);
   int64_t next = 0;
   do {
     next = std::max(now, last + 1);
   } while (!last_row_id.compare_exchange_weak(last, next));
-  return int64_t(uint64_t(next) << kNodeBits | (services.node.value() & ((1u << kNodeBits) - 1)));
+  return int64_t(uint64_t(next) << kRowIdNodeBits | (services.node.value() & ((1u << kRowIdNodeBits) - 1)));
 }
 
 std::vector<ActivityRow> SharedSessions::Activity() {

@@ -12,6 +12,7 @@
 #include "orrery/sql/session/session_manager.h"
 #include "sql/session/deadlock_watch.h"
 #include "sql/session/notification_hub.h"
+#include "sql/session/runner/append_stripes.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/stats/activity.h"
 #include "sql/session/stats/statement_metrics.h"
@@ -84,6 +85,7 @@ struct SharedSessions {
   OutcomeLog outcomes{services, limits.planted};
   const Timestamp started;  // when the node did
   std::atomic<int64_t> last_row_id{0};
+  AppendStripes stripes{services.database, services.node_count};
   runtime::Mutex mutex{"sessions"};
   std::map<int32_t, std::shared_ptr<CancelSlot>> slots ABSL_GUARDED_BY(mutex);
   int32_t next_counter ABSL_GUARDED_BY(mutex) = 0;

@@ -83,6 +83,13 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   Status outcome = RunWithTriggers(compiled, env, [&] {
     if (PlanOf(*compiled.plan).direct) {
       state_.recorder.NotePlan(compiled, compiled.plan);
+      const PhysicalNode& root = *PlanOf(*compiled.plan).root;
+      if (root.kind == PhysicalKind::kPointInsert && transaction_.txn) {
+        env.next_row_id = [this, &table = *root.As<PhysicalPointInsert>().table] {
+          const int64_t id = state_.shared.NextRowId(state_.runtime.clock());
+          return state_.shared.stripes.Place(state_.context, {table, *transaction_.txn, this, id});
+        };
+      }
       const LastWrite last =
           commit == Commit::kWithStatement && txn != nullptr && is_plain ? LastWrite::kCommit : LastWrite::kLeaveOpen;
       return RunDirect(state_.context, *compiled.plan, env, last, sink, result);
