@@ -8,6 +8,7 @@
 
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/mvcc/keys.h"
+#include "orrery/storage/mvcc/live_rows.h"
 
 namespace orrery::kv {
 namespace {
@@ -85,10 +86,9 @@ class WatchedImage final : public SpanImage {
     const auto versions = engine_.NewIterator(storage::ColumnFamily::kMvcc, bounds);
     KeyPrefixes unsettled;
     std::string prefix;
-    std::string key;
     locks->SeekToFirst();
     versions->SeekToFirst();
-    for (keys_ = 0; versions->Valid(); ++keys_) {
+    for (keys_ = 0; versions->Valid();) {
       std::string_view found;
       Timestamp version_ts;
       if (!storage::SplitVersionKey(versions->key(), found, version_ts)) return MalformedVersion();
@@ -101,13 +101,15 @@ class WatchedImage final : public SpanImage {
       if (version_ts > ts || (locks->Valid() && locks->key().starts_with(prefix))) {
         unsettled.push_back(prefix);
       } else {
-        storage::VersionValue version;
-        RETURN_IF_ERROR(storage::DecodeVersionValue(versions->key(), versions->value(), version));
-        RETURN_IF_ERROR(DecodePrefix(prefix, key));
-        if (!version.tombstone) rows.Append(key, version.payload);
-        newest_.Forward(version_ts);
+        const storage::LiveRowLimits rest{ts, limits.rows - keys_, limits.bytes - rows.bytes(),
+                                          locks->Valid() ? locks->key() : std::string_view()};
+        ASSIGN_OR_RETURN(const storage::LiveRowCounts copied, storage::CopyLiveRows(*versions, rest, rows));
+        newest_.Forward(std::max(version_ts, copied.newest));
+        keys_ += copied.rows;
+        if (copied.rows > 0) continue;  // or else the key is deleted
       }
-      SkipVersions(*versions, prefix);
+      storage::SkipVersions(*versions, prefix);
+      ++keys_;
     }
     RETURN_IF_ERROR(locks->status());
     RETURN_IF_ERROR(versions->status());
@@ -216,15 +218,6 @@ class WatchedImage final : public SpanImage {
     }
     if (!conflicts.empty()) return storage::LockConflictStatus(std::move(conflicts));
     return std::optional(std::move(out));
-  }
-
-  static void SkipVersions(storage::Iterator& versions, const std::string& prefix) {
-    constexpr int kStepsBeforeSeek = 8;
-    for (int steps = 0; steps < kStepsBeforeSeek; ++steps) {
-      versions.Next();
-      if (!versions.Valid() || !versions.key().starts_with(prefix)) return;
-    }
-    versions.Seek(prefix + std::string(storage::kVersionSuffixBytes + 1, '\xff'));
   }
 
   const storage::Reader& engine_;

@@ -4,6 +4,7 @@
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
 #include "orrery/storage/engine/newest_entries.h"
+#include "orrery/storage/mvcc/live_rows.h"
 #include "storage/mvcc/deleted_walk.h"
 #include "storage/mvcc/internal.h"
 
@@ -26,6 +27,9 @@ constexpr size_t kLearntMax = 1024;
 // Keys behind its limit that a scan learns too, if it has run out of what was known: the head of a queue moves on by a
 // key a scan, and each of them would else go to the store for that one.
 constexpr size_t kLearntAhead = 64;
+
+// A scan that may return more rows reads a chunk for a report. It would drive hot data out of the caches.
+constexpr uint64_t kCachedPageRowsMax = 8192;
 
 // Walks the keys of a span in either direction and emits what is visible. One key at a time: its locks decide
 // how to look at it, then its versions are walked from the newest that matters.
@@ -183,9 +187,10 @@ class Scanner final : private NewestEntries::Visitor {
   StatusOr<std::string> LearnGap(std::string_view lower, std::string_view upper) {
     const bool follows_known = !result_.rows.empty();
     const uint64_t ticket = newest_->BeginLearning(lower, upper);
-    learns_ = !full_;
+    const bool once = options_.rows_max > kCachedPageRowsMax;
+    learns_ = !full_ && !once;
     learnt_.Clear();
-    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {std::string(lower), std::string(upper)});
+    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {std::string(lower), std::string(upper), once});
     versions_->SeekToFirst();
     Status status = VisitUnlockedKeys();
     if (status.ok()) status = versions_->status();
@@ -214,7 +219,20 @@ class Scanner final : private NewestEntries::Visitor {
   }
 
   Status VisitUnlockedKeys() {
-    while (versions_->Valid() && !full_ && !HasPassedMany()) RETURN_IF_ERROR(VisitUnlockedKey());
+    while (versions_->Valid() && !full_ && !HasPassedMany()) {
+      const uint64_t rows = result_.rows.count();
+      RETURN_IF_ERROR(VisitUnlockedKey());
+      if (!learns_ && !full_ && result_.rows.count() > rows) RETURN_IF_ERROR(EmitLiveRows());
+    }
+    return OkStatus();
+  }
+
+  Status EmitLiveRows() {
+    const LiveRowLimits rest{ts_, options_.rows_max == 0 ? UINT64_MAX : options_.rows_max - result_.rows.count(),
+                             options_.bytes_max == 0 ? UINT64_MAX : options_.bytes_max - emitted_bytes_};
+    ASSIGN_OR_RETURN(const LiveRowCounts copied, CopyLiveRows(*versions_, rest, result_.rows));
+    emitted_bytes_ += copied.bytes;
+    full_ = copied.rows >= rest.rows || copied.bytes >= rest.bytes;
     return OkStatus();
   }
 
