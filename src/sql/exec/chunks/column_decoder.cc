@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "orrery/base/ordered_encoding.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/dml/values_apart.h"
@@ -33,6 +34,17 @@ struct TupleField {
 using GroupFields = std::array<TupleField, kGroupRows>;
 
 [[gnu::always_inline]] inline bool TakeTupleVarint(std::string_view& in, uint64_t& value) {
+  // Lengths vary from row to row, so the usual ones are found without a branch.
+  if (uint32_t word = 0; in.size() >= sizeof word) {
+    std::memcpy(&word, in.data(), sizeof word);
+    if (const uint32_t ends = ~word & 0x80808080; ends != 0) {
+      word &= ends ^ (ends - 1);
+      value = (word & 0x7F) | (word >> 1 & 0x3F80) | (word >> 2 & 0x1FC000) | (word >> 3 & 0xFE00000);
+      const size_t size = size_t(std::countr_zero(ends)) / 8 + 1;
+      in = {in.data() + size, in.size() - size};
+      return true;
+    }
+  }
   value = 0;
   for (size_t i = 0; i < std::min<size_t>(in.size(), 10); ++i) {
     value |= uint64_t(in[i] & 0x7F) << (7 * i);
@@ -60,6 +72,67 @@ using GroupFields = std::array<TupleField, kGroupRows>;
   if (out.number > in.size()) return false;
   out.bytes = in.data();
   in = {in.data() + out.number, in.size() - out.number};
+  return true;
+}
+
+// The same for each row. Most have the first row's wire type, and strings of less than 128 bytes.
+bool TakeTupleFields(std::span<std::string_view> rests, unsigned delta, TupleField* out) {
+  const char head = rests[0][0];
+  const auto wire = TupleWire(head & 7);
+  const bool has_length = wire == TupleWire::kBytes || wire == TupleWire::kNumeric;
+  for (std::string_view& rest : rests) {
+    std::string_view in = rest;
+    TupleField field{0, nullptr, wire};
+    const bool is_usual = in.size() >= 2 && in[0] == head;
+    if (is_usual && wire == TupleWire::kVarint) {
+      in = {in.data() + 1, in.size() - 1};
+      if (!TakeTupleVarint(in, field.number)) return false;
+    } else if (is_usual && has_length && uint8_t(in[1]) <= std::min<size_t>(0x7F, in.size() - 2)) {
+      field = {uint8_t(in[1]), in.data() + 2, wire};
+      in = {field.bytes + field.number, in.size() - 2 - field.number};
+    } else if (!TakeTupleField(in, delta, field)) {
+      return false;
+    }
+    rest = in;
+    *out++ = field;
+  }
+  return true;
+}
+
+// Takes an ascending integer or NULL off each key. False if one is malformed.
+bool TakeKeyFields(std::span<std::string_view> rests, TupleField* out) {
+  for (std::string_view& rest : rests) {
+    if (rest.empty()) return false;
+    const auto marker = uint8_t(rest[0]);
+    rest.remove_prefix(1);
+    int64_t value = 0;
+    const bool is_null = marker == ordered::kNullMarker;
+    if (!is_null && (marker != ordered::kNotNullMarker || !ordered::ReadInt(rest, value))) return false;
+    *out++ = {wire::ZigZag(value), nullptr, is_null ? TupleWire::kNull : TupleWire::kVarint};
+  }
+  return true;
+}
+
+// False, and nothing is appended, unless all values suit the vector's form and scale.
+bool TryAppendWords(std::span<const TupleField> fields, Vector& to) {
+  if (to.form != Form::kInt && to.form != Form::kDecimal) return false;
+  const size_t before = to.words.size();
+  to.words.resize(before + fields.size());
+  int64_t* word = to.words.data() + before;
+  bool has_nulls = false;
+  for (const TupleField& field : fields) {
+    unsigned scale = 0;
+    has_nulls |= field.wire == TupleWire::kNull;
+    if (field.wire != TupleWire::kNumeric) {
+      *word++ = wire::UnZigZag(field.number);
+    } else if (!ReadDecimal({field.bytes, field.number}, *word++, scale) || scale != to.scale) {
+      to.words.resize(before);
+      return false;
+    }
+  }
+  if (has_nulls || !to.tags.empty()) to.tags.resize(to.words.size());
+  for (size_t i = 0; has_nulls && i < fields.size(); ++i)
+    to.tags[before + i] = fields[i].wire == TupleWire::kNull ? kNullTag : 0;
   return true;
 }
 
@@ -105,6 +178,9 @@ class GroupDecoder {
   GroupDecoder(const Table& table, uint32_t index, std::span<const uint32_t> ordinals, size_t rows)
       : table_(table), index_(index), columns_(ordinals.size()) {
     const std::vector<Table::KeyPart> key = KeyPartsOf(table, index);
+    const auto integers_end = std::ranges::find_if_not(key, [](const Table::KeyPart& part) {
+      return IsIntegerType(part.type) && part.direction == ordered::Direction::kAscending;
+    });
     for (size_t slot = 0; slot < ordinals.size(); ++slot) {
       columns_[slot].words.reserve(rows);
       const ColumnDescriptor& column = table.columns()[ordinals[slot]];
@@ -112,7 +188,11 @@ class GroupDecoder {
       const bool is_direct = wire != TupleWire::kNull && EntriesHave(table, index, ordinals[slot]) &&
                              std::ranges::count(key, ordinals[slot], &Table::KeyPart::ordinal) == 0;
       if (is_direct) direct_.push_back({column.id, wire, slot});
-      if (!is_direct) others_.Add(slot, ordinals[slot]);
+      const auto part = std::ranges::find(key, ordinals[slot], &Table::KeyPart::ordinal);
+      const bool is_in_key = part < integers_end && EntriesHave(table, index, ordinals[slot]);
+      if (is_in_key) in_key_.push_back({uint32_t(part - key.begin()), TupleWire::kVarint, slot});
+      if (is_in_key) key_fields_.resize(std::max<size_t>(key_fields_.size(), in_key_.back().id + 1));
+      if (!is_direct && !is_in_key) others_.Add(slot, ordinals[slot]);
       all_.Add(slot, ordinals[slot]);
     }
     std::ranges::sort(direct_, {}, &Direct::id);
@@ -120,7 +200,9 @@ class GroupDecoder {
   }
 
   Status Add(std::span<const std::string_view> keys, std::span<const std::string_view> values) {
-    const bool is_uniform = !direct_.empty() && FindFields(values);
+    const bool is_uniform = (direct_.empty() || FindFields(values)) && (in_key_.empty() || FindKeyFields(keys));
+    for (Direct& column : in_key_)
+      if (is_uniform) AppendFields(column, std::span(key_fields_[column.id]).first(keys.size()));
     for (size_t i = 0; i < direct_.size(); ++i) {
       if (is_uniform) {
         AppendFields(direct_[i], std::span(fields_[i]).first(values.size()));
@@ -153,6 +235,15 @@ class GroupDecoder {
     }
   };
 
+  bool FindKeyFields(std::span<const std::string_view> keys) {
+    const size_t offset = ColumnsOffset(table_.indexes[index_]);
+    std::array<std::string_view, kGroupRows> rests;
+    for (size_t row = 0; row < keys.size(); ++row) rests[row] = keys[row].substr(std::min(offset, keys[row].size()));
+    return std::ranges::all_of(key_fields_, [&](GroupFields& fields) {
+      return TakeKeyFields(std::span(rests).first(keys.size()), fields.data());
+    });
+  }
+
   bool FindFields(std::span<const std::string_view> values) {
     std::array<std::string_view, kGroupRows> rests;
     for (size_t row = 0; row < values.size(); ++row) {
@@ -165,8 +256,7 @@ class GroupDecoder {
       if (delta == 0 || delta >= 16 || (id += delta) > direct_[next].id) return false;
       const bool is_wanted = id == direct_[next].id;
       GroupFields& fields = fields_[is_wanted ? next : direct_.size()];
-      for (size_t row = 0; row < values.size(); ++row)
-        if (!TakeTupleField(rests[row], delta, fields[row])) return false;
+      if (!TakeTupleFields(std::span(rests).first(values.size()), delta, fields.data())) return false;
       if (!is_wanted) continue;
       const auto is_expected = [wire = direct_[next++].wire](const TupleField& field) {
         return field.wire == TupleWire::kNull ||
@@ -179,6 +269,7 @@ class GroupDecoder {
 
   void AppendFields(Direct& column, std::span<const TupleField> fields) {
     Vector& to = columns_[column.slot];
+    if (TryAppendWords(fields, to)) return;
     for (const TupleField& field : fields) {
       if (field.wire == TupleWire::kVarint) {
         to.Append(Datum::Int(wire::UnZigZag(field.number)));
@@ -216,8 +307,10 @@ class GroupDecoder {
   const Table& table_;
   const uint32_t index_;
   std::vector<Vector> columns_;
-  std::vector<Direct> direct_;       // by id
-  std::vector<GroupFields> fields_;  // of these, and last of the columns that are skipped
+  std::vector<Direct> direct_;           // by id
+  std::vector<GroupFields> fields_;      // of these, and last of the columns that are skipped
+  std::vector<Direct> in_key_;           // among its leading integers; their ids are their positions
+  std::vector<GroupFields> key_fields_;  // by position
   General others_;
   General all_;
 };

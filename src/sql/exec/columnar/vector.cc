@@ -21,29 +21,6 @@ constexpr auto kPowersOfTen = [] {
 // Packed numerics (docs/formats/rows.md): sign and display scale, weight, base-10000 digits; 16 bits each.
 constexpr uint16_t kNegativeBit = 1 << 14;
 
-bool ReadDecimal(std::string_view packed, int64_t& value, unsigned& scale) {
-  const auto field = [&](size_t i) {
-    uint16_t bits = 0;
-    std::memcpy(&bits, packed.data() + 2 * i, 2);
-    return bits;
-  };
-  scale = field(0) & ~unsigned{kNegativeBit};
-  value = 0;
-  if (scale > kDecimalScaleMax) return false;
-  for (size_t i = 2; i < packed.size() / 2; ++i) {
-    const int exponent = 4 * (int16_t(field(1)) + 2 - int(i)) + int(scale);
-    if (exponent < -3 || exponent > 14) return false;
-    // Constant divisors are much faster.
-    const uint32_t digit = field(i);
-    value += exponent >= 0    ? digit * kPowersOfTen[size_t(exponent)]
-             : exponent == -1 ? digit / 10
-             : exponent == -2 ? digit / 100
-                              : digit / 1000;
-  }
-  if ((field(0) & kNegativeBit) != 0) value = -value;
-  return true;
-}
-
 bool TryAppendDecimal(Vector& to, const Datum& numeric) {
   int64_t value = 0;
   unsigned scale = 0;
@@ -88,6 +65,29 @@ void EncodeByDictionary(Vector& vector) {
 }
 
 }  // namespace
+
+bool ReadDecimal(std::string_view packed, int64_t& value, unsigned& scale) {
+  const auto field = [&](size_t i) {
+    uint16_t bits = 0;
+    std::memcpy(&bits, packed.data() + 2 * i, 2);
+    return bits;
+  };
+  scale = field(0) & ~unsigned{kNegativeBit};
+  value = 0;
+  if (scale > kDecimalScaleMax) return false;
+  for (size_t i = 2; i < packed.size() / 2; ++i) {
+    const int exponent = 4 * (int16_t(field(1)) + 2 - int(i)) + int(scale);
+    if (exponent < -3 || exponent > 14) return false;
+    // Constant divisors are much faster.
+    const uint32_t digit = field(i);
+    value += exponent >= 0    ? digit * kPowersOfTen[size_t(exponent)]
+             : exponent == -1 ? digit / 10
+             : exponent == -2 ? digit / 100
+                              : digit / 1000;
+  }
+  if ((field(0) & kNegativeBit) != 0) value = -value;
+  return true;
+}
 
 Datum DecimalDatum(__int128 value, unsigned scale, unsigned display_scale) {
   std::array<uint16_t, 14> fields{};
@@ -218,9 +218,13 @@ VectorPtr Pack(Vector vector) {
   const uint64_t range = uint64_t(vector.bounds.second) - uint64_t(vector.bounds.first);
   vector.width = uint8_t(std::bit_ceil((unsigned(std::bit_width(range)) + 7) / 8));
   vector.offsets.resize(vector.size() * vector.width + 8);
-  for (size_t i = 0; i < vector.size(); ++i) {
-    const uint64_t offset = vector.IsNull(i) ? 0 : uint64_t(vector.words[i]) - uint64_t(vector.bounds.first);
-    std::memcpy(&vector.offsets[i * vector.width], &offset, 8);
+  for (size_t i = 0; i < vector.tags.size(); ++i)
+    if (vector.tags[i] == kNullTag) vector.words[i] = vector.bounds.first;
+  const auto base = uint64_t(vector.bounds.first);
+  const size_t width = vector.width;
+  for (uint8_t* to = vector.offsets.data(); const int64_t word : vector.words) {
+    const uint64_t offset = uint64_t(word) - base;
+    std::memcpy(std::exchange(to, to + width), &offset, 8);
   }
   vector.words = Buffer<int64_t>();
   return Share(std::move(vector));

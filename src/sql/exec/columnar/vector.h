@@ -93,6 +93,8 @@ VectorPtr Pack(Vector vector);
 VectorPtr Rescaled(const Vector& decimals, unsigned scale);
 // Of the words that are not NULL; reversed if there are none.
 std::pair<int64_t, int64_t> BoundsOf(const Vector& vector);
+// A packed numeric as a word at its display scale. False if it does not fit.
+bool ReadDecimal(std::string_view packed, int64_t& value, unsigned& scale);
 Datum DecimalDatum(__int128 value, unsigned scale, unsigned display_scale);
 
 // Work on equal rows needs to be done only once.
