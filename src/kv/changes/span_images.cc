@@ -83,7 +83,7 @@ class WatchedImage final : public SpanImage {
   Status Copy(Timestamp ts, ImageSource::Limits limits, KvBlock& rows) {
     const storage::IteratorOptions bounds{.lower = watch_.lower, .upper = watch_.upper, .once = true};
     const auto locks = engine_.NewIterator(storage::ColumnFamily::kLock, bounds);
-    const auto versions = engine_.NewIterator(storage::ColumnFamily::kMvcc, bounds);
+    const auto versions = storage::BulkIteratorOf(engine_, bounds);
     KeyPrefixes unsettled;
     std::string prefix;
     locks->SeekToFirst();

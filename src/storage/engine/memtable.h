@@ -13,6 +13,7 @@
 namespace orrery::storage {
 
 // DB::GetApproximateMemTableStats counts no more entries of a memtable than these: enough to say that it are many.
+// Lower counts are exact, which bulk/bulk_views.cc relies on.
 inline constexpr uint64_t kEntriesCountedMax = 2000;
 
 // `durable` hears of each entry, and outlives the memtables.

@@ -12,6 +12,7 @@
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/serial_work.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/size_estimates.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
@@ -19,6 +20,7 @@
 #include "rocksdb/table.h"
 #include "rocksdb/write_batch.h"
 #include "storage/engine/announced_reads.h"
+#include "storage/engine/bulk/bulk_views.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
 #include "storage/engine/durable_call.h"
@@ -275,7 +277,7 @@ class RocksSnapshot final : public EngineSnapshot {
   const rocksdb::Snapshot* snapshot_;
 };
 
-class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeEstimates {
+class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeEstimates, public BulkWalks {
  public:
   RocksDbEngineImpl(rocksdb::Env& env, std::string path, const StoreOptions& options)
       : path_(std::move(path)),
@@ -292,6 +294,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     db_options.statistics = NewLsmCounters();
     disk_room_.emplace(*env_, path_, options, db_options);
     db_options.listeners.push_back(std::make_shared<StoreListener>(health_, seekers_));
+    db_options.listeners.push_back(bulk_);
     const auto cache = cache_ =
         rocksdb::NewLRUCache(options.block_cache_bytes, CacheShardBits(options.block_cache_bytes));
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
@@ -381,10 +384,12 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
           break;
       }
     });
+    for (const auto& [begin, end] : erased) bulk_->BeginErasure(begin, end);
     const DurableCall::Scope told(durable_, sync == SyncMode::kSync ? batch.when_durable() : nullptr);
     log_priority_->BeginWrite();
     const rocksdb::Status written = Put(rocks, sync);
     log_priority_->EndWrite();
+    for (size_t i = 0; i < erased.size(); ++i) bulk_->EndErasure(*db_);
     if (deletes_range) seekers_->Clear();
     for (const auto& [begin, end] : erased) erased_.Add(begin, end);
     for (const std::string_view key : deleted) tombstones_.AddSample(key);
@@ -515,6 +520,11 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   std::unique_ptr<Iterator> NewIteratorOver(IteratorOptions options, const SuffixBounds& suffixes) const override {
     return std::make_unique<RocksIterator>(*db_, Family(ColumnFamily::kMvcc), nullptr, std::move(options), suffixes);
+  }
+
+  std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override {
+    const auto general = [&](const rocksdb::Snapshot* at) { return IteratorAt(at, ColumnFamily::kMvcc, options); };
+    return bulk_->NewIterator(*db_, Family(ColumnFamily::kMvcc), options, general);
   }
 
   uint64_t EstimateBytes(std::string_view lower, std::string_view upper) const override {
@@ -724,6 +734,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   DurableCall durable_;
   runtime::SerialStage writes_{"engine writes"};
   const std::shared_ptr<SeekerPool> seekers_ = std::make_shared<SeekerPool>();
+  const std::shared_ptr<BulkViews> bulk_ = std::make_shared<BulkViews>();
   std::atomic<uint64_t> next_load_{1};
   KeyIndex locks_;
   KeyIndex records_;  // of kState: transaction records, mostly, which nearly every commit looks for in vain

@@ -3,6 +3,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/live_rows.h"
 #include "storage/mvcc/deleted_walk.h"
@@ -99,6 +100,11 @@ class Scanner final : private NewestEntries::Visitor {
       }
       const std::string& to = deleted ? deleted->begin : bounds_.upper;
       if (at >= to) break;
+      if (options_.rows_max > kCachedPageRowsMax && !full_) {
+        ASSIGN_OR_RETURN(at, ScanInBulk(at, to));
+        if (result_.resume) break;
+        continue;
+      }
       NewestEntries::Walked walked = newest_->Walk(at, to, *this);
       RETURN_IF_ERROR(visited_);
       if (walked.stop == Stop::kEnd) {
@@ -187,10 +193,9 @@ class Scanner final : private NewestEntries::Visitor {
   StatusOr<std::string> LearnGap(std::string_view lower, std::string_view upper) {
     const bool follows_known = !result_.rows.empty();
     const uint64_t ticket = newest_->BeginLearning(lower, upper);
-    const bool once = options_.rows_max > kCachedPageRowsMax;
-    learns_ = !full_ && !once;
+    learns_ = !full_;
     learnt_.Clear();
-    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {std::string(lower), std::string(upper), once});
+    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {std::string(lower), std::string(upper)});
     versions_->SeekToFirst();
     Status status = VisitUnlockedKeys();
     if (status.ok()) status = versions_->status();
@@ -204,6 +209,18 @@ class Scanner final : private NewestEntries::Visitor {
     learns_ = false;
     RETURN_IF_ERROR(status);
     return std::string(known_to);
+  }
+
+  // As LearnGap, without the caches. A bulk iterator is slow to start, so a scan that is interrupted gets only one.
+  StatusOr<std::string> ScanInBulk(const std::string& lower, const std::string& upper) {
+    const IteratorOptions bounds{lower, upper, /*once=*/true};
+    versions_ = versions_ ? reader_.NewIterator(ColumnFamily::kMvcc, bounds) : BulkIteratorOf(reader_, bounds);
+    versions_->SeekToFirst();
+    RETURN_IF_ERROR(VisitUnlockedKeys());
+    RETURN_IF_ERROR(versions_->status());
+    if (!versions_->Valid()) return upper;
+    if (full_) RETURN_IF_ERROR(SetResume());
+    return std::string(versions_->key().substr(0, versions_->key().size() - kVersionSuffixBytes));
   }
 
   Status LearnAhead() {

@@ -18,6 +18,7 @@
 #include <span>
 #include <string>
 
+#include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/engine.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/engine/size_estimates.h"
@@ -43,7 +44,7 @@ class KeyGroups;
 class MvccOps;
 class ScanCache;
 
-class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
+class CachedEngine : public Engine, public NewestEntries, public SuffixWalks, public BulkWalks {
  public:
   // `base` must outlive it. An entry larger than an eighth of a shard's part of `bytes_max` is not kept. What was
   // scanned takes `scan_bytes_max` more.
@@ -69,6 +70,9 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks {
   }
   std::unique_ptr<Iterator> NewIteratorOver(IteratorOptions options, const SuffixBounds& suffixes) const override {
     return NewSuffixIterator(base_, std::move(options), suffixes);
+  }
+  std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override {
+    return BulkIteratorOf(base_, std::move(options));
   }
   std::unique_ptr<EngineSnapshot> NewSnapshot() const override { return base_.NewSnapshot(); }
   std::unique_ptr<StagedVersions> Stage(uint64_t id) override { return base_.Stage(id); }
