@@ -48,6 +48,24 @@ def choices(session):
     plans(session, "SELECT * FROM c WHERE id NOT IN (SELECT b FROM a)", "Anti Join")
 
 
+def subqueries(session):
+    session.query("CREATE TABLE wide AS SELECT g AS id, g % 20 AS c, (10 + g % 25) || '-' || g AS phone"
+                  " FROM generate_series(1, 12000) g")
+    session.query("ANALYZE wide")
+    estimates(session, "SELECT * FROM wide WHERE left(phone, 2) IN ('11', '14', '19', '22', '27')", 2400, 1.6)
+    estimates(session, "SELECT * FROM wide WHERE id > (SELECT avg(id) FROM wide)", 6000)
+    costly = "w.id > (SELECT sum(n) FROM a WHERE b = w.id)"
+    few = "SELECT * FROM c WHERE name = 'c7'"
+    plans(session, f"SELECT * FROM ({few}) c JOIN wide w ON w.c = c.id WHERE {costly}", "SubPlan", "Join")
+    session.query("SET enable_nestloop = off")
+    plans(session, f"{few} AND id IN (SELECT c FROM wide w WHERE {costly})", "Semi Join", "SubPlan", "on wide")
+    session.query("RESET enable_nestloop")
+    plans(session, f"SELECT * FROM ({few}) c LEFT JOIN wide w ON w.c = c.id AND {costly}", "on wide", "Filter: (w.id >")
+    hashed = session.rows("EXPLAIN ANALYZE SELECT * FROM b WHERE c = 1 OR EXISTS (SELECT FROM wide WHERE id = b.id)")
+    check(any("on wide" in line and "loops=1)" in line for line, in hashed), f"the input is read again: {hashed}")
+    session.query("DROP TABLE wide")
+
+
 def queue_heads(session):
     """Statistics may say that all or most jobs are ready, but the finished ones collect at the head of the table."""
     for index in ("(id) WHERE state = 'ready'", "(state, id)"):
@@ -160,6 +178,7 @@ def test(run):
         plans(session, "SELECT * FROM a JOIN b ON b.id = a.b WHERE b.name = 'b7'", "using a_b")
         session.query("ANALYZE")
         choices(session)
+        subqueries(session)
         queue_heads(session)
         controls(session)
         parameters(session)

@@ -126,6 +126,20 @@ class Reports:
                 f"SELECT a.k, a.s - b.s, (SELECT count(*) FROM c) FROM c a {self.pick('', 'LEFT', 'FULL')} JOIN c b "
                 "ON a.k = b.k AND a.h < b.h")
 
+    def correlated(self):
+        """Conditions with subqueries, which the planner may test before or after the join."""
+        def test(alias):
+            rows = f"FROM x z WHERE z.i = {alias}.{self.pick('i', 'b')} AND z.id < {alias}.id"
+            return self.pick(f"{alias}.p < (SELECT avg(z.p) {rows})", f"({alias}.t = 'a' OR EXISTS (SELECT {rows}))")
+
+        left = f"(SELECT * FROM x WHERE {test('x')}) x"
+        right = f"FROM y WHERE {test('y')} AND {self.pick('true', 'y.b IN (SELECT i FROM x)')}"
+        return self.pick(
+            f"SELECT x.id, y.id FROM {left} {self.pick('', 'LEFT', 'FULL')} JOIN (SELECT * {right}) y ON x.t = y.t",
+            f"SELECT x.id, y.id FROM x {self.pick('', 'LEFT')} JOIN y ON x.d = y.d AND {test('y')} WHERE {test('x')}",
+            f"SELECT id FROM {left} WHERE {self.pick('', 'NOT')} EXISTS (SELECT {right} AND y.d = x.d)",
+            f"SELECT id FROM {left} WHERE n IN (SELECT p {right})")
+
     def condition(self, depth=1):
         name, compare = self.pick(*COLUMNS), self.pick("=", "<>", "<", "<=", ">", ">=")
         if depth > 0 and self.rng.random() < 0.4:
@@ -207,6 +221,9 @@ def main():
                                       [f"BEGIN; {change}", query, "ROLLBACK", query])
                 if reports.rng.random() < 0.04:
                     texts += [reports.schema_change(), query]
+            for _ in range(chosen.statements // 8):
+                texts += [f"SET orrery.plan_seed = {reports.rng.randrange(10**9)}", reports.correlated()]
+            texts.append("RESET orrery.plan_seed")
             for text, (ours, theirs) in zip(setup + texts, answers + pair.run(texts)):
                 count += 1
                 if differs(text, ours, theirs):

@@ -291,7 +291,8 @@ StatusOr<Built> Builder::BuildFilter(const Path& path, double demand) {
   }
   auto node = std::make_unique<PhysicalHashedFilter>();
   node->condition = std::move(condition);
-  node->runs_often = runs_ > kRepeatedRunsMin && demand == 0;
+  // A run that stops early still reads much of the input, unless many rows match.
+  node->runs_often = runs_ > kRepeatedRunsMin && (demand == 0 || demand * kRepeatedRunsMin >= path.rows);
   for (const ExprPtr& e : path.conditions) {
     const auto equality = AsOuterEquality(e, {input.slots.begin(), input.slots.end()});
     if (!equality) continue;

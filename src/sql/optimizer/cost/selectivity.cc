@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +22,7 @@ namespace {
 // Guesses where statistics or values are unknown.
 constexpr double kPartOfValue = 0.005;
 constexpr double kPartOfBound = 0.1;
+constexpr double kPartOfAverage = 0.4;  // a bound that a subquery computes with avg()
 constexpr double kPartOfRange = 0.002;
 constexpr double kPartOfMatch = 0.01;  // patterns and containment
 constexpr double kPartOfOther = 0.3;
@@ -111,6 +114,19 @@ double PartOfSample(const ValueProfile& profile, const Function& matches, const 
   return part + rest * (double(std::ranges::count_if(c.bounds, passes)) + kUnseen) / double(c.bounds.size() + 1);
 }
 
+bool HasAverage(const Expr& e) {
+  if (!e.query) return std::ranges::any_of(e.args, [](const ExprPtr& arg) { return arg && HasAverage(*arg); });
+  const Relation& top = e.query->kind == Relation::Kind::kProject ? *e.query->inputs[0] : *e.query;
+  return std::ranges::any_of(top.aggregates, [](const AggregateCall& call) { return call.function->name == "avg"; });
+}
+
+ExprPtr FirstColumnIn(const ExprPtr& e) {
+  if (!e || e->kind == Expr::Kind::kColumn) return e;
+  for (const ExprPtr& arg : e->args)
+    if (ExprPtr column = FirstColumnIn(arg)) return column;
+  return nullptr;
+}
+
 }  // namespace
 
 double JoinSelectivity(const ValueProfile& left, const ValueProfile& right) {
@@ -133,11 +149,12 @@ struct Selectivity::Restriction {
   bool has_lower = false;
   bool has_upper = false;
   bool is_guess = false;
+  double part_of_bound = kPartOfBound;
 
   double Part() const {
     if (value) return equal;
     const double known = std::max(std::min(below_upper, 1 - profile.null_part) - below_lower, 0.0);
-    return is_guess ? std::min(known, has_lower && has_upper ? kPartOfRange : kPartOfBound) : known;
+    return is_guess ? std::min(known, has_lower && has_upper ? kPartOfRange : part_of_bound) : known;
   }
 };
 
@@ -195,6 +212,7 @@ void Selectivity::Restrict(const Compared& compared, Restriction& r) const {
   (is_upper ? r.has_upper : r.has_lower) = true;
   const std::string key = HasHistogram(r.profile) ? KeyOf(r.profile, compared.value) : std::string();
   r.is_guess |= key.empty();
+  if (HasAverage(*compared.value)) r.part_of_bound = kPartOfAverage;
   if (key.empty()) return;
   double below = PartBelow(BaseTypeOf(r.profile.type), *r.profile.statistics, key);
   if (is_upper == compared.inclusive) below += PartOfValue(*r.profile.statistics, key);
@@ -302,8 +320,31 @@ double Selectivity::OfList(const Expr& e) const {
   const ValueProfile profile = profiles_.Of(e.args[0]);
   double part = (count - double(values.size())) * PartOfAnyValue(profile);
   for (const ExprPtr& value : values) part += Equal(e.args[0], value);
+  if (profile.statistics == nullptr && count <= kElementsEstimatedMax) part = std::max(part, OfSampledList(e));
   part = std::min(part, 1 - profile.null_part);
   return e.negated ? 1 - profile.null_part - part : part;
+}
+
+// The fraction of a column's histogram for which a function of it is in the list; 0 if that is unknown. Only a large
+// table repays the evaluations.
+double Selectivity::OfSampledList(const Expr& list) const {
+  constexpr double kTableRowsMin = 10'000;
+  constexpr size_t kSamplesMax = 50;
+  const ExprPtr column = FirstColumnIn(list.args[0]);
+  const ValueProfile profile = column ? profiles_.Of(column) : ValueProfile();
+  if (!HasHistogram(profile) || profile.source_rows < kTableRowsMin || profile.type != column->type.oid) return 0;
+  const ExprPtr condition = std::make_shared<Expr>(list);
+  if (!CanSubstitute(condition)) return 0;
+  const ColumnStatistics& c = *profile.statistics;
+  const size_t samples = std::min(kSamplesMax, c.bounds.size());
+  double part = 0;
+  for (size_t i = 0; i < samples; ++i) {
+    const Datum value = ValueOfKey(profile.type, c.bounds[i * c.bounds.size() / samples]).Owned();
+    const auto result = values_.Of(Substitute(condition, {{column->column, MakeConstant(column->type, value)}}));
+    if (!result) return 0;
+    if (!result->is_null() && result->as_bool() != list.negated) part += 1 / double(samples);
+  }
+  return part * (1 - std::accumulate(c.common_parts.begin(), c.common_parts.end(), c.null_part));
 }
 
 double Selectivity::OfFunction(const Expr& e) const {

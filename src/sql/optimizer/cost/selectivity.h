@@ -39,6 +39,7 @@ class Selectivity {
   double Single(const ExprPtr& condition) const;
   double OfFunction(const Expr& call) const;
   double OfList(const Expr& list) const;
+  double OfSampledList(const Expr& list) const;
   double OfPattern(const Expr& match) const;
 
   const Profiles& profiles_;

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "sql/optimizer/rewrite/late_subqueries.h"
+#include "sql/optimizer/search/join_search.h"
 #include "sql/optimizer/search/planner.h"
 #include "sql/optimizer/virtual_keys.h"
 
@@ -37,6 +39,24 @@ Candidates Planner::PlanFilter(const RelationPtr& input, const Conjuncts& conjun
     Path path{.step = Path::Step::kFilter, .inputs = {in}, .rows = in->rows * filter.part, .conditions = conjuncts};
     path.cost = in->cost.PlusRun(in->rows * filter.cost);
     Offer(out, std::move(path), sorted, goal);
+  }
+  return out;
+}
+
+// Correlated subqueries are tested either before the joins or after them.
+Candidates Planner::PlanJoinsAndFilters(const RelationPtr& joins, const Goal& goal) {
+  constexpr double kSecondSearchCostMin = 5'000;
+  Candidates out = PlanJoins(*this, joins, goal);
+  const bool is_cheap = Cheapest(out)->cost.total < kSecondSearchCostMin && context_.controls().seed == 0;
+  if (is_cheap || context_.is_exhausted()) return out;
+  Conjuncts late;
+  const RelationPtr early = WithoutCorrelatedFilters(joins, late);
+  if (early == joins) return out;
+  const double rows = out[0].path->rows;
+  for (const auto& [path, sorted] : PlanFilter(early, late, goal)) {
+    Path same_rows = *path;
+    same_rows.rows = rows;
+    Offer(out, std::move(same_rows), sorted, goal);
   }
   return out;
 }

@@ -119,7 +119,7 @@ Candidates Planner::Plan(const RelationPtr& relation, const Goal& goal) {
 }
 
 Candidates Planner::PlanNew(const RelationPtr& r, const Goal& goal) {
-  if (StartsJoins(*r)) return PlanJoins(*this, r, goal);
+  if (StartsJoins(*r)) return PlanJoinsAndFilters(r, goal);
   switch (r->kind) {
     case Relation::Kind::kScan: return PlanScan(r, {}, goal);
     case Relation::Kind::kFilter: {

@@ -71,6 +71,7 @@ class Planner {
 
   // filter_paths.cc
   Candidates PlanFilter(const RelationPtr& input, const Conjuncts& conjuncts, const Goal& goal);
+  Candidates PlanJoinsAndFilters(const RelationPtr& joins, const Goal& goal);
   Candidates PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts, const Goal& goal);
   Candidates PlanFamilyScan(const RelationPtr& scan, const Conjuncts& conjuncts, const Goal& goal);  // family_paths.cc
   Candidates PlanCatalogScan(const RelationPtr& scan, const Conjuncts& conjuncts, const Goal& goal);
