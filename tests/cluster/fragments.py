@@ -93,6 +93,20 @@ def shuffles(run, session, rows):
     return expected
 
 
+def large_buckets(cluster, session):
+    """The results of the first buckets exceed their limit, and all of them exceed the gateway's memory."""
+    sql = ("SELECT count(*), sum(hashtext(v)) FROM (SELECT concat(a.note, b.note, a.id) AS v"
+           " FROM facts a JOIN facts b ON b.note = a.note OFFSET 0) s")
+    expected = session.rows("SELECT count(*), sum(hashtext(concat(note, note, id))) FROM facts")
+    spilled = ranges.metric(cluster, 1, "orrery_spilled_bytes_total")
+    session.query("SET orrery.statement_memory = '24MB'")
+    work = fragments(session, sql, "Hash Join")
+    check(len(work) == 3 and total(work, "Buckets") > 3, f"no bucket was divided: {work}")
+    check(ranges.metric(cluster, 1, "orrery_spilled_bytes_total") > spilled, "the results have not spilled")
+    check(session.rows(sql) == expected, "other rows with divided buckets")
+    session.query("RESET orrery.statement_memory")
+
+
 def bucket_loss(run, cluster, session, expected):
     """The node is killed while it serves the other buckets and runs its own."""
     sql = SHUFFLED["Hash Join"]
@@ -149,6 +163,7 @@ def test(run):
         load(run, cluster, session, rows)
         distribution(run, session, rows)
         caches(cluster, session, rows)
+        large_buckets(cluster, session)
         bucket_loss(run, cluster, session, shuffles(run, session, rows))
         errors_and_policies(session, rows)
         node_loss(run, cluster, session, rows)

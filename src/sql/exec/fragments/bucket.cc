@@ -18,6 +18,7 @@ namespace {
 constexpr uint64_t kPullBytesMax = uint64_t{8} << 20;
 
 Status BucketDeclined() { return UnsupportedError("this bucket"); }
+Status BucketTooLarge() { return {Code::kResourceExhausted, "53200", "the bucket is too large"}; }
 
 // The rows of one input, from one source after another and in no order.
 class PullStream final : public Stream {
@@ -130,7 +131,10 @@ class BucketRun {
       next = first.needs_whole_input() ? 1 : 0;
       if (next == 1) rows = Apply(first, std::move(rows), evaluator_, counts[0]);
     } else {
-      const auto fits = [this](uint64_t bytes) { return StatusOr<bool>(Hold(bytes).ok()); };
+      const auto fits = [this](uint64_t bytes) -> StatusOr<bool> {
+        RETURN_IF_ERROR(Hold(bytes));
+        return true;
+      };
       ASSIGN_OR_RETURN(OrderedRows ordered, ApplyOrdered(first, std::move(rows), evaluator_, team_, fits));
       if (!ordered.is_applied) return BucketDeclined();
       rows = std::move(ordered.rows);
@@ -156,7 +160,7 @@ class BucketRun {
 
   // The memory of the join's table or the window's rows.
   Status Hold(uint64_t bytes) {
-    return bytes > bucket_.memory_bytes_max ? BucketDeclined() : memory_.Resize(held_bytes_, bytes);
+    return bytes > bucket_.memory_bytes_max ? BucketTooLarge() : memory_.Resize(held_bytes_, bytes);
   }
 
   Status BuildTable(PullStream& input, Step& join) {
@@ -191,7 +195,7 @@ class BucketRun {
       if (batch.size == 0) return OkStatus();
       batch.Keep(tail_.output);
       const uint64_t bytes = batch.Compact();
-      if ((out.piece.bytes += bytes) > bucket_.result_bytes_max) return BucketDeclined();
+      if ((out.piece.bytes += bytes) > bucket_.result_bytes_max) return BucketTooLarge();
       RETURN_IF_ERROR(memory_.Charge(bytes));
       out.work.rows_sent += batch.size;
       out.piece.batches.push_back(std::exchange(batch, {}));
@@ -222,7 +226,8 @@ StatusOr<BucketResult> RunBucket(const runtime::Context& context, QueryEngine& e
     engine.parts().bucket_rows.Add(out.work.rows_read);
     return out;
   }
-  if (IsErrorOfExpression(status) || status.sqlstate() == "53200") return BucketResult{.is_declined = true};
+  if (status.sqlstate() == "53200") return BucketResult{.is_declined = true, .is_too_large = true};
+  if (IsErrorOfExpression(status)) return BucketResult{.is_declined = true};
   return status;
 }
 

@@ -71,12 +71,12 @@ struct InputCounts {
 };
 
 struct BucketResult {
-  // The bucket exceeds a limit, an expression has failed, or it needs something that only the gateway has. The
-  // statement then runs without the shuffle.
+  // The bucket exceeds a limit, an expression has failed, or it needs something that only the gateway has.
   bool is_declined = false;
   Piece piece = {};  // without a span
   std::vector<InputCounts> inputs = {};
   FragmentWork work = {};
+  bool is_too_large = false;  // it was declined, but its halves may succeed
 };
 
 // Errors are those of KV.

@@ -194,11 +194,12 @@ struct OutcomeMessage {
   std::optional<kv::KvError> error = {};
   std::vector<PieceMessage> pieces = {};
   FragmentWork work = {};
-  bool is_declined = {};  // this and the next are of a bucket
+  bool is_declined = {};  // this and the following are of a bucket
   std::vector<InputCounts> inputs = {};
+  bool is_too_large = {};
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, error, pieces, work, is_declined, inputs);
+    VisitInOrder(v, error, pieces, work, is_declined, inputs, is_too_large);
   }
 };
 
@@ -516,7 +517,8 @@ StatusOr<BucketResult> DecodeBucketResult(std::string_view bytes) {
   ASSIGN_OR_RETURN(OutcomeMessage message, DecodeResponse(bytes));
   if (message.pieces.size() != 1) return MalformedFragment();
   ASSIGN_OR_RETURN(Piece piece, DecodePiece(message.pieces[0]));
-  return BucketResult{message.is_declined, std::move(piece), std::move(message.inputs), message.work};
+  return BucketResult{message.is_declined, std::move(piece), std::move(message.inputs), message.work,
+                      message.is_too_large};
 }
 
 StatusOr<FragmentRequest> DecodeRequest(std::string_view bytes, const QueryEngineOptions& node) {
@@ -542,8 +544,8 @@ std::string EncodeOutcome(const StatusOr<Outcome>& outcome) {
 
 std::string EncodeBucketResult(const StatusOr<BucketResult>& result) {
   if (!result.ok()) return EncodeOutcome(result.status());
-  return wire::Encode(
-      OutcomeMessage{{}, {EncodePiece(result->piece)}, result->work, result->is_declined, result->inputs});
+  return wire::Encode(OutcomeMessage{
+      {}, {EncodePiece(result->piece)}, result->work, result->is_declined, result->inputs, result->is_too_large});
 }
 
 }  // namespace orrery::sql::columnar

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <deque>
 #include <map>
 #include <utility>
 
@@ -15,45 +16,80 @@
 #include "sql/exec/fragments/fragment_wire.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/parallel/row_order.h"
+#include "sql/exec/spill/spill_file.h"
 
 namespace orrery::sql::columnar {
 namespace {
 
 // Each bucket scans both inputs, so their number is limited.
 constexpr size_t kOwnersMax = 8;
-constexpr size_t kBucketsPerOwnerMax = 4;
+constexpr size_t kBucketsPerOwnerMax = 16;
 constexpr size_t kShuffledRangesMax = 4096;
 constexpr double kShuffledRowsMin = 200'000;
 constexpr uint64_t kBucketResultBytesMax = uint64_t{32} << 20;
 
 bool ForcesShuffles(const ExecutionSettings& settings) { return settings.seed % 3 == 2; }
+bool ForcesHalves(const ExecutionSettings& settings) { return settings.seed % 9 == 5; }
 
 // The input that a bucket holds in memory.
 const PhysicalNode& HeldInput(const PhysicalNode& node) { return *node.inputs.back(); }
 
-// Returns the pieces of all buckets, and releases their memory as it goes.
+// Returns the pieces of all buckets, and releases their memory as it goes. Batches that do not fit wait in a file.
 class ShuffledStream final : public Stream {
  public:
   ShuffledStream(const ShufflePlan& plan, BatchEvaluator& evaluator, ExecState& state)
-      : steps_(plan.steps), counts_(plan.counts), evaluator_(evaluator), memory_(state.env.memory, nullptr) {}
+      : steps_(plan.steps),
+        counts_(plan.counts),
+        evaluator_(evaluator),
+        memory_(state.env.memory, state.env.workspace),
+        bytes_max_(state.env.memory.spare_bytes() / 4),
+        file_(*state.env.workspace) {}
 
-  Status Add(Piece piece) { return memory_.Add(pieces_.emplace_back(std::move(piece)).bytes); }
+  Status Add(Piece piece) {
+    if (memory_.bytes() + piece.bytes <= bytes_max_ && !memory_.IsExceeded())
+      return memory_.Add(pieces_.emplace_back(std::move(piece)).bytes);
+    for (ColumnBatch& batch : piece.batches) {
+      const Piece part{.counts = std::vector<StepCounts>(piece.counts.size()), .batches = {std::move(batch)}};
+      const Datum encoded = Datum::Bytes(EncodeBucketResult(BucketResult{.piece = part}));
+      RETURN_IF_ERROR(file_.Add({&encoded, 1}));
+    }
+    pieces_.push_back({.counts = std::move(piece.counts)});
+    ASSIGN_OR_RETURN(const auto blocks, file_.Finish());
+    blocks_.insert(blocks_.end(), blocks.begin(), blocks.end());
+    return OkStatus();
+  }
+
   Status Next(ColumnBatch& out) override {
     while (true) {
       RETURN_IF_ERROR(current_->Next(out));
-      if (out.size > 0 || pieces_.empty()) return OkStatus();
-      RETURN_IF_ERROR(memory_.Resize(memory_.bytes() - std::exchange(current_bytes_, pieces_.back().bytes)));
-      current_ = FinishPiece(std::move(pieces_.back()), steps_, evaluator_, counts_);
-      pieces_.pop_back();
+      if (out.size > 0 || (pieces_.empty() && blocks_.empty())) return OkStatus();
+      if (pieces_.empty()) RETURN_IF_ERROR(LoadBlock());
+      RETURN_IF_ERROR(memory_.Resize(memory_.bytes() - std::exchange(current_bytes_, pieces_.front().bytes)));
+      current_ = FinishPiece(std::move(pieces_.front()), steps_, evaluator_, counts_);
+      pieces_.pop_front();
     }
   }
 
  private:
+  Status LoadBlock() {
+    std::vector<Datum> parts;
+    RETURN_IF_ERROR(file_.Read(blocks_.front(), parts));
+    blocks_.pop_front();
+    for (const Datum& encoded : parts) {
+      ASSIGN_OR_RETURN(BucketResult part, DecodeBucketResult(encoded.as_bytes()));
+      RETURN_IF_ERROR(memory_.Add(pieces_.emplace_back(std::move(part.piece)).bytes));
+    }
+    return OkStatus();
+  }
+
   const std::span<const Step> steps_;
   const std::span<StepCounts> counts_;
   BatchEvaluator& evaluator_;
   SpillBudget memory_;
-  std::vector<Piece> pieces_;
+  const uint64_t bytes_max_;  // the rest is for the buckets that are still to run
+  SpillFile file_;
+  std::deque<SpillFile::Block> blocks_;
+  std::deque<Piece> pieces_;
   uint64_t current_bytes_ = 0;
   StreamPtr current_ = StreamOf({});
 };
@@ -73,52 +109,78 @@ class Shuffle {
       ASSIGN_OR_RETURN(const bool is_located, Locate(input.fragment.scan));
       if (!is_located) return false;
     }
-    std::vector<NodeId> owners = {node_.node};
+    owners_ = {node_.node};
     for (const std::vector<NodeSpans>& sources : sources_)
       for (const NodeSpans& source : sources)
-        if (owners.size() < kOwnersMax && std::ranges::count(owners, source.node) == 0) owners.push_back(source.node);
-    if (owners.size() == 1 && !ForcesShuffles(settings_)) return false;
-    owner_count_ = owners.size();
-    const uint64_t spare = state_.env.memory.spare_bytes();
+        if (owners_.size() < kOwnersMax && std::ranges::count(owners_, source.node) == 0)
+          owners_.push_back(source.node);
+    if (owners_.size() == 1 && !ForcesShuffles(settings_)) return false;
+    spare_bytes_ = state_.env.memory.spare_bytes();
     const double held = HeldInput(plan_.node).estimate.rows * double(HeldBytesPerRow());
-    const double each =
-        ForcesShuffles(settings_) ? 1 + settings_.seed % 2 : std::ceil(2 * held / double(owners.size() * spare + 1));
+    const double each = ForcesShuffles(settings_) ? 1 + settings_.seed % 2
+                                                  : std::ceil(2 * held / double(owners_.size() * spare_bytes_ + 1));
     if (each > kBucketsPerOwnerMax) return false;
-    calls_.resize(owners.size() * size_t(std::max(1.0, each)));
-    for (size_t i = 0; i < calls_.size(); ++i) {
-      calls_[i].owner = owners[i % owners.size()];
-      calls_[i].bucket = {.memory_bytes_max = spare / 4 * 3,
-                          .result_bytes_max = std::min(kBucketResultBytesMax, spare / 2 / calls_.size()),
-                          .workers_max = std::min<uint64_t>(settings_.workers_max, 1 + spare / kTaskBytes)};
-    }
-    return Encode();
+    buckets_max_ = owners_.size() * kBucketsPerOwnerMax;
+    const auto count = uint32_t(owners_.size() * size_t(std::max(1.0, each)));
+    for (uint32_t i = 0; i < count; ++i) waiting_.push_back({i, count});
+    return PrepareRound();
   }
 
-  // False if a bucket was declined.
+  // False if a bucket was declined. In each round, an owner runs one bucket.
   StatusOr<bool> Run(ShuffledStream& out) {
     kv::Span all = spans_[0];
     for (const kv::Span& span : spans_) all = {std::min(all.start, span.start), std::max(all.end, span.end)};
     const kv::DelegatedRead reads{all, OwnWritesUpTo(state_),
                                   [this](const kv::BatchHeader& header) { return Perform(header); }};
-    RETURN_IF_ERROR(
-        ToSqlError(state_.env.txn->Delegate(*state_.context, reads), plan_.inputs[0].fragment.scan.table.get()));
-    if (IsDeclined()) return false;
-    for (Call& call : calls_) {
-      Count(call, &call == calls_.data());
-      if (call.is_repeated && node_.planted == kv::PlantedBug::kBucketReadTwice)
-        RETURN_IF_ERROR(out.Add(call.result->piece));
-      RETURN_IF_ERROR(out.Add(std::move(call.result->piece)));
+    if (ForcesHalves(settings_)) calls_.back().bucket.result_bytes_max = 0;
+    while (!calls_.empty()) {
+      RETURN_IF_ERROR(
+          ToSqlError(state_.env.txn->Delegate(*state_.context, reads), plan_.inputs[0].fragment.scan.table.get()));
+      if (IsDeclined()) return false;
+      for (Call& call : calls_) RETURN_IF_ERROR(Accept(std::move(call), out));
+      if (!PrepareRound()) return false;
     }
+    for (const Call& call : completed_) Count(call, &call == completed_.data());
     return true;
   }
 
  private:
+  // One of `count` equal intervals of the hashes.
+  struct Share {
+    uint32_t number = 0;
+    uint32_t count = 0;
+  };
   struct Call {
     NodeId owner;
+    Share share;
     Bucket bucket;
     StatusOr<BucketResult> result = BucketResult();
     bool is_repeated = false;  // on the gateway
   };
+
+  // False if the steps cannot be sent.
+  bool PrepareRound() {
+    const Bucket limits{.memory_bytes_max = spare_bytes_ / 4 * 3,
+                        .result_bytes_max = std::min(kBucketResultBytesMax, spare_bytes_ / 2 / owners_.size()),
+                        .workers_max = std::min<uint64_t>(settings_.workers_max, 1 + spare_bytes_ / kTaskBytes)};
+    for (calls_.clear(); calls_.size() < owners_.size() && !waiting_.empty(); waiting_.pop_front())
+      calls_.push_back({owners_[calls_.size()], waiting_.front(), limits});
+    return calls_.empty() || Encode();
+  }
+
+  Status Accept(Call call, ShuffledStream& out) {
+    if (call.is_repeated) std::erase(owners_, call.owner);
+    if (call.result->is_too_large) {
+      // The halves go first, so that a key that is too frequent ends the shuffle early.
+      for (const uint32_t half : {0, 1}) waiting_.push_front({2 * call.share.number + half, 2 * call.share.count});
+      return OkStatus();
+    }
+    if (call.is_repeated && node_.planted == kv::PlantedBug::kBucketReadTwice)
+      RETURN_IF_ERROR(out.Add(call.result->piece));
+    RETURN_IF_ERROR(out.Add(std::move(call.result->piece)));
+    completed_.push_back({call.owner, call.share, {}, std::move(call.result), call.is_repeated});
+    return OkStatus();
+  }
 
   StatusOr<bool> Locate(const PhysicalScan& scan) {
     ASSIGN_OR_RETURN(const auto spans, SpansOf(scan, state_, scan.table->indexes[scan.index].key_prefix));
@@ -152,27 +214,29 @@ class Shuffle {
     for (size_t input = 0; input < plan_.inputs.size(); ++input) {
       const ShuffleInput& side = plan_.inputs[input];
       Fragment fragment = MakeFragment(side.fragment, state_);
-      fragment.steps.push_back({.kind = Step::Kind::kBucket,
-                                .reads = fragment.output,
-                                .keys = side.keys,
-                                .types = plan_.key_types,
-                                .limit = calls_.size()});
-      for (size_t i = 0; i < calls_.size(); ++i) {
-        fragment.steps.back().bucket = uint32_t(i);
+      fragment.steps.push_back(
+          {.kind = Step::Kind::kBucket, .reads = fragment.output, .keys = side.keys, .types = plan_.key_types});
+      for (Call& call : calls_) {
+        fragment.steps.back().bucket = call.share.number;
+        fragment.steps.back().limit = call.share.count;
         Program whole = EncodeFragment(fragment, node_, Remainder::kOmitted);
         if (whole.steps < fragment.steps.size()) return false;
-        calls_[i].bucket.inputs.push_back({std::move(whole.bytes), sources_[input]});
-        calls_[i].bucket.right_keys = side.keys;
+        call.bucket.inputs.push_back({std::move(whole.bytes), sources_[input]});
+        call.bucket.right_keys = side.keys;
       }
     }
     return true;
   }
 
+  bool EndsShuffle(const Call& call) const {
+    return call.result.ok() && call.result->is_declined &&
+           (!call.result->is_too_large || call.share.count > buckets_max_ / 2);
+  }
   bool IsDeclined() const {
-    return std::ranges::any_of(calls_, [](const Call& call) { return call.result.ok() && call.result->is_declined; });
+    return std::ranges::any_of(calls_, [this](const Call& call) { return EndsShuffle(call); });
   }
 
-  // Each owner runs its buckets one after the other. The gateway then repeats those that failed.
+  // The gateway repeats the buckets of the owners that fail.
   StatusOr<std::vector<kv::Span>> Perform(kv::BatchHeader header) {
     header.lock_timeout_ns = uint64_t(state_.env.lock_timeout.count());
     for (Call& call : calls_) {
@@ -181,15 +245,12 @@ class Shuffle {
     }
     runtime::TaskGroup group(*state_.context, "shuffle");
     const auto run_owner = [this, &group](const runtime::Context& context, size_t owner) {
-      for (size_t i = owner; i < calls_.size(); i += owner_count_) {
-        Call& call = calls_[i];
-        call.result = owner == 0 ? RunBucket(context, engine_, call.bucket) : CallOwner(context, call);
-        if (call.result.ok() ? call.result->is_declined : IsErrorOfTransaction(call.result.status())) group.Cancel();
-        if (!call.result.ok() || call.result->is_declined) break;
-      }
+      Call& call = calls_[owner];
+      call.result = owner == 0 ? RunBucket(context, engine_, call.bucket) : CallOwner(context, call);
+      if (EndsShuffle(call) || IsErrorOfTransaction(call.result.status())) group.Cancel();
       return OkStatus();
     };
-    for (size_t owner = 1; owner < owner_count_; ++owner)
+    for (size_t owner = 1; owner < calls_.size(); ++owner)
       group.Spawn({.name = "bucket call"},
                   [&, owner](const runtime::Context& context) { return run_owner(context, owner); });
     const Status own = ContainStatus([&] { return run_owner(group.context(), 0); });
@@ -251,8 +312,12 @@ class Shuffle {
   std::vector<kv::Span> spans_;                  // of all inputs
   std::vector<std::vector<NodeSpans>> sources_;  // by input
   std::vector<size_t> range_counts_;             // likewise
-  size_t owner_count_ = 0;                       // the first is the gateway
-  std::vector<Call> calls_;                      // by bucket
+  std::vector<NodeId> owners_;                   // the first is the gateway
+  uint64_t spare_bytes_ = 0;                     // of the statement, before the shuffle
+  size_t buckets_max_ = 0;
+  std::deque<Share> waiting_;
+  std::vector<Call> calls_;      // of this round
+  std::vector<Call> completed_;  // without their rows
 };
 
 }  // namespace
