@@ -6,8 +6,8 @@ events     7 queries of timestamps, strings and JSON fields
 
 Schemas, data and queries are this project's own (tools/bench/queries), so the results are not TPC results. PostgreSQL
 has 64 MB of work_mem and no JIT. DuckDB runs in memory, if the program `duckdb` is on the PATH.
-One run of all queries first fills our column cache and builds the column files. "cold" is one more run that bypasses
-both. "restarted" is the first run of each query after the node was killed and started again.
+"first" is the first run of each query after the load; these runs fill our column cache and order the column files.
+"restarted" is the first run after the node was killed and started again. "cold" bypasses the cache and the files.
 """
 
 # mypy: allow-untyped-calls
@@ -51,12 +51,12 @@ def restart(run: Any, side: Any) -> None:
     run.wait_until(lambda: side.cluster.readiness(1)[0], 300, "the node is ready again")
 
 
-def warm(run: Any, side: Any, queries: dict[str, str]) -> None:
+def warm(run: Any, side: Any, queries: dict[str, str]) -> dict[str, tuple[float, suites.Rows]]:
     with side.session() as session:
-        for sql in queries.values():
-            session.rows(sql)
+        first = {title: suites.timed(session, sql) for title, sql in queries.items()}
     run.wait_until(lambda: ranges.metric(side.cluster, 1, "orrery_column_files_pending") == 0, 1800,
                    "the column files are built", 0.5)
+    return first
 
 
 @contextlib.contextmanager
@@ -94,14 +94,14 @@ def measure(run: Any, sides: Any, name: str, others: dict[str, Any]) -> list[dic
             for statement in suite.setup():
                 engine.rows(statement)
     queries = suite.chosen(run)
-    warm(run, sides[0], queries)
     for side in sides:
         pairs.settle(side)
+    single = {"first": warm(run, sides[0], queries)}
     restart(run, sides[0])
     with sides[0].session() as ours, sides[0].session() as cold:
-        restarted = {title: suites.timed(ours, sql) for title, sql in queries.items()}
+        single["restarted"] = {title: suites.timed(ours, sql) for title, sql in queries.items()}
         cold.query("SET orrery.column_cache = off")
-        single = {"restarted": restarted, "cold": {title: suites.timed(cold, sql) for title, sql in queries.items()}}
+        single["cold"] = {title: suites.timed(cold, sql) for title, sql in queries.items()}
         with changing(run, sides, name):
             return suites.measure(run, suite, {"ours": ours, **others}, single)
 
