@@ -58,10 +58,22 @@ def fails(session, sql, state):
     check(False, f"{sql} did not fail with {state}")
 
 
+def after_parallel_steps(cluster):
+    """A join or a sort that spills needs its keys from the steps before it, although nothing after it does."""
+    groups = "(SELECT k, max(id) + 1 AS n FROM t WHERE id < 2000 GROUP BY k) a"
+    with cluster.session(1, 240) as session:
+        session.query("SET orrery.execution_seed = 1; SET enable_nestloop = off; SET enable_mergejoin = off")
+        for sql, expected in (
+                (f"SELECT count(*) FROM {groups} WHERE NOT EXISTS (SELECT FROM t WHERE id = n AND id < 1990)", 11),
+                (f"SELECT max(r) FROM (SELECT dense_rank() OVER (ORDER BY n) AS r FROM {groups}) s", 2000)):
+            check((found := session.value(sql)) == str(expected), f"{sql}: {found} instead of {expected}")
+
+
 def test(run):
     cluster = servers.Cluster(run, 1)
     cluster.up()
     cluster.session(1, 240).query(SETUP)
+    after_parallel_steps(cluster)
     session = restart(run, cluster)
     for number, (sql, expected) in enumerate(QUERIES.items()):
         if number not in SHORT_FORM and not run_module.LONG:

@@ -43,5 +43,7 @@ if(TARGET dbserver AND TARGET dbctl)
   random_seeds(random_rivals_split random_rivals 11..12 13..15 --statements 50 --nodes 3 --splits 2)
   random_test(random_sql_restless random_sql --seeds 21..30 --statements 100 --nodes 3 --restless)
   random_test(random_rivals_restless random_rivals --seeds 1..3 --statements 50 --nodes 3 --restless)
-  set_tests_properties(random_sql_restless random_rivals_restless PROPERTIES LABELS "cluster;full")
+  random_test(random_columns_restless random_columns --seeds 13..100 --nodes 3 --restless)
+  set_tests_properties(random_sql_restless random_rivals_restless random_columns_restless
+    PROPERTIES LABELS "cluster;full")
 endif()

@@ -10,7 +10,7 @@ namespace orrery::sql::columnar {
 
 struct StepRun {
   std::span<const Step> steps;  // none needs its whole input
-  const ColumnMask& output;
+  ColumnMask output;            // a copy, because a following step that spills is replaced
   std::span<StepCounts> counts;
 };
 
