@@ -62,6 +62,14 @@ def distribution(run, session, rows):
     check(0 < total(work, "Rows Read") <= rows / 2, f"LIMIT stops the scan: {work}")
 
 
+def reduced_join(session, rows):
+    sql = ("SELECT count(*) FROM facts a WHERE kind = 7"
+           " AND NOT EXISTS (SELECT FROM facts b WHERE b.note = a.note AND b.id < 2 * a.id - 1000)")
+    work = fragments(session, sql, "on facts b")
+    check(total(work, "Rows Sent") == rows // 100, f"the left keys do not filter the right side: {work}")
+    check(session.value(sql) == "10", "other rows with a reduced join table")
+
+
 def caches(cluster, session, rows):
     session.query("UPDATE facts SET amount = 1.25 WHERE id = 5")
     work = fragments(session, SUMS)
@@ -162,6 +170,7 @@ def test(run):
     with cluster.session(1, 120) as session:
         load(run, cluster, session, rows)
         distribution(run, session, rows)
+        reduced_join(session, rows)
         caches(cluster, session, rows)
         large_buckets(cluster, session)
         bucket_loss(run, cluster, session, shuffles(run, session, rows))

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/optimizer/join_reduction.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/fragments/fragment_stream.h"
 #include "sql/exec/fragments/shuffle.h"
@@ -62,6 +63,14 @@ ColumnMask FindReads(const Stage& stage, ColumnMask needed, Step& step) {
 
 bool IsPlainStage(const Stage& stage) { return !stage.step.needs_whole_input(); }
 
+void ReleaseJoinTables(Pipeline& pipeline) {
+  for (Pipeline& input : pipeline.inputs) ReleaseJoinTables(input);
+  for (Stage& stage : pipeline.stages) {
+    stage.step.table.reset();
+    stage.table_memory.reset();
+  }
+}
+
 class PipelineStream final : public Stream {
  public:
   // `tail` are steps of the pipeline above, which this one applies after its own.
@@ -78,6 +87,7 @@ class PipelineStream final : public Stream {
     if (!tail.steps.empty()) steps_[pipeline.stages.size()].reads.resize(pipeline.width);
     counts_.resize(steps_.size());
     unbuilt_.resize(steps_.size());
+    postponed_.resize(steps_.size());
   }
 
   Status Next(ColumnBatch& out) override {
@@ -124,7 +134,8 @@ class PipelineStream final : public Stream {
   }
   // The end of the steps from `begin` on whose input can be cut anywhere.
   size_t PlainEnd(size_t begin) const {
-    while (begin < steps_.size() && !unbuilt_[begin] && !steps_[begin].needs_whole_input()) ++begin;
+    while (begin < steps_.size() && !unbuilt_[begin] && postponed_[begin].empty() && !steps_[begin].needs_whole_input())
+      ++begin;
     return begin;
   }
 
@@ -132,9 +143,11 @@ class PipelineStream final : public Stream {
     const size_t shuffled = FindShuffledStage();
     size_t next = 0;  // the first step that `stream_` has not applied
     ASSIGN_OR_RETURN(const bool has_rows, PrepareSteps(shuffled, next));
+    pipeline_.has_run = true;
     if (has_rows && shuffled < steps_.size()) RETURN_IF_ERROR(StartShuffle(shuffled, next));
     if (!stream_) RETURN_IF_ERROR(StartSource(next));
     for (first_local_ = next; next < steps_.size();) {
+      if (!postponed_[next].empty()) RETURN_IF_ERROR(BuildReducedTable(next));
       if (unbuilt_[next]) JoinByRows(next);
       if (steps_[next].orders_rows()) RETURN_IF_ERROR(Order(next));
       const size_t end = PlainEnd(next);
@@ -149,12 +162,17 @@ class PipelineStream final : public Stream {
     return OkStatus();
   }
 
-  // Builds the tables of all joins but `deferred`. False if one is empty, so that only the steps from `next` on remain.
+  // Builds the tables of the joins, except `deferred` and those that read their left side first. False if one is empty,
+  // so that only the steps from `next` on remain.
   StatusOr<bool> PrepareSteps(size_t deferred, size_t& next) {
     for (size_t i = pipeline_.stages.size(); i-- > 0;) {
       ASSIGN_OR_RETURN(const ColumnMask right, Prepare(pipeline_.stages[i], ReadsAt(i + 1), steps_[i]));
       if (i == deferred) deferred_reads_ = right;
       if (i == deferred || !pipeline_.stages[i].right) continue;
+      if (ReadsLeftFirst(pipeline_.stages[i])) {
+        postponed_[i] = right;
+        continue;
+      }
       RETURN_IF_ERROR(BuildTable(i, right));
       if (steps_[i].drops_unmatched() && steps_[i].table && steps_[i].table->size() == 0) {
         stream_ = StreamOf({});
@@ -202,6 +220,7 @@ class PipelineStream final : public Stream {
   size_t FindShuffledStage() const {
     for (size_t i = 0; pipeline_.scan != nullptr && i < pipeline_.stages.size(); ++i) {
       const Stage& stage = pipeline_.stages[i];
+      if (ReadsLeftFirst(stage)) break;
       const bool has_fragments = stage.right ? stage.right->scan != nullptr && !stage.step.table &&
                                                    std::ranges::all_of(stage.right->stages, IsPlainStage)
                                              : stage.step.kind == Step::Kind::kWindow && !stage.step.keys.empty();
@@ -261,14 +280,69 @@ class PipelineStream final : public Stream {
     return right;
   }
 
+  // A semi or anti join must hash its right side even if that is much the larger. A later run builds the whole table,
+  // which can be reused.
+  bool ReadsLeftFirst(const Stage& stage) const {
+    if (!stage.right || stage.right->scan == nullptr || !IsPlainStage(stage) || stage.step.table || pipeline_.has_run ||
+        pipeline_.scan == nullptr || pipeline_.scan->row_hint || state_.plan.calls_volatile || !CanRunFragments(state_))
+      return false;
+    return state_.env.workspace->settings.seed % 5 == 4 ||
+           RepaysReduction({stage.node->inputs[0]->estimate.rows, stage.node->inputs[1]->estimate.rows});
+  }
+
+  // Buffers the rows of `stream_`, and returns a table of their keys. Null if they are too many, or if one fails.
+  StatusOr<std::shared_ptr<const JoinTable>> CollectLeftKeys(const Step& join) {
+    ColumnMask is_key(join.reads.size());
+    for (const uint32_t key : join.keys) is_key[key] = true;
+    JoinTableBuilder keys(is_key, join.keys);
+    const uint64_t bytes_max = std::min(state_.env.memory.spare_bytes() / 4, uint64_t{64} << 20);
+    SpillBudget& memory = buffered_memory_.emplace_back(state_.env.memory, state_.env.workspace);
+    std::vector<ColumnBatch> batches;
+    for (uint64_t bytes = 0;;) {
+      ColumnBatch batch;
+      const Status status = stream_->Next(batch);
+      if (!status.ok() && !IsErrorOfExpression(status)) return status;
+      if (status.ok() && batch.size == 0) break;
+      if (status.ok()) {
+        batch.Keep(join.reads);
+        bytes += batch.Compact();
+        keys.Add(batches.emplace_back(std::move(batch)));
+      }
+      RETURN_IF_ERROR(memory.Resize(bytes + keys.table_bytes()));
+      if (status.ok() && memory.bytes() <= bytes_max && !memory.IsExceeded()) continue;
+      stream_ = StreamOf(std::move(batches), status, std::move(stream_));
+      RETURN_IF_ERROR(memory.Resize(bytes));
+      return std::shared_ptr<const JoinTable>();
+    }
+    stream_ = StreamOf(std::move(batches));
+    return keys.Build(join.types, team_);
+  }
+
+  // Of the right rows whose keys occur on the left.
+  Status BuildReducedTable(size_t number) {
+    const Stage& stage = pipeline_.stages[number];
+    const Step& join = steps_[number];
+    Step reduction{.kind = Step::Kind::kJoin,
+                   .reads = std::exchange(postponed_[number], {}),
+                   .keys = stage.right_keys,
+                   .types = join.types,
+                   .join = JoinType::kSemi,
+                   .width = uint32_t(stage.right->width)};
+    ASSIGN_OR_RETURN(reduction.table, CollectLeftKeys(join));
+    RETURN_IF_ERROR(BuildTable(number, reduction.reads, std::span(&reduction, reduction.table ? 1 : 0)));
+    if (join.drops_unmatched() && join.table && join.table->size() == 0) stream_ = StreamOf({});
+    return OkStatus();
+  }
+
   // The right side stays unbuilt if it is too large, or has an error that only counts if there are left rows.
-  Status BuildTable(size_t number, const ColumnMask& needed) {
+  Status BuildTable(size_t number, const ColumnMask& needed, std::span<const Step> reduction = {}) {
     Stage& stage = pipeline_.stages[number];
     Step& step = steps_[number];
     if (step.table) return OkStatus();
     stage.table_memory = std::make_shared<SpillBudget>(state_.env.memory, state_.env.workspace);
     SpillBudget& memory = *stage.table_memory;
-    StreamPtr input = Run(*stage.right, needed, state_);
+    StreamPtr input =
+        std::make_unique<PipelineStream>(*stage.right, StepRun{reduction, needed, {&reduction_counts_, 1}}, state_);
     JoinTableBuilder rows(needed, stage.right_keys);
     while (true) {
       ColumnBatch batch;
@@ -282,8 +356,11 @@ class PipelineStream final : public Stream {
       unbuilt_[number] = StreamOf({rows.TakeRows()}, status, std::move(input));
       return OkStatus();
     }
+    input.reset();
+    // The right side does not run again if its table is reused.
+    if (stage.node->As<PhysicalHashJoin>().repeatable_right && state_.recursions == 0) ReleaseJoinTables(*stage.right);
     ASSIGN_OR_RETURN(step.table, rows.Build(step.types, team_));
-    stage.step.table = step.table;
+    if (reduction.empty()) stage.step.table = step.table;
     return memory.Resize(step.table->bytes());
   }
 
@@ -302,7 +379,7 @@ class PipelineStream final : public Stream {
   }
 
   Status Order(size_t step) {
-    SpillBudget& memory = ordered_memory_.emplace_back(state_.env.memory, state_.env.workspace);
+    SpillBudget& memory = buffered_memory_.emplace_back(state_.env.memory, state_.env.workspace);
     const auto fits = [&memory](uint64_t bytes) -> StatusOr<bool> {
       RETURN_IF_ERROR(memory.Resize(bytes));
       return !memory.IsExceeded();
@@ -330,8 +407,10 @@ class PipelineStream final : public Stream {
   ColumnMask deferred_reads_;
   BatchEvaluator evaluator_;
   TaskTeam team_;
-  std::list<SpillBudget> ordered_memory_;
-  std::vector<StreamPtr> unbuilt_;  // by step: the right sides that need the row operator
+  std::list<SpillBudget> buffered_memory_;
+  std::vector<ColumnMask> postponed_;  // by step: the right columns of a join that is still to read its left side
+  StepCounts reduction_counts_;        // no plan node shows them
+  std::vector<StreamPtr> unbuilt_;     // by step: the right sides that need the row operator
   std::vector<OperatorPtr> row_operators_;
   StreamPtr stream_;
 };

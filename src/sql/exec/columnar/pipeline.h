@@ -33,6 +33,7 @@ struct Pipeline {
   std::shared_ptr<RowOperator> rows;   // of a scan: for executions that cannot run fragments
   std::vector<Stage> stages;
   size_t width = 0;  // batches may have more columns
+  bool has_run = false;
 };
 
 // One run, which begins when it is first read. The references must outlive the stream.

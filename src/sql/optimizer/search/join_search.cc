@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/optimizer/join_reduction.h"
 #include "orrery/sql/types/row_codec.h"
 #include "sql/optimizer/properties.h"
 #include "sql/optimizer/search/join_hints.h"
@@ -284,13 +285,33 @@ class JoinSearch {
     return join.left.rows * pairs * (per_pair + cost::kRow);
   }
 
+  // Whether the rows come from a columnar scan through hash joins.
+  static bool IsColumnar(const JoinChoice& choice) {
+    if (!choice.leaf) return choice.step == Path::Step::kHashJoin && IsColumnar(*choice.left);
+    const Path& scan = *choice.leaf;
+    return scan.step == Path::Step::kScan && !scan.accesses.empty() && scan.accesses[0].may_be_columnar() &&
+           scan.accesses[0].entries >= cost::kColumnarRowsMin;
+  }
+
+  // The other kinds of join can hash their smaller side instead.
+  double HashedRows(const JoinSides& join) const {
+    const JoinChoice& right = *join.right.cheapest();
+    const bool is_reduced = ReturnsLeftOnly(join.step.type) && context_.allows_columnar() && goal_.runs == 1 &&
+                            !goal_.wants_startup && RepaysReduction({join.left.rows, right.rows}) &&
+                            IsColumnar(*join.left.cheapest()) && IsColumnar(right);
+    return is_reduced ? std::min(right.rows, join.left.rows * (1 + right.rows * join.step.key_selectivity))
+                      : right.rows;
+  }
+
   void AddHashJoins(const JoinSides& join) {
     const JoinChoice* const right = join.right.cheapest();
-    const double misses = right->rows > kCachedRowsMax ? 2 : 1;
-    const double built = context_.ColumnarRows(right->rows, cost::kBuildSpeedup);
+    const double hashed = HashedRows(join);
+    const double misses = hashed > kCachedRowsMax ? 2 : 1;
+    const double built = context_.ColumnarRows(hashed, cost::kBuildSpeedup);
     double build = right->cost.total + built * (cost::kInsert * misses + join.step.key_cost[1]);
     if (!std::has_single_bit(right->set)) build += built * cost::kRow;  // joined rows are wider
-    if (right->rows > kHashedRowsMax) build += (right->rows + join.left.rows) * cost::kGet;
+    build += (right->rows - hashed) * cost::kProbe / cost::kProbeSpeedup;
+    if (hashed > kHashedRowsMax) build += (right->rows + join.left.rows) * cost::kGet;
     if (join.probes != nullptr && join.probes->finds_catalog_rows && join.left.rows <= kNarrowedRowsMax)
       build = std::min(build, join.left.rows * kFewRows * cost::kCatalogRow);
     if ((join.right.set & varying_) == 0) build /= goal_.runs;  // the table is kept for the next run
