@@ -148,6 +148,15 @@ RelationPtr WithoutConstants(const RelationPtr& root) {
       if (expr != root->exprs[i]) changed().exprs[i] = std::move(expr);
     }
   }
+  for (size_t i = 0; i < root->aggregates.size(); ++i) {
+    const AggregateCall& call = root->aggregates[i];
+    if (ExprPtr filter = call.filter ? Simplified(call.filter) : nullptr; filter != call.filter)
+      changed().aggregates[i].filter = std::move(filter);
+    for (size_t k = 0; k < call.args.size() && call.order_by.empty(); ++k) {  // sort keys are matched with arguments
+      ExprPtr arg = Simplified(call.args[k]);
+      if (arg != call.args[k]) changed().aggregates[i].args[k] = std::move(arg);
+    }
+  }
   for (size_t i = 0; i < root->inputs.size(); ++i) {
     RelationPtr input = WithoutConstants(root->inputs[i]);
     if (input != root->inputs[i]) changed().inputs[i] = std::move(input);
