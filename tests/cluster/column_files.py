@@ -115,11 +115,10 @@ def damage(files):
 
 def collected_history(files):
     """The deletion leaves no trace once garbage collection has removed it, so the file cannot be used."""
-    files.session.query("ALTER TABLE facts SET (history_seconds = 0); DELETE FROM facts WHERE id BETWEEN 200 AND 2200")
+    files.session.query("ALTER TABLE facts SET (history_seconds = 0); DELETE FROM facts WHERE id BETWEEN 200 AND 9200")
     files.restart("--test-scale-model")
-    for is_due in (True, False):
-        files.run.wait_until(lambda: (files.total("orrery_kv_garbage_bytes") > 60_000) == is_due, 200,
-                             "the garbage is collected", 0.2)
+    files.run.wait_until(lambda: files.total("orrery_kv_keys_collected_total") >= 4500, 200,
+                         "the deleted rows are collected", 0.2)
     check(files.report()["Cache Misses"] > 0, "a file was used without its history")
 
 
