@@ -57,7 +57,8 @@ TEST(RocksDbStoreTest, OpensWithTheSettingsCorrectnessNeeds) {
   EXPECT_FALSE(db.enable_pipelined_write);
   EXPECT_FALSE(db.allow_mmap_writes);
   EXPECT_EQ(db.max_bgerror_resume_count, 0);
-  EXPECT_EQ(db.listeners.size(), 1u);
+  EXPECT_EQ(db.listeners.size(), 2u);
+  EXPECT_FALSE(db.avoid_flush_during_recovery);  // BulkViews knows only the range deletions since the start
   ASSERT_TRUE(db.write_buffer_manager != nullptr);
   EXPECT_EQ(db.write_buffer_manager->buffer_size(), 1u << 20);
   const rocksdb::ColumnFamilyOptions family = store->db().GetOptions();
