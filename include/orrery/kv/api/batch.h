@@ -107,13 +107,7 @@ struct InsertManyRequest {
   // later version are skipped (T38). From cluster version 18 on.
   Timestamp backfill_of{};
   bool is_changes = false;  // the pairs are unconditional puts and deletions instead (change_block.h)
-  template <class V>
-  void Visit(V& v) {
-    v(1, span);
-    v(2, rows);
-    v(13, backfill_of);
-    v(14, is_changes);
-  }
+  template <class V> void Visit(V& v) { v(1, span); v(2, rows); v(13, backfill_of); v(14, is_changes); }
 };
 // Erases a span without history: only for spans no reader can address any more (dropped or truncated tables).
 struct ClearRangeRequest {
@@ -188,11 +182,7 @@ struct GcRequest {
 struct AdminSplitRequest {
   std::string split_key;  // OK without effect if a range starts there already
   bool is_mergeable = false;  // from Feature::kSpanWork on
-  template <class V>
-  void Visit(V& v) {
-    v(1, split_key);
-    v(2, is_mergeable);
-  }
+  template <class V> void Visit(V& v) { v(1, split_key); v(2, is_mergeable); }
 };
 struct AdminTransferLeaseRequest {
   NodeId target;
