@@ -37,8 +37,8 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "repair": "how fast a replaced node catches up, and what clients notice",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak", "overload",
-              "repair", "changes")
+UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak",
+              "overload", "repair", "changes")
 
 
 def usage(program):

@@ -21,7 +21,7 @@ class DisposableFiles {
   virtual Status RemoveUnsynced(std::string_view path) = 0;
 };
 
-// Nobody may read the file before this returns.
+// The file must not be read before this returns.
 Status WriteDisposable(FileSystem& files, std::string_view path, std::string_view contents);
 // Fills `out`. NotFound if there is no such file, and DataLoss if it is too short.
 Status ReadDisposable(FileSystem& files, std::string_view path, uint64_t offset, std::span<char> out);

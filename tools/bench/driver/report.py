@@ -46,9 +46,10 @@ def pairs_text(document):
     titles = (*cell, f"ours {unit}", f"{peer} {unit}", "ratio", "spread", "ours p50/p95/p99 ms", f"{peer} p50/p95/p99 ms",
               "ours cpu", f"{peer} cpu", "ours syncs", f"{peer} syncs", "ours serial")
     notes = [f"{unit}: medians of {document['pairs']} measurements; ratio: ours / {peer}, spread over the pairs; "
-             f"cpu: µs of all server processes a {work}; syncs: of the log, a {document.get('sync_unit', 'transaction')}.",
-             "serial: the shares of the busiest serial thread and mutex in our CPU time, and the cores that a node could "
-             "use with these pools."]
+             f"cpu: µs of all server processes a {work}; "
+             f"syncs: of the log, a {document.get('sync_unit', 'transaction')}.",
+             "serial: the shares of the busiest serial thread and mutex in our CPU time, and the cores that a node "
+             "could use with these pools."]
     if not all(r[side]["clean"] for r in document["results"] for side in document["sides"]):
         notes.append("!: transactions failed or clients gave up; the number means little.")
     if document.get("noise"):
