@@ -113,8 +113,11 @@ void ConcurrentBlocks::EndAlone() {
 // The same batch, under the numbers that it has.
 Status ConcurrentBlocks::Resend(const runtime::Context& context, Batch& batch, uint32_t first_sequence,
                                 const Status& error) {
-  if (const Status usable = owner_.CheckUsable(); !usable.ok())
-    return owner_.state_ == TxnCoordinator::State::kFailed ? error : usable;
+  if (const Status usable = owner_.CheckUsable(); !usable.ok()) {
+    if (owner_.state_ != TxnCoordinator::State::kFailed) return usable;
+    // A lost response leaves no doubt here, because the block can only be rolled back.
+    return error.code() == Code::kAmbiguous ? LostWriteError(context, owner_.txn(), error) : error;
+  }
   BatchResponse response;
   Status status = error.code() == Code::kAmbiguous ? context.Check() : owner_.Recover(context, error);
   if (status.ok()) {

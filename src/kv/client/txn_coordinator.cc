@@ -54,15 +54,6 @@ bool NeedsNewNumbers(const std::vector<Request>& requests) {
   return writes && requests.size() > 1;
 }
 
-// T18: nobody knows what became of a write, but no commit was sent: the transaction certainly does not happen.
-Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error) {
-  RETURN_IF_ERROR(context.Check());
-  KvError withdrawn;
-  withdrawn.detail = TxnRetryError{RetryReason::kAbortedRecordGone, txn.meta.id, txn.meta.write_ts,
-                                   "The answer to a write was lost: " + std::string(error.message())};
-  return ToStatus(withdrawn);
-}
-
 std::string NewTxnId(runtime::Random& random, uint32_t owner) {
   std::string id(storage::kTxnIdBytes, '\0');
   for (size_t i = 0; i < storage::kTxnIdBytes; i += 8) {
@@ -74,6 +65,14 @@ std::string NewTxnId(runtime::Random& random, uint32_t owner) {
 }
 
 }  // namespace
+
+Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error) {
+  RETURN_IF_ERROR(context.Check());
+  KvError withdrawn;
+  withdrawn.detail = TxnRetryError{RetryReason::kAbortedRecordGone, txn.meta.id, txn.meta.write_ts,
+                                   "The answer to a write was lost: " + std::string(error.message())};
+  return ToStatus(withdrawn);
+}
 
 bool IsRecordGone(const Status& status) {
   const auto* retry = GetError<TxnRetryError>(status);

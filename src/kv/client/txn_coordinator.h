@@ -246,6 +246,8 @@ class TxnCoordinator : public Txn {
 };
 
 void NumberMoves(std::vector<Request>& requests, uint32_t last_sequence);
+// T18: the error for a write whose outcome is unknown. No commit was sent, so the transaction has no effect.
+Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error);
 bool LocksWhatItFinds(const Batch& batch);
 bool FitsOnePhase(const Batch& batch);
 void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
