@@ -39,8 +39,11 @@ WriteAdmission::Write WriteAdmission::Weigh(const BatchRequest& batch) const {
     if (const auto* put = std::get_if<PutRequest>(&request)) add(put->key, put->value.size());
     else if (const auto* change = std::get_if<ConditionalPutRequest>(&request)) add(change->key, change->value.size());
     else if (const auto* deletion = std::get_if<DeleteRequest>(&request)) add(deletion->key, 0);
-    else if (const auto* many = std::get_if<InsertManyRequest>(&request))
-      add(many->span.start, many->rows.bytes() + many->rows.count() * size_t(kVersionOverheadBytes));
+    else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
+      const size_t overhead = many->rows.count() * size_t(kVersionOverheadBytes);
+      add(many->span.start, many->rows.bytes() + overhead);
+      write.row_overhead += double(overhead);
+    }
   }
   write.of = write.bytes < kBulkWriteBytes ? kClient : kBulk;
   return write;
@@ -117,7 +120,8 @@ Status WriteAdmission::WaitLocked(const runtime::Context& context, const Write& 
     const double rate = target.rate.bytes_per_second();
     AddTokens(target, rate * double((now - std::exchange(target.filled, now)) / 1.0s));
     const bool is_first = place == queue.waiting.begin();
-    const double credit = write.of == kBulk && !target.rate.is_limited() ? kBulkWindowBytesMin : 0;
+    const bool has_credit = write.of == kBulk && !target.rate.is_limited();
+    const double credit = has_credit ? kBulkWindowBytesMin + write.row_overhead : 0;
     if (is_first && queue.tokens + credit >= 0) break;
     target.has_queued = true;
     const runtime::ScopedWait waiting(context, runtime::WaitEvent::kReplication);

@@ -48,6 +48,7 @@ class WriteAdmission : public StorePart {
     Class of = kBulk;
     double bytes = 0;
     Timestamp since;  // older transactions go first, because they hold locks
+    double row_overhead = 0;  // the part of `bytes` that stands for the number of rows in blocks
   };
   struct Queue {
     double tokens = 0;  // a write passes unless they are negative, and may overdraw them
