@@ -149,6 +149,16 @@ def sampling(cluster, session):
     estimates(session, "SELECT * FROM large WHERE kind = 3 AND id > 250000", rows / 28)
 
 
+def sampling_of_last_range(session):
+    rows = 200_000
+    session.query("CREATE TABLE wide (id int PRIMARY KEY, note text); ALTER TABLE wide SPLIT AT VALUES (1000)")
+    session.query(f"INSERT INTO wide SELECT g, repeat(md5(g::text), 3 + g % 7) FROM generate_series(1, {rows}) g")
+    session.query("ANALYZE wide")
+    check(explained(session, "TABLE wide")["Plan"]["Plan Rows"] != rows, "the table was read completely")
+    estimates(session, "TABLE wide", rows, 1.1)
+    estimates(session, "SELECT * FROM wide WHERE id > 170000", 30_000)
+
+
 def joined(count, star):
     return "SELECT count(*) FROM large t0" + "".join(
         f" JOIN large t{i} ON t{i}.id = " + (f"t0.cluster + {i}" if star else f"t{i - 1}.cluster")
@@ -183,6 +193,7 @@ def test(run):
         controls(session)
         parameters(session)
         sampling(cluster, session)
+        sampling_of_last_range(session)
         statistics_objects(session)
         large_joins(run, session)
     cluster.down()

@@ -66,13 +66,12 @@ StatusOr<uint64_t> TableSampler::ReadBlocks(const kv::Span& range, uint64_t bloc
   return rows;
 }
 
-StatusOr<kv::ScanResponse> TableSampler::Peek(const kv::Span& span, kv::Direction direction, uint64_t bytes_max) {
+bool TableSampler::HasAtMost(const kv::Span& span, uint64_t bytes) {
   kv::Batch batch;
-  batch.wait = kv::WaitPolicy::kReadCommitted;
-  batch.max_bytes = bytes_max;
-  batch.Scan(span, direction);
-  RETURN_IF_ERROR(ToSqlError(env_.database.Read(context_, batch)));
-  return std::get<kv::ScanResponse>(std::move(batch.responses[0]));
+  batch.wait = kv::WaitPolicy::kError;
+  batch.max_bytes = bytes;
+  batch.Scan(span);
+  return env_.database.Read(context_, batch).ok() && !std::get<kv::ScanResponse>(batch.responses[0]).resume;
 }
 
 // Where the other data of an end range is negligible, treats the table's first or last row as a boundary.
@@ -90,10 +89,13 @@ Status TableSampler::CutAtEnds(const kv::Span& table, std::vector<RangeSize>& ra
     const kv::Span other = is_start ? kv::Span{range.start_key, table.start} : kv::Span{table.end, end};
     const kv::Span own = is_start ? kv::Span{table.start, end} : kv::Span{range.start_key, table.end};
     if (range.live_bytes < kCutBytesMin || other.start >= other.end || own.start >= own.end) continue;
-    const StatusOr<kv::ScanResponse> others = Peek(other, kv::Direction::kForward, range.live_bytes / kOtherPart);
-    if (!others.ok() || others->resume) continue;
-    ASSIGN_OR_RETURN(const auto edge, Peek(own, is_start ? kv::Direction::kForward : kv::Direction::kReverse, 1));
-    auto row = edge.rows.Begin();
+    if (!HasAtMost(other, range.live_bytes / kOtherPart)) continue;
+    kv::Batch edge;
+    edge.max_keys = 1;
+    edge.lock_timeout = env_.lock_timeout;
+    edge.Scan(own, is_start ? kv::Direction::kForward : kv::Direction::kReverse);
+    RETURN_IF_ERROR(ToSqlError(env_.txn->Run(context_, edge)));
+    auto row = std::get<kv::ScanResponse>(edge.responses[0]).rows.Begin();
     if (!row.Next()) continue;
     if (is_start) range.start_key = row.key();
     else ranges.insert(ranges.begin() + ptrdiff_t(next), {std::string(row.key()), 0});

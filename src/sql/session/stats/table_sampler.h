@@ -31,8 +31,8 @@ class TableSampler final : private RowSink {
   // Returns the number of rows. A limit of 0 means all.
   StatusOr<uint64_t> Read(const kv::Span& span, uint64_t limit);
   StatusOr<uint64_t> ReadBlocks(const kv::Span& range, uint64_t blocks);
-  // Committed pairs up to about `bytes_max`, without waiting for locks.
-  StatusOr<kv::ScanResponse> Peek(const kv::Span& span, kv::Direction direction, uint64_t bytes_max);
+  // False also if finding out would mean waiting for a lock.
+  bool HasAtMost(const kv::Span& span, uint64_t bytes);
   Status CutAtEnds(const kv::Span& table, std::vector<RangeSize>& ranges);
 
   const runtime::Context& context_;
