@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/block_pipeline.h"
 #include "unit/kv_client/fixture.h"
 
 namespace orrery::kv {
@@ -82,6 +83,24 @@ TEST_F(BlocksTest, ABlockWhoseAnswerIsLostEndsTheTransaction) {
   EXPECT_FALSE(txn->Commit(context_).ok());
   EXPECT_TRUE(txn->Rollback(context_).ok());
   EXPECT_EQ(Committed("a") + Committed("c") + Committed("e") + Committed("g"), "----");
+}
+
+TEST_F(BlocksTest, AFailedBlockOfChangesPreventsTheCommit) {
+  for (const PlantedBug bug : {PlantedBug::kNone, PlantedBug::kLosesBlockErrors}) {
+    planted_ = bug;
+    Reset();
+    auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
+    (void)Get(*txn, "c");
+    ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
+    ASSERT_TRUE(AutoCommit({{"c", "newer"}}).ok());
+    KvBlock deletion;
+    deletion.Append(K("c"), "");
+    ASSERT_TRUE(txn->pipeline()->Start(context_, std::move(deletion), {}).ok());
+    const bool has_committed = txn->Commit(context_).ok();
+    EXPECT_EQ(has_committed, bug != PlantedBug::kNone) << "T46";
+    EXPECT_TRUE(has_committed || txn->Rollback(context_).ok());
+    EXPECT_EQ(Committed("c"), "newer");
+  }
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ class KvClientTest : public ::testing::Test {
   void Reset(size_t span_bytes_max = 1 << 20, bool parallel_commits = false) {
     KvClientOptions options;
     options.parallel_commits = parallel_commits;
+    options.routing.planted = planted_;
     options.routing.node = NodeId(9);
     options.span_bytes_max = span_bytes_max;
     client_ = KvClient::Create(options, {runtime_, clock_, [this] { return cluster_.FirstRange(); }, &cluster_});
@@ -75,6 +76,7 @@ class KvClientTest : public ::testing::Test {
   }
   std::unique_ptr<Txn> Serializable() { return db_->Begin({.isolation = IsolationLevel::kSerializable}); }
 
+  PlantedBug planted_ = PlantedBug::kNone;  // for the next Reset
   InlineRuntime runtime_;
   runtime::Context context_{runtime_};
   HybridClock clock_{runtime_.clock(), {}};

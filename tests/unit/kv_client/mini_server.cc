@@ -2,6 +2,8 @@
 
 #include "orrery/kv/api/export.h"
 
+#include "orrery/kv/api/change_block.h"
+
 namespace orrery::kv {
 namespace {
 
@@ -259,6 +261,13 @@ std::optional<KvError> MiniCluster::Do(Evaluation& e, const ConditionalPutReques
 
 std::optional<KvError> MiniCluster::Do(Evaluation& e, const InsertManyRequest& r, Response& out) {
   for (auto row = r.rows.Begin(); row.Next();) {
+    if (r.is_changes) {
+      const std::string key(row.key());
+      const auto value = DecodeBlockChange(row.value()).value;
+      auto error = value ? Do(e, PutRequest{key, std::string(*value)}, out) : Do(e, DeleteRequest{key}, out);
+      if (error) return error;
+      continue;
+    }
     const ConditionalPutRequest one{std::string(row.key()), std::string(row.value()), std::nullopt};
     if (auto error = Do(e, one, out)) return error;
   }
