@@ -11,7 +11,7 @@ from harness import orders, pgbench, processes, run as run_module, servers
 from harness.run import PATIENCE, ROOT, Failure, check
 from harness.wire import ServerError
 
-RELEASE = "111b397e"
+RELEASES = ("111b397e", "4a05eb87")
 STORED = "encode(decode(substring(ev_action::text, 'storedQuery ([0-9a-f]*)'), 'hex'), 'escape')"
 BY_NAMES = f"SELECT count(*) FROM pg_rewrite WHERE {STORED} NOT LIKE '/*ids%'"
 SCHEMA = """
@@ -34,6 +34,13 @@ SHARDED = "CREATE TABLE sharded (id int PRIMARY KEY WITH (buckets = 4))"
 OF_VERSION_19 = ["CREATE VIEW stems AS SELECT to_tsvector('a')::text", "CREATE DOMAIN spot AS point",
                  "CREATE EXTENSION ltree", "CREATE TYPE hours AS RANGE (subtype = time)", "SELECT lo_create(0)",
                  "CREATE COLLATION loose (provider = icu, locale = 'und', deterministic = false)"]
+OF_VERSION_24 = ["CREATE TABLE moments (at pg_snapshot)", "CREATE RULE keep AS ON DELETE TO lease0 DO INSTEAD NOTHING"]
+BULK = """
+    CREATE TABLE crates{n} (id int PRIMARY KEY, weight int);
+    CREATE INDEX ON crates{n} (weight);
+    INSERT INTO crates{n} SELECT i, i FROM generate_series(1, 40000) i;
+    UPDATE crates{n} SET weight = -weight;
+    DELETE FROM crates{n} WHERE id > 10"""
 ROW = ["102", "20", "40", "high", "4", "7"]
 
 
@@ -51,6 +58,14 @@ def read_everywhere(cluster, schemas):
                 check(rows == [ROW], f"node {node} shows {rows} in dear{number}")
                 session.query(f"BEGIN; INSERT INTO stall{number} (id, price) VALUES (3, 30); ROLLBACK")
             check(not session.rows("SELECT * FROM orrery.index_faults"), f"node {node} finds faults in indexes")
+
+
+def change_many_rows(cluster, node, number):
+    run_each(cluster, node, BULK, number)
+    for reader in cluster.nodes:
+        with cluster.session(reader, 120) as session:
+            total = session.value(f"SELECT sum(weight) FROM crates{number}")
+            check(total == "-55", f"node {reader} shows a sum of {total} in crates{number}")
 
 
 def cluster_version(cluster, node):
@@ -88,11 +103,12 @@ def stop_loads(loads):
 
 def test(run):
     current = run.bin
-    run.bin = pathlib.Path(run.command([ROOT / "tools" / "dev" / "released.sh", RELEASE], 3600).strip())
+    run.bin = pathlib.Path(run.command([ROOT / "tools" / "dev" / "released.sh", run.options.release], 3600).strip())
     cluster = servers.Cluster(run, 3)
     cluster.up()
     released, run.bin = run.bin, current
     old_version = cluster_version(cluster, 1)
+    newer = OF_VERSION_24 + ([SHARDED, *OF_VERSION_19] if old_version < 19 else [])
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     orders.initialise(run, cluster)
     cluster.dbctl("range", "split", "\\x09")
@@ -111,12 +127,13 @@ def test(run):
             run_each(cluster, creator, SCHEMA, schemas)
             run_each(cluster, changer, CHANGES, schemas)
             schemas += 1
+        change_many_rows(cluster, node, node)
         read_everywhere(cluster, schemas)
         committed += stop_loads(loads)
         cluster.wait_whole(60)
         run.say(f"node {node} is upgraded; {committed} transactions so far")
     with cluster.session(1, 120) as session:
-        for statement in SHARDED, *OF_VERSION_19:
+        for statement in newer:
             check(not succeeds(lambda: session.query(statement)), f"runs before the upgrade is finalized: {statement}")
         session.query("ALTER TABLE pgbench_accounts SPLIT AT VALUES (50000); ALTER TABLE pgbench_accounts SCATTER")
     for programs in (released, current):
@@ -130,16 +147,21 @@ def test(run):
         run.wait_until(lambda: all(cluster_version(cluster, n) > old_version for n in cluster.nodes), 60,
                        "the cluster version rises")
         run.wait_until(lambda: session.value(BY_NAMES) == "0", 60, "all views are stored by ids")
-        for statement in SHARDED, *OF_VERSION_19:
+        for statement in newer:
             session.query(statement)
         run.wait_until(lambda: session.value(r"SELECT pinned FROM orrery.ranges WHERE start_key = '\x09'") == "t", 60,
                        "the boundary from the older release is pinned")
         rows = int(session.value("SELECT count(*) FROM pgbench_history"))
     check(rows == committed, f"pgbench committed {committed} transactions, pgbench_history has {rows} rows")
+    change_many_rows(cluster, 1, 0)
     read_everywhere(cluster, schemas)
     pgbench.invariants(cluster)
     orders.check_invariants(run, cluster)
     cluster.down()
 
 
-run_module.main(test, "rolling_upgrade", deadline=300)
+def add_options(parser):
+    parser.add_argument("--release", choices=RELEASES, default=RELEASES[0], help="the commit to upgrade from")
+
+
+run_module.main(test, "rolling_upgrade", deadline=300, add_options=add_options)

@@ -99,6 +99,9 @@ fi
 if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only || cluster_zones =~ $only ]]; then
   "$ROOT/tools/dev/released.sh" 111b397e >/dev/null
 fi
+if [ -n "$full" ] && [[ cluster_rolling_upgrade_latest =~ $only ]]; then
+  "$ROOT/tools/dev/released.sh" 4a05eb87 >/dev/null
+fi
 wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"
 # Clusters that share a disk delay each other's syncs by seconds, which costs their ranges the leases.
