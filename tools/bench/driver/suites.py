@@ -77,6 +77,7 @@ class DuckDb:
         self.process = subprocess.Popen([program, "-batch", "-bail", "-csv", "-noheader", "-nullvalue", "NULL"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.rows("SET autoinstall_known_extensions = false; SET integer_division = true")
+        self.rows("CREATE TYPE jsonb AS json")
 
     def rows(self, sql: str) -> Rows:
         assert self.process.stdin and self.process.stdout

@@ -1,7 +1,7 @@
 -- A log of events with timestamps, strings and documents. Scale 1 has two million events.
 CREATE TABLE events (id int PRIMARY KEY, happened timestamptz NOT NULL, path text NOT NULL, millis int NOT NULL,
   details jsonb NOT NULL);
-INSERT INTO events SELECT g, timestamptz '2023-01-01 00:00+00' + ANY(g, 1, 63000000) * interval '1 second',
+INSERT INTO events SELECT g, timestamptz '2023-01-01 00:00:00+00' + ANY(g, 1, 63000000) * interval '1 second',
   '/' || ONE(g, 2, shop help blog cart) || '/' || ANY(g, 3, 500000), SKEWED(g, 4, 3000),
   ('{"device": "' || ONE(g, 5, phone tablet desktop) || '", "items": ' || ANY(g, 6, 9) || ', "visit": {"id": ' || g / 7
    || ', "source": "' || ONE(g, 7, search mail direct) || '"}}')::jsonb
