@@ -9,8 +9,6 @@
 #include <vector>
 
 #include "orrery/base/ordered_encoding.h"
-#include "orrery/kv/api/keys.h"
-#include "orrery/sql/exec/kv_errors.h"
 
 namespace orrery::sql {
 namespace {
@@ -66,43 +64,6 @@ StatusOr<uint64_t> TableSampler::ReadBlocks(const kv::Span& range, uint64_t bloc
   return rows;
 }
 
-bool TableSampler::HasAtMost(const kv::Span& span, uint64_t bytes) {
-  kv::Batch batch;
-  batch.wait = kv::WaitPolicy::kError;
-  batch.max_bytes = bytes;
-  batch.Scan(span);
-  return env_.database.Read(context_, batch).ok() && !std::get<kv::ScanResponse>(batch.responses[0]).resume;
-}
-
-// Where the other data of an end range is negligible, treats the table's first or last row as a boundary.
-Status TableSampler::CutAtEnds(const kv::Span& table, std::vector<RangeSize>& ranges) {
-  constexpr uint64_t kCutBytesMin = uint64_t{32} << 20;
-  constexpr uint64_t kOtherPart = 200;
-  const auto after = [&](const std::string& key) {
-    return size_t(std::ranges::upper_bound(ranges, key, {}, &RangeSize::start_key) - ranges.begin());
-  };
-  if (after(table.start) == 0 || after(table.start) == after(table.end)) return OkStatus();
-  for (const bool is_start : {true, false}) {
-    const size_t next = after(is_start ? table.start : table.end);
-    RangeSize& range = ranges[next - 1];
-    const std::string end = next < ranges.size() ? ranges[next].start_key : std::string(kv::kMaxKey);
-    const kv::Span other = is_start ? kv::Span{range.start_key, table.start} : kv::Span{table.end, end};
-    const kv::Span own = is_start ? kv::Span{table.start, end} : kv::Span{range.start_key, table.end};
-    if (range.live_bytes < kCutBytesMin || other.start >= other.end || own.start >= own.end) continue;
-    if (!HasAtMost(other, range.live_bytes / kOtherPart)) continue;
-    kv::Batch edge;
-    edge.max_keys = 1;
-    edge.lock_timeout = env_.lock_timeout;
-    edge.Scan(own, is_start ? kv::Direction::kForward : kv::Direction::kReverse);
-    RETURN_IF_ERROR(ToSqlError(env_.txn->Run(context_, edge)));
-    auto row = std::get<kv::ScanResponse>(edge.responses[0]).rows.Begin();
-    if (!row.Next()) continue;
-    if (is_start) range.start_key = row.key();
-    else ranges.insert(ranges.begin() + ptrdiff_t(next), {std::string(row.key()), 0});
-  }
-  return OkStatus();
-}
-
 StatusOr<double> TableSampler::Run(const Table& table, const std::function<std::vector<RangeSize>()>& list_ranges) {
   const kv::Span all{table.key_prefix(), ordered::PrefixEnd(table.key_prefix())};
   Traffic& traffic = *env_.traffic;
@@ -113,10 +74,9 @@ StatusOr<double> TableSampler::Run(const Table& table, const std::function<std::
   ASSIGN_OR_RETURN(const uint64_t first_rows, Read(all, kSmallTableRows));
   kept_part_ = 1;
   std::vector<RangeSize> ranges = first_rows < kSmallTableRows ? std::vector<RangeSize>() : list_ranges();
-  std::ranges::sort(ranges, {}, &RangeSize::start_key);
-  RETURN_IF_ERROR(CutAtEnds(all, ranges));
   std::erase_if(ranges,
                 [&](const RangeSize& range) { return range.start_key < all.start || range.start_key > all.end; });
+  std::ranges::sort(ranges, {}, &RangeSize::start_key);
   double bytes = 0;
   for (size_t i = 0; i + 1 < ranges.size(); ++i) bytes += double(ranges[i].live_bytes);
   if (bytes / row_bytes() * kSampledPartMax < double(kSampledBlocks * StatisticsCollector::kBlockRows)) {

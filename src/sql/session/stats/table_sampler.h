@@ -1,6 +1,6 @@
 // TableSampler reads the rows from which ANALYZE computes statistics. Of the ranges that hold nothing but the table's
 // rows it reads only evenly spaced blocks, and derives their row count from their size. It reads the two ranges at the
-// ends completely, unless they are large and hold little else. Not thread-safe.
+// ends completely, because the table's share of them is unknown. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -31,9 +31,6 @@ class TableSampler final : private RowSink {
   // Returns the number of rows. A limit of 0 means all.
   StatusOr<uint64_t> Read(const kv::Span& span, uint64_t limit);
   StatusOr<uint64_t> ReadBlocks(const kv::Span& range, uint64_t blocks);
-  // False also if finding out would mean waiting for a lock.
-  bool HasAtMost(const kv::Span& span, uint64_t bytes);
-  Status CutAtEnds(const kv::Span& table, std::vector<RangeSize>& ranges);
 
   const runtime::Context& context_;
   const ExecutablePlanPtr& plan_;
