@@ -47,7 +47,7 @@ class WriteAdmission : public StorePart {
   struct Write {
     Class of = kBulk;
     double bytes = 0;
-    Timestamp since;  // older transactions go first, because they hold locks
+    Timestamp since;          // older transactions go first, because they hold locks
     double row_overhead = 0;  // the part of `bytes` that stands for the number of rows in blocks
   };
   struct Queue {

@@ -35,7 +35,8 @@ class Export : public ::testing::Test {
   }
 
   // "a@5=v5 b@6 |c": a deletion has no value; behind the bar stands where the rest begins.
-  StatusOr<std::string> Run(MvccExportOptions options, std::string_view start = "a", std::string_view end = "z") {
+  StatusOr<std::string> Run(const MvccExportOptions& options, std::string_view start = "a",
+                            std::string_view end = "z") {
     std::string out;
     ASSIGN_OR_RETURN(const auto rest,
                      MvccExport(engine_, start, end, options,

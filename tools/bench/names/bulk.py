@@ -88,7 +88,7 @@ def measure(session: Any, case: Case, rows: int, vacuums: bool, sink: str = "") 
 
 
 def new_sink(run: Any) -> str:
-    return "file://" + tempfile.mkdtemp(dir=run.folder) if run.options.feed else ""
+    return f"file://{tempfile.mkdtemp(dir=run.folder)}" if run.options.feed else ""
 
 
 def bench(run: Any) -> Any:
