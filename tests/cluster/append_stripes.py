@@ -4,11 +4,9 @@
 import itertools
 
 from harness import run as run_module
-from harness.run import check
 from harness.zones import ZonedCluster, expect
 
-RANGES = "SELECT count(*) FROM orrery.ranges"
-PINNED = RANGES + " WHERE pinned"
+MERGEABLE = "SELECT count(*) FROM orrery.ranges WHERE start_key LIKE 'log/%' AND NOT pinned"
 
 
 def test(run):
@@ -20,7 +18,6 @@ def test(run):
                 "CREATE TABLE accounts (id int PRIMARY KEY, total int); INSERT INTO accounts VALUES (0, 0), (1, 0);"
                 "CREATE ROLE clerk LOGIN; GRANT ALL ON log, own, accounts TO clerk")
     admin.query("ALTER TABLE accounts SPLIT AT VALUES (0), (1)")
-    ranges, pinned = int(admin.value(RANGES)), admin.value(PINNED)
     clerks = [cluster.session(1, "clerk") for _ in range(2)]
     numbers = itertools.count()
 
@@ -38,8 +35,7 @@ def test(run):
                            "WHERE ctid < (SELECT ctid FROM log WHERE n = 0)") == "2"
 
     run.wait_until(append, 60, "the appends are striped", 0.1)
-    check(int(admin.value(RANGES)) >= ranges + 3, "the stripes have no ranges of their own")
-    expect(admin, PINNED, pinned)
+    run.wait_until(lambda: int(admin.value(MERGEABLE)) >= 3, 60, "the stripes have ranges that can be merged again")
     expect(admin, "SELECT count(DISTINCT n) = 20 * (SELECT sum(total) FROM accounts) FROM log", "t")
     expect(admin, "SELECT array_agg(n ORDER BY ctid) = array_agg(n ORDER BY n) FROM own", "t")
     address, number = admin.rows("SELECT ctid, n FROM log ORDER BY ctid LIMIT 1")[0]
