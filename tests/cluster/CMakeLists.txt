@@ -112,6 +112,8 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(moved_locks 120 moved_locks)
   cluster_test(restless_reads 300 restless_reads)
   cluster_test(restless_blocks 180 restless_blocks)
+  # On overloaded CPUs its transactions can fail with 40001, so it runs alone.
+  set_tests_properties(cluster_restless_blocks PROPERTIES LABELS "cluster;full" RUN_SERIAL TRUE)
   cluster_test(replay 120 replay)
   cluster_test(no_retries 400 no_retries)
   cluster_test(no_retries_long 1200 no_retries --seconds 900 --outage 15)
