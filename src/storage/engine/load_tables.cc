@@ -1,37 +1,53 @@
 #include "storage/engine/load_tables.h"
 
 #include <memory>
+#include <optional>
 #include <utility>
 
-#include "rocksdb/sst_file_writer.h"
-#include "rocksdb/table.h"
 #include "rocksdb/threadpool.h"
+#include "storage/engine/bulk/table_writer.h"
 
 namespace orrery::storage {
 namespace {
 
+rocksdb::Status OpenLoadTable(rocksdb::DB& db, const LoadTable& table, std::optional<TableFileWriter>& writer) {
+  // Intents are dense and short-lived: a filter would cost more to build than it saves.
+  TableFileWriter::Options options{
+      .family_id = table.family->GetID(), .has_filter = table.cf != ColumnFamily::kLock, .number = table.number};
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  rocksdb::Status status = db.GetDbSessionId(options.session);
+  if (status.ok()) status = db.GetFileSystem()->NewWritableFile(table.path, {}, &file, nullptr);
+  if (status.ok()) writer.emplace(std::move(file), db.GetOptions(table.family), std::move(options));
+  return status;
+}
+
 rocksdb::Status WriteLoadTable(rocksdb::DB& db, const WriteBatch& rows, LoadTable& table) {
-  rocksdb::Options options = db.GetOptions(table.family);
-  if (table.cf == ColumnFamily::kLock) {
-    // Intents are dense and short-lived: a filter would cost more to build than it saves.
-    auto format = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
-    format.filter_policy = nullptr;
-    format.partition_filters = false;
-    options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(format));
-  }
-  // What was just loaded is read next: it stays in the page cache.
-  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(db.GetDBOptions()), options, table.family,
-                                /*invalidate_page_cache=*/false);
-  rocksdb::Status status;
+  std::optional<TableFileWriter> writer;
+  rocksdb::Status opened;
   rows.ForEach([&](const WriteBatch::Op& op) {
     if (op.cf != table.cf) return;
-    if (!std::exchange(table.exists, true)) status = writer.Open(table.path);
-    if (status.ok()) status = writer.Put(op.key, op.value);
+    if (!std::exchange(table.exists, true)) opened = OpenLoadTable(db, table, writer);
+    if (writer) writer->Add(op.key, op.value);
+    if (table.first.empty()) table.first = op.key;
+    table.last = op.key;
   });
-  return table.exists && status.ok() ? writer.Finish() : status;
+  return writer ? writer->Finish() : opened;
 }
 
 }  // namespace
+
+void FlushAheadOf(rocksdb::DB& db, const LoadTable& table) {
+  constexpr uint64_t kLargeBytes = uint64_t{4} << 20;
+  uint64_t bytes = 0;
+  if (!db.GetIntProperty(table.family, rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes) || bytes < kLargeBytes)
+    return;
+  uint64_t count = 0;
+  db.GetApproximateMemTableStats(table.family, rocksdb::Range(table.first, table.last), &count, &bytes);
+  if (count == 0) return;
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;
+  (void)db.Flush(options, table.family).ok();  // the listener is notified of errors
+}
 
 rocksdb::Status WriteLoadTables(rocksdb::DB& db, const WriteBatch& rows, LoadTable& versions, LoadTable& locks) {
   const std::unique_ptr<rocksdb::ThreadPool> pool(rocksdb::NewThreadPool(1));

@@ -242,25 +242,6 @@ class NoEntries final : public Iterator {
   Status status() const override { return OkStatus(); }
 };
 
-// Table files beside the store's own; their names are gone once the store has taken them in.
-class LoadFiles final : public PreparedLoad {
- public:
-  explicit LoadFiles(rocksdb::Env& env) : env_(env) {}
-  ~LoadFiles() override {
-    for (const File& file : files_) (void)env_.DeleteFile(file.path).ok();
-  }
-  struct File {
-    ColumnFamily cf;
-    std::string path;
-  };
-  void Add(ColumnFamily cf, std::string path) { files_.push_back({cf, std::move(path)}); }
-  const std::vector<File>& files() const { return files_; }
-
- private:
-  rocksdb::Env& env_;
-  std::vector<File> files_;
-};
-
 class RocksDbEngineImpl;
 
 class RocksSnapshot final : public EngineSnapshot {
@@ -399,12 +380,13 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   StatusOr<std::unique_ptr<PreparedLoad>> PrepareLoad(const WriteBatch& rows) override {
     if (health_->refuses_writes()) return health_->error();
-    ORRERY_ASSERT(!rows.empty(), "a load has rows");  // in their order: RocksDB refuses others
+    ORRERY_ASSERT(!rows.empty(), "a load has rows");  // in their order: the writer refuses others
     auto files = std::make_unique<LoadFiles>(*env_);
     const runtime::KernelWait wait;
     rocksdb::Status status = env_->CreateDirIfMissing(LoadPath());
     const auto table_of = [&](ColumnFamily cf) {
-      return LoadTable{cf, Family(cf), LoadPath() + "/" + std::to_string(next_load_++) + ".sst"};
+      const uint64_t number = next_load_++;
+      return LoadTable{cf, Family(cf), number, LoadPath() + "/" + std::to_string(number) + ".sst"};
     };
     LoadTable tables[] = {table_of(ColumnFamily::kMvcc), table_of(ColumnFamily::kLock)};
     if (status.ok()) status = WriteLoadTables(*db_, rows, tables[0], tables[1]);
@@ -587,6 +569,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   void NoteLocks(const WriteBatch& rows) {
     const LockRuns runs(rows, locks_.limits());
     for (const LockRuns::Run& run : runs.all()) locks_.AddRun(run.first, run.last, run.count);
+    if (runs.contain_all()) return;
     size_t position = 0;
     rows.ForEach([&](const WriteBatch::Op& op) {
       if (!runs.Contain(position++, op) && op.cf == ColumnFamily::kLock) locks_.Add(op.key);

@@ -117,7 +117,7 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
 
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
-  table.block_size = 8 * 1024;
+  table.block_size = kTableBlockBytes;
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   // A table's whole index or filter is a megabyte: a cache that is tight would read it again for every key.
@@ -125,7 +125,7 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
   table.partition_filters = true;
   table.pin_top_level_index_and_filter = true;
   table.format_version = 5;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   if (cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock) {
     family.prefix_extractor = MakeKeyPrefixTransform();
     family.memtable_prefix_bloom_size_ratio = 0.05;

@@ -13,6 +13,9 @@
 
 namespace orrery::storage {
 
+inline constexpr size_t kTableBlockBytes = size_t{8} << 10;
+inline constexpr size_t kFilterBitsPerKey = 10;
+
 // Bytes through the first terminator 00 01; an escaped zero is 00 FF. 0: none.
 size_t TerminatedBytes(std::string_view key);
 

@@ -611,15 +611,16 @@ TEST(RocksDbStoreTest, AWalkTellsThatTheNextTableIsDamaged) {
   std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
   const auto store = MustOpen(env.get(), SmallStore());
   constexpr int kRows = 1000;
-  constexpr size_t kMetadataBytes = 3500;  // of a table so small: filter, index, properties
   std::mt19937_64 random(1);
   std::string value(100, ' ');
+  std::vector<std::string> last_values;
   for (const char table : {'a', 'b'}) {
     WriteBatch rows;
     for (int i = 0; i < kRows; ++i) {
       for (char& c : value) c = char(random());  // what can be compressed has few blocks
       rows.Put(ColumnFamily::kMvcc, table + std::to_string(10'000 + i) + std::string("\0\x01v", 3), value);
     }
+    last_values.push_back(value);
     auto prepared = store->PrepareLoad(rows);
     ASSERT_TRUE(prepared.ok() && store->Ingest(rows, std::move(*prepared)).ok());
   }
@@ -632,7 +633,9 @@ TEST(RocksDbStoreTest, AWalkTellsThatTheNextTableIsDamaged) {
   for (const bool forward : {true, false}) {
     auto files = sound;
     std::string& damaged = files.at(tables[forward ? 1 : 0]);
-    for (size_t at = 50; at < damaged.size() - kMetadataBytes; at += 500) damaged[at] = char(damaged[at] ^ 0x10);
+    const size_t last_row = damaged.rfind(last_values[forward ? 1 : 0]);  // the metadata after it stays intact
+    ASSERT_NE(last_row, std::string::npos);
+    for (size_t at = last_row % 500; at <= last_row; at += 500) damaged[at] = char(damaged[at] ^ 0x10);
     const auto damaged_env = EnvWith(files);
     const auto reopened = MustOpen(damaged_env.get(), SmallStore());
     const auto it = reopened->NewIterator(ColumnFamily::kMvcc, {});

@@ -11,9 +11,6 @@
 namespace orrery::storage {
 namespace {
 
-constexpr char kDeletionEntry = 0;
-constexpr char kPutEntry = 1;
-
 // The newest entry of each key in some entries and the files that follow them. Where the cursor cannot tell what they
 // mean, it lowers the view's limit, but never to a key that it has already been on.
 class RunCursor {

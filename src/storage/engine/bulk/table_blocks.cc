@@ -6,7 +6,6 @@
 #include <bit>
 #include <cstring>
 
-#include "orrery/base/hash.h"
 #include "rocksdb/table.h"
 
 namespace orrery::storage {
@@ -43,18 +42,15 @@ std::optional<std::string_view> TableBlocks::ReadBytes(Place place) {
   return window_.substr(place.offset - window_offset_, place.bytes);
 }
 
-// A stored block is followed by its kind of compression and a checksum of both. Its entries are followed by the offsets
-// of some of them, and the number of these.
+// The entries of a block are followed by the offsets of some of them, and the number of these.
 std::optional<std::string_view> TableBlocks::ReadEntries(Place place) {
-  constexpr uint32_t kCompressionFactor = 0x6b9083d9;  // in the checksum
   constexpr size_t kWord = sizeof(uint32_t);
   if (place.bytes > kTableBlockBytesMax) return std::nullopt;
   const std::optional<std::string_view> stored = ReadBytes({place.offset, place.bytes + 1 + kWord});
   if (!stored) return std::nullopt;
   std::string_view block = stored->substr(0, place.bytes);
   const auto compression = uint8_t((*stored)[place.bytes]);
-  if ((Checksum32(block) ^ compression * kCompressionFactor) != LittleEndianAt<uint32_t>(*stored, place.bytes + 1))
-    return std::nullopt;
+  if (TableBlockChecksum(block, compression) != LittleEndianAt<uint32_t>(*stored, place.bytes + 1)) return std::nullopt;
   if (compression != rocksdb::kNoCompression) {
     uint64_t bytes = 0;
     if (compression != rocksdb::kLZ4Compression || !wire::ReadVarint(block, bytes) || bytes > kTableBlockBytesMax)
@@ -84,15 +80,11 @@ bool TableBlocks::VisitPairs(Place place, const Visit& visit) {
   return true;
 }
 
-// The footer has the kind of the checksums, the places of the directory and the index, the version and a magic number.
 bool TableBlocks::Open() {
-  constexpr size_t kFooterBytes = 53;
-  constexpr uint32_t kTableVersion = 5;
-  constexpr uint64_t kTableMagic = 0x88e241b785f4cff7;
-  const std::optional<std::string_view> footer = ReadBytes({file_bytes_ - kFooterBytes, kFooterBytes});
+  const std::optional<std::string_view> footer = ReadBytes({file_bytes_ - kTableFooterBytes, kTableFooterBytes});
   if (!footer || (*footer)[0] != rocksdb::kXXH3 ||
-      LittleEndianAt<uint32_t>(*footer, kFooterBytes - 12) != kTableVersion ||
-      LittleEndianAt<uint64_t>(*footer, kFooterBytes - 8) != kTableMagic)
+      LittleEndianAt<uint32_t>(*footer, kTableFooterBytes - 12) != kTableVersion ||
+      LittleEndianAt<uint64_t>(*footer, kTableFooterBytes - 8) != kTableMagic)
     return false;
   Place directory;
   Place index;

@@ -13,11 +13,9 @@
 
 #include "orrery/base/wire.h"
 #include "rocksdb/file_system.h"
+#include "storage/engine/bulk/table_format.h"
 
 namespace orrery::storage {
-
-// Follows each key in a data block. Its first byte is the entry's kind, and the rest is its sequence number.
-inline constexpr size_t kEntryTagBytes = 8;
 
 struct BlockEntry {
   uint64_t shared = 0;  // the length of the prefix that it has in common with the previous key
