@@ -264,6 +264,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       : path_(std::move(path)),
         disk_(env.GetFileSystem()),
         env_(rocksdb::NewCompositeEnv(MakeEncryptedFileSystem(MakeLogFileSystem(disk_), options.keys))),
+        log_priority_(std::make_shared<LogPriority>(*env_, options.cpus)),
         health_(std::make_shared<Health>(options.on_fatal)) {}
   ~RocksDbEngineImpl() override { (void)Close(); }
 
@@ -380,7 +381,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   StatusOr<std::unique_ptr<PreparedLoad>> PrepareLoad(const WriteBatch& rows) override {
     if (health_->refuses_writes()) return health_->error();
-    ORRERY_ASSERT(!rows.empty(), "a load has rows");  // in their order: the writer refuses others
+    ORRERY_ASSERT(!rows.empty(), "a load has rows");                   // in their order: the writer refuses others
+    const bool has_space = CheckSpace().level == SpaceLevel::kEnough;  // a flush without it ends the store
+    if (has_space) log_priority_->NoteLoad(Backlog());
     auto files = std::make_unique<LoadFiles>(*env_);
     const runtime::KernelWait wait;
     rocksdb::Status status = env_->CreateDirIfMissing(LoadPath());
@@ -392,6 +395,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     if (status.ok()) status = WriteLoadTables(*db_, rows, tables[0], tables[1]);
     for (const LoadTable& table : tables) {
       if (table.exists) files->Add(table.cf, table.path);
+      if (table.exists && has_space && status.ok()) FlushAheadOf(*db_, table);
     }
     // A disk without room for it is no reason to stop: nothing has happened to the store yet.
     if (status.IsNoSpace()) return FromRocks(status, "writing a load's file");
@@ -422,6 +426,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     const KeyIndex::WriteScope locks_scope(locks_);
     if (has_locks) NoteLocks(rows);
     const runtime::KernelWait wait;
+    const LogPriority::Ingestion ingestion(*log_priority_);
     const rocksdb::Status status = db_->IngestExternalFiles(args);
     seekers_->Clear();
     return AfterWrite(status, "taking a load's files in");
@@ -431,6 +436,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   void DropStaged(std::optional<uint64_t> id) override { staged().Drop(id); }
   Status IngestStaged(uint64_t id, const IteratorOptions&) override {
     if (health_->refuses_writes()) return health_->error();
+    const LogPriority::Ingestion ingestion(*log_priority_);
     const rocksdb::Status status = staged().Ingest(id);
     seekers_->Clear();
     return AfterWrite(status, "ingesting a staged file");
@@ -705,7 +711,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   const std::string path_;
   const std::shared_ptr<rocksdb::FileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> env_;  // of the store's files
-  const std::shared_ptr<LogPriority> log_priority_ = std::make_shared<LogPriority>(*env_);
+  const std::shared_ptr<LogPriority> log_priority_;
   std::shared_ptr<rocksdb::Cache> cache_;
   ErasedSpans erased_;
   TombstoneRuns tombstones_;
