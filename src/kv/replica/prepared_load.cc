@@ -29,7 +29,7 @@ bool HoldsRows(std::string_view version_key) {
 }
 
 Status PrepareLoad(ReplicaHost& host, storage::WriteBatch& effects, size_t new_rows, Proposal& proposal) {
-  if (!host.limits().IsLargeLoad(effects.bytes().size())) return OkStatus();
+  if (!host.limits().IsLargeLoad(effects.expanded_bytes())) return OkStatus();
   if (new_rows == 0 && effects.op_count() < kChangedRowsMin) return OkStatus();
   auto load = storage::TakeLoad(effects);
   if (!load) return OkStatus();

@@ -703,7 +703,7 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
   }
   const uint64_t bytes_max = host_.limits().command_bytes_max;
   Status possible =
-      effects.bytes().size() > bytes_max ? TooLarge(effects.bytes().size(), bytes_max) : CheckSpaceFor(batch);
+      effects.expanded_bytes() > bytes_max ? TooLarge(effects.expanded_bytes(), bytes_max) : CheckSpaceFor(batch);
   if (possible.ok()) possible = PrepareLoad(host_, effects, e.new_rows, *proposal);
   if (!possible.ok()) {
     Abandon(*attempt.request);

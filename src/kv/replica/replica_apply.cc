@@ -94,7 +94,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
 // A load's rows go into the store by themselves. What was staged before them is written before them, with the applied
 // index as it is before this command; its other effects, which stay in `effects`, with those behind it (A3).
 void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Proposal* own, CycleOutput& out) {
-  if (command.new_rows == LoadedVersions::kNone || !host_.limits().IsLargeLoad(effects.bytes().size())) return;
+  if (command.new_rows == LoadedVersions::kNone || !host_.limits().IsLargeLoad(effects.expanded_bytes())) return;
   if (host_.counters().is_disk_saturated) return;  // an ingestion may stop the loop for a whole flush
   auto load = storage::TakeLoad(effects);
   if (!load) return;

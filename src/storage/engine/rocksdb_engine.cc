@@ -337,7 +337,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     const KeyIndex::WriteScope records_scope(records_);
     const LockRuns runs(batch, locks_.limits());
     for (const LockRuns::Run& run : runs.all()) locks_.AddRun(run.first, run.last, run.count);
-    rocksdb::WriteBatch rocks(batch.bytes().size() + 64);
+    rocksdb::WriteBatch rocks(batch.expanded_bytes() + 64);
     std::vector<std::pair<std::string_view, std::string_view>> erased;
     std::vector<std::string_view> deleted;
     bool deletes_range = false;

@@ -13,6 +13,10 @@ namespace {
 // length and the bytes.
 constexpr uint8_t kKindShift = 4;
 constexpr uint8_t kFamilyMask = 0x0F;
+// As a put into kLock, but its value replaces only the beginning of the previous one's. ForEach shows it as a put.
+constexpr auto kPutSimilar = WriteBatch::OpKind{3};
+constexpr uint8_t kPutSimilarHead = uint8_t(kPutSimilar) << kKindShift | uint8_t(ColumnFamily::kLock);
+constexpr size_t kSimilarLockHeadBytes = 4;
 constexpr size_t kShortMax = 0x7F;  // its length is one byte, as that of nearly all keys is
 // Prefetched: each length depends on the one before, which hides the stream from the CPU.
 constexpr size_t kBytesAhead = 1024;
@@ -38,10 +42,10 @@ bool ReadBytes(std::string_view& in, std::string_view& bytes) {
 
 // One of very many, as a load has them: written in one step.
 constexpr size_t kManyBytes = 4096;
-void AppendShortPut(std::string& out, ColumnFamily cf, std::string_view key, std::string_view value) {
+void AppendShortPut(std::string& out, uint8_t head, std::string_view key, std::string_view value) {
   char op[3 + 2 * kShortMax];
   char* to = op;
-  *to++ = char(uint8_t(WriteBatch::OpKind::kPut) << kKindShift | uint8_t(cf));
+  *to++ = char(head);
   *to++ = char(key.size());
   to = std::copy(key.begin(), key.end(), to);
   *to++ = char(value.size());
@@ -82,13 +86,25 @@ void WriteBatch::EndValue(size_t value, size_t room) {
 
 void WriteBatch::Put(ColumnFamily cf, std::string_view key, std::string_view value) {
   if (bytes_.size() >= kManyBytes && key.size() <= kShortMax && value.size() <= kShortMax) {
-    AppendShortPut(bytes_, cf, key, value);
+    AppendShortPut(bytes_, uint8_t(OpKind::kPut) << kKindShift | uint8_t(cf), key, value);
     ++op_count_;
     return;
   }
   ReserveFor(key.size() + value.size());
   AppendOp(OpKind::kPut, cf, key);
   AppendBytes(bytes_, value);
+}
+
+void WriteBatch::PutSimilarLock(std::string_view key, std::string_view value) {
+  ORRERY_ASSERT(value.size() >= kSimilarLockHeadBytes, "a lock has a checksum");
+  omitted_bytes_ += value.size() - kSimilarLockHeadBytes;
+  if (key.size() <= kShortMax) {
+    AppendShortPut(bytes_, kPutSimilarHead, key, value.substr(0, kSimilarLockHeadBytes));
+    ++op_count_;
+    return;
+  }
+  AppendOp(kPutSimilar, ColumnFamily::kLock, key);
+  AppendBytes(bytes_, value.substr(0, kSimilarLockHeadBytes));
 }
 
 void WriteBatch::Delete(ColumnFamily cf, std::string_view key) { AppendOp(OpKind::kDelete, cf, key); }
@@ -102,11 +118,13 @@ void WriteBatch::DeleteRange(ColumnFamily cf, std::string_view begin, std::strin
 void WriteBatch::Append(const WriteBatch& other) {
   bytes_.append(other.bytes_);
   op_count_ += other.op_count_;
+  omitted_bytes_ += other.omitted_bytes_;
 }
 
 void WriteBatch::Clear() {
   bytes_.clear();
   op_count_ = 0;
+  omitted_bytes_ = 0;
 }
 
 namespace {
@@ -173,6 +191,7 @@ bool WriteBatch::IsLoad() const {
 
 std::string WriteBatch::TakeBytes() && {
   op_count_ = 0;
+  omitted_bytes_ = 0;
   return std::exchange(bytes_, {});
 }
 
@@ -181,7 +200,7 @@ bool WriteBatch::ReadOp(std::string_view& rest, Op& op) {
   if (rest.size() > kBytesAhead) __builtin_prefetch(rest.data() + kBytesAhead);
   const uint8_t head = uint8_t(rest[0]);
   rest.remove_prefix(1);
-  if ((head >> kKindShift) > uint8_t(OpKind::kDeleteRange)) return false;
+  if ((head >> kKindShift) > uint8_t(OpKind::kDeleteRange) && head != kPutSimilarHead) return false;
   if ((head & kFamilyMask) >= kColumnFamilyCount) return false;
   op.kind = OpKind(head >> kKindShift);
   op.cf = ColumnFamily(head & kFamilyMask);
@@ -192,27 +211,57 @@ bool WriteBatch::ReadOp(std::string_view& rest, Op& op) {
   return op.kind != OpKind::kDeleteRange || op.key < op.value;
 }
 
-void WriteBatch::NextOp(std::string_view& rest, Op& op) {
-  // A load is walked several times, and its short puts lie within the bytes ahead.
-  const char* const at = rest.data();
-  if (rest.size() > kBytesAhead && uint8_t(at[0]) < kColumnFamilyCount && uint8_t(at[1]) <= kShortMax) {
-    const size_t key_bytes = uint8_t(at[1]);
-    if (const size_t value_bytes = uint8_t(at[2 + key_bytes]); value_bytes <= kShortMax) {
-      __builtin_prefetch(at + kBytesAhead);
-      op = {OpKind::kPut, ColumnFamily(at[0]), {at + 2, key_bytes}, {at + 3 + key_bytes, value_bytes}};
-      return rest.remove_prefix(3 + key_bytes + value_bytes);
-    }
+// For a walk that has begun between similar locks.
+std::string_view WriteBatch::WholeLockBefore(const char* at) const {
+  std::string_view whole;
+  Op op;
+  for (std::string_view rest = bytes_; rest.data() < at && ReadOp(rest, op);) {
+    if (op.kind == OpKind::kPut && op.cf == ColumnFamily::kLock) whole = op.value;
   }
-  ORRERY_ASSERT(ReadOp(rest, op), "WriteBatch: bytes() is well-formed");
+  return whole;
+}
+
+void WriteBatch::NextOp(Walk& walk, Op& op) const {
+  // A load is walked several times, and its short puts lie within the bytes ahead.
+  const char* const at = walk.rest.data();
+  const auto head = uint8_t(at[0]);
+  const bool is_put = head < kColumnFamilyCount || head == kPutSimilarHead;
+  const size_t key_bytes = uint8_t(at[1]);
+  if (is_put && walk.rest.size() > kBytesAhead && key_bytes <= kShortMax && uint8_t(at[2 + key_bytes]) <= kShortMax) {
+    __builtin_prefetch(at + kBytesAhead);
+    op = {OpKind(head >> kKindShift),
+          ColumnFamily(head & kFamilyMask),
+          {at + 2, key_bytes},
+          {at + 3 + key_bytes, uint8_t(at[2 + key_bytes])}};
+    walk.rest.remove_prefix(3 + key_bytes + op.value.size());
+  } else {
+    ORRERY_ASSERT(ReadOp(walk.rest, op), "WriteBatch: bytes() is well-formed");
+  }
+  if (head == kPutSimilarHead) {
+    if (walk.lock.data() == nullptr) walk.lock = WholeLockBefore(at);
+    walk.CopyLock();
+    ORRERY_ASSERT(walk.copy.size() >= kSimilarLockHeadBytes, "a similar lock follows a whole one");
+    std::memcpy(walk.copy.data(), op.value.data(), kSimilarLockHeadBytes);
+    op.kind = OpKind::kPut;
+    op.value = walk.lock;
+  } else if (is_put && op.cf == ColumnFamily::kLock) {
+    walk.lock = op.value;
+  }
 }
 
 StatusOr<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   WriteBatch batch;
   std::string_view rest = bytes;
   Op op;
+  size_t lock_bytes = 0;  // of the latest whole one
   while (!rest.empty()) {
     if (!ReadOp(rest, op)) return DataLossError("malformed write batch");
     ++batch.op_count_;
+    if (op.kind == OpKind::kPut && op.cf == ColumnFamily::kLock) lock_bytes = op.value.size();
+    if (op.kind != kPutSimilar) continue;
+    if (op.value.size() != kSimilarLockHeadBytes || lock_bytes < op.value.size())
+      return DataLossError("malformed write batch");
+    batch.omitted_bytes_ += lock_bytes - op.value.size();
   }
   batch.bytes_ = std::move(bytes);
   return batch;

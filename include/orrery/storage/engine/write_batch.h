@@ -29,7 +29,8 @@ inline constexpr size_t kColumnFamilyCount = 4;
 class WriteBatch {
  public:
   enum class OpKind : uint8_t { kPut = 0, kDelete = 1, kDeleteRange = 2 };
-  // One operation; the views point into the batch and live until it changes.
+  // One operation; the views point into the batch and live until it changes. The value of a lock lives only until the
+  // next operation is read.
   struct Op {
     OpKind kind;
     ColumnFamily cf;
@@ -47,6 +48,9 @@ class WriteBatch {
     append(bytes_);
     EndValue(value, room);
   }
+  // A Put into kLock that stores only the first four bytes of the value, its checksum. Precondition: the rest equals
+  // that of the batch's previous put into kLock. Releases before cluster version 25 cannot read such a batch.
+  void PutSimilarLock(std::string_view key, std::string_view value);
   void Delete(ColumnFamily cf, std::string_view key);
   // Deletes [begin, end). Only for the removal of whole replicas (B56); an empty interval is no operation.
   void DeleteRange(ColumnFamily cf, std::string_view begin, std::string_view end);
@@ -66,21 +70,25 @@ class WriteBatch {
 
   // Whether it holds puts into kMvcc and kLock alone, in each of them by ascending key, each key once.
   bool IsLoad() const;
-  // Takes the operations out for which goes(const Op&) holds. They, and those that stay, keep their order.
+  // Takes the operations out for which goes(const Op&) holds. They, and those that stay, keep their order. All puts
+  // into kLock must go, or none.
   template <class F>
   WriteBatch TakeOut(F&& goes) {
     WriteBatch taken;
     size_t kept = 0;
-    std::string_view rest = bytes_;
+    Walk walk{bytes_};
     Op op;
-    while (!rest.empty()) {
-      const std::string_view from = rest;
-      NextOp(rest, op);
-      const std::string_view bytes = from.substr(0, from.size() - rest.size());
+    while (!walk.rest.empty()) {
+      const std::string_view from = walk.rest;
+      NextOp(walk, op);
+      const std::string_view bytes = from.substr(0, from.size() - walk.rest.size());
       if (goes(static_cast<const Op&>(op))) {
         taken.bytes_.append(bytes);
         ++taken.op_count_;
+        if (op.cf == ColumnFamily::kLock && op.kind == OpKind::kPut)
+          taken.omitted_bytes_ += std::exchange(omitted_bytes_, 0);
       } else {
+        if (op.cf == ColumnFamily::kLock) walk.CopyLock();  // before the move overwrites it
         if (bytes_.data() + kept != bytes.data()) std::memmove(bytes_.data() + kept, bytes.data(), bytes.size());
         kept += bytes.size();
       }
@@ -93,6 +101,7 @@ class WriteBatch {
   bool empty() const { return bytes_.empty(); }
   size_t op_count() const { return op_count_; }
   const std::string& bytes() const { return bytes_; }
+  size_t expanded_bytes() const { return bytes_.size() + omitted_bytes_; }  // with the whole values of similar locks
   std::string TakeBytes() &&;
 
   // Reads a serialised batch; DataLoss if it is malformed.
@@ -102,23 +111,34 @@ class WriteBatch {
   // border, such as an earlier bytes().size()).
   template <class F>
   void ForEach(F&& f, size_t offset = 0) const {
-    std::string_view rest = std::string_view(bytes_).substr(offset);
+    Walk walk{std::string_view(bytes_).substr(offset)};
     Op op;
-    while (!rest.empty()) {
-      NextOp(rest, op);
+    while (!walk.rest.empty()) {
+      NextOp(walk, op);
       f(static_cast<const Op&>(op));
     }
   }
 
  private:
+  struct Walk {
+    std::string_view rest;
+    std::string_view lock = {};  // the value of the latest put into kLock; it is in the batch or in `copy`
+    std::string copy = {};
+    void CopyLock() {
+      if (lock.data() != copy.data()) lock = copy.assign(lock);
+    }
+  };
+
   void AppendOp(OpKind kind, ColumnFamily cf, std::string_view key);
   size_t BeginValue(ColumnFamily cf, std::string_view key, size_t bytes_about);  // bytes left for its length
   void EndValue(size_t value, size_t room);
   static bool ReadOp(std::string_view& rest, Op& op);
-  static void NextOp(std::string_view& rest, Op& op);
+  void NextOp(Walk& walk, Op& op) const;
+  std::string_view WholeLockBefore(const char* at) const;
 
   std::string bytes_;
   size_t op_count_ = 0;
+  size_t omitted_bytes_ = 0;
   bool newest_versions_ = false;
   const std::function<void()>* when_durable_ = nullptr;
 };

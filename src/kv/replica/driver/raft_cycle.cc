@@ -19,7 +19,7 @@ constexpr size_t kAnsweredAheadBytesMax = size_t{64} << 10;
 
 // The waiter of a split or a similar command is notified when all its consequences exist.
 bool MayAnswerAhead(const CycleOutput& out) {
-  const size_t bytes = out.effects.bytes().size();
+  const size_t bytes = out.effects.expanded_bytes();
   return bytes > 0 && bytes <= kAnsweredAheadBytesMax && out.loads.empty() && out.after.empty();
 }
 
@@ -154,7 +154,7 @@ Status RaftCycle::WriteEffects() {
   if (out_.effects.empty()) return OkStatus();
   out_.effects.PromiseNewestVersions();
   const auto write = [this] { return deps_.engine.Write(out_.effects, SyncMode::kNoSync); };
-  RETURN_IF_ERROR(deps_.watch.TimeUnsynced(out_.effects.bytes().size(), write));
+  RETURN_IF_ERROR(deps_.watch.TimeUnsynced(out_.effects.expanded_bytes(), write));
   out_.effects.Clear();
   return OkStatus();
 }
