@@ -128,6 +128,7 @@ struct MvccWriteOptions {
   // of the key. Stores of older releases cannot read such a version.
   bool records_departures = false;
   std::span<const Departure> departures = {};
+  bool abbreviates_locks = false;  // whether a write of many keys may use WriteBatch::PutSimilarLock
 };
 
 struct MvccWriteResult {

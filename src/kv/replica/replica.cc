@@ -4,6 +4,7 @@
 
 #include "kv/replica/active_request.h"
 #include "kv/replica/care.h"
+#include "kv/replica/command_effects.h"
 #include "kv/replica/eval/written_keys.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
@@ -447,6 +448,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     };
     view.has_older_coordinators = !host_.HasFeature(Feature::kZones);
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
+    view.abbreviates_locks = attempt.writes && host_.HasFeature(kCompressedEffects);
     view.lease_start = attempt.lease_start;
     view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
       MutexLock lock(mutex_);

@@ -220,6 +220,11 @@ std::unique_ptr<Iterator> OverlayBatch::NewIterator(ColumnFamily cf, IteratorOpt
   return std::make_unique<OverlayIterator>(std::move(base), index->writes, std::move(options));
 }
 
+std::unique_ptr<Iterator> OverlayBatch::NewBulkIterator(IteratorOptions options) const {
+  if (IsBehind(ColumnFamily::kMvcc, options.lower)) return BulkIteratorOf(base_, std::move(options));
+  return NewIterator(ColumnFamily::kMvcc, std::move(options));
+}
+
 StatusOr<bool> OverlayBatch::SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                                           std::string& key, std::string& value) const {
   if (IsBehind(cf, target) || IsUntouched(cf, target.substr(0, prefix_bytes))) {

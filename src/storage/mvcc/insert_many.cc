@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "storage/mvcc/internal.h"
+#include "storage/mvcc/version_writer.h"
 
 namespace orrery::storage {
 namespace {
@@ -31,9 +32,11 @@ class Versions {
   Versions(const Reader& reader, const EngineBounds& bounds)
       : it_(reader.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper})) {
     it_->SeekToFirst();
+    is_empty_ = !it_->Valid();
   }
   // Whether the key with this prefix has any.
   bool HasAny(std::string_view prefix) {
+    if (is_empty_) return false;
     for (int i = 0; i < kStepsMax && it_->Valid() && it_->key() < prefix; ++i) it_->Next();
     if (it_->Valid() && it_->key() < prefix) it_->Seek(prefix);
     return it_->Valid() && it_->key().starts_with(prefix);
@@ -42,61 +45,7 @@ class Versions {
 
  private:
   std::unique_ptr<Iterator> it_;
-};
-
-// Puts versions of new keys at one timestamp: committed ones, or provisional ones with their intents.
-class RowPutter {
- public:
-  RowPutter(OverlayBatch& batch, Timestamp ts, const MvccWriteOptions& options) : batch_(batch), options_(options) {
-    AppendVersionSuffix(suffix_, ts);
-    if (options.txn == nullptr || options.mode == WriteMode::kOnePhase) return;
-    LockRecord record{*options.txn, {}};
-    record.txn.write_ts = ts;
-    lock_bytes_ = EncodeLockRecord("", record);
-  }
-  // `key` holds the prefix.
-  void Put(std::string& key, size_t user_key_bytes, std::string_view payload) {
-    const size_t prefix_bytes = key.size();
-    key.append(suffix_);
-    VersionValue version;
-    version.payload = payload;
-    if (options_.record_writer && options_.txn != nullptr) {
-      version.writer = options_.txn->id;
-      version.writer_sequence = options_.txn->sequence;
-    }
-    internal::EncodeVersionValue(key, version, value_);
-    batch_.Put(ColumnFamily::kMvcc, key, value_);
-    const int64_t version_bytes = internal::VersionBytes(value_.size());
-    ++delta_.key_count;
-    ++delta_.version_count;
-    ++delta_.live_count;
-    delta_.key_bytes += int64_t(user_key_bytes);
-    delta_.version_bytes += version_bytes;
-    delta_.live_bytes += int64_t(user_key_bytes) + version_bytes;
-    if (!lock_bytes_.empty()) PutIntent(key, prefix_bytes);
-  }
-  void AddTo(MvccStats* stats) const {
-    if (stats != nullptr) *stats += delta_;
-  }
-
- private:
-  // At most one intent is on a key, and all of these hold the same.
-  void PutIntent(std::string& key, size_t prefix_bytes) {
-    key.resize(prefix_bytes);
-    key.push_back(internal::kIntentKeyByte);
-    internal::MoveLockRecord(key, lock_bytes_);
-    batch_.Put(ColumnFamily::kLock, key, lock_bytes_);
-    ++delta_.intent_count;
-    ++delta_.lock_count;
-    delta_.lock_bytes += int64_t(key.size() + lock_bytes_.size());
-  }
-
-  OverlayBatch& batch_;
-  const MvccWriteOptions& options_;
-  std::string suffix_;
-  std::string lock_bytes_;  // empty: committed versions
-  std::string value_;       // of the last version
-  MvccStats delta_;
+  bool is_empty_ = false;
 };
 
 StatusOr<bool> HasLocks(const Reader& reader, const EngineBounds& bounds) {
@@ -124,13 +73,15 @@ StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock
   result.all_new = !locked;
   std::optional<Versions> versions;
   if (!locked) versions.emplace(batch, bounds);
-  RowPutter putter(batch, result.written_ts, options);
-  std::string key;
+  internal::VersionWriter writer(batch, result.written_ts, options);
+  internal::StatsDelta stats(options.stats);
+  const bool leaves_intents = options.txn != nullptr && options.mode != WriteMode::kOnePhase;
   for (auto row = rows.Begin(); row.Next();) {
-    key.clear();
-    AppendKeyPrefix(key, row.key());
-    if (versions && !versions->HasAny(key)) {
-      putter.Put(key, row.key().size(), row.value());
+    if (versions && !versions->HasAny(writer.Select(row.key()))) {
+      const int64_t version_bytes = writer.PutVersion(row.value());
+      stats.AddVersion(version_bytes);
+      stats.NewestChanged(row.key().size(), {}, {.exists = true, .bytes = version_bytes});
+      if (leaves_intents) stats.AddLock(LockStrength::kIntent, writer.PutIntent(LockStrength::kIntent));
       continue;
     }
     result.all_new = false;
@@ -142,7 +93,7 @@ StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock
     result.written_ts.Forward(written->written_ts);
   }
   if (versions) RETURN_IF_ERROR(versions->status());
-  putter.AddTo(options.stats);
+  stats.Commit();
   return result;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -11,10 +12,10 @@
 namespace orrery::storage::internal {
 
 inline constexpr char kIntentKeyByte = '\x01';  // of an intent's key, behind the prefix
-// As storage::EncodeVersionValue, into a string that is used again and again: a load has many.
-void EncodeVersionValue(std::string_view version_key, const VersionValue& value, std::string& out);
-// Makes the bytes of one lock's record those of another lock with the same record.
-void MoveLockRecord(std::string_view to_lock_key, std::string& bytes);
+// As AppendKeyPrefix. `out` has room for twice the key's bytes and two more. Returns the end of the prefix.
+char* PutKeyPrefix(char* out, std::string_view user_key);
+// Makes an encoded version or lock record valid under this key.
+void SetChecksum(std::string_view key, std::span<char> bytes);
 // Whether these are the bytes of this lock, and hold the same record as another lock's.
 bool HoldsSameRecord(std::string_view lock_key, std::string_view bytes, std::string_view other_bytes);
 

@@ -29,11 +29,6 @@ uint32_t ChecksumOf(std::string_view key, std::string_view bytes) {
   return uint32_t(Hash64(bytes, Hash64(key)));
 }
 
-void SetChecksum(std::string_view key, std::string& out) {
-  const uint32_t checksum = ChecksumOf(key, std::string_view(out).substr(kChecksumBytes));
-  for (size_t i = 0; i < kChecksumBytes; ++i) out[i] = char(checksum >> (8 * i));
-}
-
 // Takes the checksum off the front of `bytes`; false if it does not fit the rest.
 bool TakeChecksum(std::string_view key, std::string_view& bytes) {
   if (bytes.size() < kChecksumBytes) return false;
@@ -48,6 +43,21 @@ Status Damaged(std::string_view what, std::string_view key) {
 }
 
 }  // namespace
+
+void internal::SetChecksum(std::string_view key, std::span<char> bytes) {
+  const uint32_t checksum = ChecksumOf(key, {bytes.data() + kChecksumBytes, bytes.size() - kChecksumBytes});
+  for (size_t i = 0; i < kChecksumBytes; ++i) bytes[i] = char(checksum >> (8 * i));
+}
+
+char* internal::PutKeyPrefix(char* out, std::string_view user_key) {
+  for (const char byte : user_key) {
+    *out++ = byte;
+    if (byte == kEscape) *out++ = kEscapedZero;
+  }
+  *out++ = kEscape;
+  *out++ = kTerminator;
+  return out;
+}
 
 bool IsIgnored(uint32_t sequence, const std::vector<SequenceRange>& ignored) {
   return std::any_of(ignored.begin(), ignored.end(), [sequence](const SequenceRange& range) {
@@ -169,12 +179,6 @@ EngineBounds BoundsOf(std::string_view start, std::string_view end) {
 
 std::string EncodeVersionValue(std::string_view version_key, const VersionValue& value) {
   std::string out;
-  internal::EncodeVersionValue(version_key, value, out);
-  return out;
-}
-
-void internal::EncodeVersionValue(std::string_view version_key, const VersionValue& value, std::string& out) {
-  out.clear();
   out.reserve(kChecksumBytes + 1 + value.writer.size() + 5 + value.payload.size());
   out.resize(kChecksumBytes);
   const bool has_writer = !value.writer.empty();
@@ -194,7 +198,8 @@ void internal::EncodeVersionValue(std::string_view version_key, const VersionVal
     out.append(value.departures);
   }
   out.append(value.payload);
-  SetChecksum(version_key, out);
+  internal::SetChecksum(version_key, out);
+  return out;
 }
 
 Status DecodeVersionValue(std::string_view version_key, std::string_view bytes, VersionValue& value) {
@@ -232,11 +237,9 @@ Status DecodeVersionValue(std::string_view version_key, std::string_view bytes, 
 std::string EncodeLockRecord(std::string_view lock_key, const LockRecord& record) {
   std::string out(kChecksumBytes, '\0');
   wire::EncodeTo(record, out);
-  SetChecksum(lock_key, out);
+  internal::SetChecksum(lock_key, out);
   return out;
 }
-
-void internal::MoveLockRecord(std::string_view to_lock_key, std::string& bytes) { SetChecksum(to_lock_key, bytes); }
 
 bool internal::HoldsSameRecord(std::string_view lock_key, std::string_view bytes, std::string_view other_bytes) {
   return bytes.size() == other_bytes.size() && bytes.size() > kChecksumBytes &&

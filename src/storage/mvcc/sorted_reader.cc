@@ -52,6 +52,10 @@ std::unique_ptr<Iterator> SortedReader::NewIterator(ColumnFamily cf, IteratorOpt
   return base_.NewIterator(cf, std::move(options));
 }
 
+std::unique_ptr<Iterator> SortedReader::NewBulkIterator(IteratorOptions options) const {
+  return BulkIteratorOf(base_, std::move(options));
+}
+
 StatusOr<bool> SortedReader::SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                                           std::string& key, std::string& value) const {
   if (!Covers(cf, target)) return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);

@@ -2,8 +2,11 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
+#include "orrery/storage/engine/bulk_walks.h"
 #include "storage/mvcc/internal.h"
+#include "storage/mvcc/version_writer.h"
 
 namespace orrery::storage {
 namespace {
@@ -12,107 +15,128 @@ using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
-constexpr int kOldVersionsMax = 8;  // stepped over before the next key is sought; of locks likewise
+constexpr size_t kOldVersionsMax = 8;  // stepped over before the next key is sought; of locks likewise
 
-// To the first entry at or behind `key`, which lies ahead.
-void MoveAhead(Iterator& it, std::string_view key) {
-  for (int steps = 0; it.Valid() && it.key() < key; ++steps) {
-    if (steps == kOldVersionsMax) return it.Seek(key);
-    it.Next();
+// Steps to the first entry at or after `key`, which lies ahead. False if that takes more steps than are left.
+bool StepAhead(Iterator& it, std::string_view key, size_t& steps_left) {
+  for (; it.Valid() && it.key() < key; it.Next()) {
+    if (steps_left-- == 0) return false;
   }
+  return true;
 }
+
+// False if it had to seek.
+bool MoveAhead(Iterator& it, std::string_view key) {
+  size_t steps_left = kOldVersionsMax;
+  if (StepAhead(it, key, steps_left)) return true;
+  it.Seek(key);
+  return false;
+}
+
+// Visits the versions of ascending keys. A bulk iterator takes over once the keys have proved to be close together, and
+// until they are not: its steps are cheap, but it is slow to start and cannot seek.
+class VersionWalk {
+ public:
+  VersionWalk(const OverlayBatch& batch, const EngineBounds& bounds, size_t key_count)
+      : batch_(batch),
+        upper_(bounds.upper),
+        keys_left_(key_count),
+        versions_(batch.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper})) {
+    versions_->SeekToFirst();
+  }
+
+  // Returns an iterator on the first entry at or after `prefix`.
+  const Iterator& MoveTo(std::string_view prefix) {
+    --keys_left_;
+    if (mode_ == Mode::kBulk) {
+      bulk_steps_left_ += kBulkStepsPerKey;
+      if (!StepAhead(*versions_, prefix, bulk_steps_left_)) Reopen(Mode::kSparse, prefix);
+      return *versions_;
+    }
+    close_keys_ = MoveAhead(*versions_, prefix) ? close_keys_ + 1 : 0;
+    if (mode_ == Mode::kProbing && close_keys_ >= kCloseKeysMin && keys_left_ >= kBulkKeysMin && versions_->Valid())
+      Reopen(Mode::kBulk, prefix);
+    return *versions_;
+  }
+
+ private:
+  enum class Mode : uint8_t { kProbing, kBulk, kSparse };
+  static constexpr size_t kCloseKeysMin = 256;
+  static constexpr size_t kBulkKeysMin = 2048;
+  static constexpr size_t kBulkStepsPerKey = 32;  // cost about as much as a seek
+
+  void Reopen(Mode mode, std::string_view prefix) {
+    mode_ = mode;
+    IteratorOptions rest{std::string(prefix), upper_};
+    versions_ = mode == Mode::kBulk ? batch_.NewBulkIterator(std::move(rest))
+                                    : batch_.NewIterator(ColumnFamily::kMvcc, std::move(rest));
+    versions_->SeekToFirst();
+  }
+
+  const OverlayBatch& batch_;
+  const std::string upper_;
+  size_t keys_left_;
+  std::unique_ptr<Iterator> versions_;
+  Mode mode_ = Mode::kProbing;
+  size_t close_keys_ = 0;  // in a row
+  size_t bulk_steps_left_ = kCloseKeysMin * kBulkStepsPerKey;
+};
 
 class ManyWriter {
  public:
-  ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, const MvccWriteOptions& options)
-      : batch_(batch),
-        options_(options),
+  ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, size_t key_count, const MvccWriteOptions& options)
+      : write_ts_(options.txn->write_ts),
         stats_(options.stats),
-        versions_(batch.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper})),
+        writer_(batch, write_ts_, options),
+        versions_(batch, bounds, key_count),
         locks_(batch.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper})) {
-    versions_->SeekToFirst();
     locks_->SeekToFirst();
-    AppendVersionSuffix(suffix_, options.txn->write_ts);
   }
 
   // False: the write needs a look of its own, and nothing was done.
   StatusOr<bool> Write(const MvccManyWrite& write) {
-    key_.clear();
-    AppendKeyPrefix(key_, write.key);
-    ASSIGN_OR_RETURN(const bool is_locked, IsLocked());
-    if (is_locked) return false;
+    const std::string_view prefix = writer_.Select(write.key);
+    if (has_locks_ahead_) {
+      MoveAhead(*locks_, prefix);
+      has_locks_ahead_ = locks_->Valid();
+      if (!has_locks_ahead_) RETURN_IF_ERROR(locks_->status());
+      if (has_locks_ahead_ && locks_->key().starts_with(prefix)) return false;
+    }
     NewestVersion before;
-    ASSIGN_OR_RETURN(const Timestamp newest, MoveTo(before));
-    if (before.exists && (newest > write.read_ts || newest >= options_.txn->write_ts)) return false;
-    PutVersion(write, before);
-    PutIntent(write.strength);
+    ASSIGN_OR_RETURN(const Timestamp newest, ReadNewest(prefix, before));
+    if (before.exists && (newest > write.read_ts || newest >= write_ts_)) return false;
+    const int64_t version_bytes = writer_.PutVersion(write.value);
+    stats_.AddVersion(version_bytes);
+    stats_.NewestChanged(write.key.size(), before, {true, !write.value, version_bytes});
+    stats_.AddLock(LockStrength::kIntent, writer_.PutIntent(write.strength));
     return true;
   }
   void Finish() { stats_.Commit(); }
 
  private:
-  // Mostly there are none at all in the span, and no look is taken.
-  StatusOr<bool> IsLocked() {
-    MoveAhead(*locks_, key_);
-    if (!locks_->Valid()) RETURN_IF_ERROR(locks_->status());
-    return locks_->Valid() && locks_->key().starts_with(key_);
-  }
-
-  // To the newest version of the key with the prefix `key_`.
-  StatusOr<Timestamp> MoveTo(NewestVersion& newest) {
-    MoveAhead(*versions_, key_);
-    if (!versions_->Valid()) RETURN_IF_ERROR(versions_->status());
-    if (!versions_->Valid() || !versions_->key().starts_with(key_)) return Timestamp();
-    std::string_view prefix;
+  StatusOr<Timestamp> ReadNewest(std::string_view prefix, NewestVersion& newest) {
+    const Iterator& versions = versions_.MoveTo(prefix);
+    if (!versions.Valid()) {
+      RETURN_IF_ERROR(versions.status());
+      return Timestamp();
+    }
+    const std::string_view key = versions.key();
+    if (!key.starts_with(prefix)) return Timestamp();
     Timestamp ts;
-    if (!SplitVersionKey(versions_->key(), prefix, ts)) return DataLossError("malformed version key");
+    if (!SplitVersionKey(key, prefix, ts)) return DataLossError("malformed version key");
+    const std::string_view bytes = versions.value();
     VersionValue version;
-    RETURN_IF_ERROR(DecodeVersionValue(versions_->key(), versions_->value(), version));
-    newest = {true, version.tombstone, VersionBytes(versions_->value().size())};
+    RETURN_IF_ERROR(DecodeVersionValue(key, bytes, version));
+    newest = {true, version.tombstone, VersionBytes(bytes.size())};
     return ts;
   }
 
-  void PutVersion(const MvccManyWrite& write, const NewestVersion& before) {
-    const size_t prefix_bytes = key_.size();
-    key_.append(suffix_);
-    VersionValue version;
-    version.tombstone = !write.value.has_value();
-    if (write.value) version.payload = *write.value;
-    if (options_.record_writer) {
-      version.writer = options_.txn->id;
-      version.writer_sequence = options_.txn->sequence;
-    }
-    internal::EncodeVersionValue(key_, version, value_);
-    batch_.Put(ColumnFamily::kMvcc, key_, value_);
-    stats_.AddVersion(VersionBytes(value_.size()));
-    stats_.NewestChanged(write.key.size(), before, {true, version.tombstone, VersionBytes(value_.size())});
-    key_.resize(prefix_bytes);
-  }
-
-  // All of one strength hold the same, but for the checksum, in which the key is.
-  void PutIntent(LockStrength strength) {
-    if (lock_bytes_.empty() || strength != strength_) {
-      LockRecord record{*options_.txn, {}};
-      record.lesser = uint8_t(IsLesser(strength));
-      lock_bytes_ = EncodeLockRecord("", record);
-      strength_ = strength;
-    }
-    key_.push_back(internal::kIntentKeyByte);
-    internal::MoveLockRecord(key_, lock_bytes_);
-    batch_.Put(ColumnFamily::kLock, key_, lock_bytes_);
-    stats_.AddLock(LockStrength::kIntent, key_.size() + lock_bytes_.size());
-  }
-
-  OverlayBatch& batch_;
-  const MvccWriteOptions& options_;
+  const Timestamp write_ts_;
   StatsDelta stats_;
-  const std::unique_ptr<Iterator> versions_;
+  internal::VersionWriter writer_;
+  VersionWalk versions_;
   const std::unique_ptr<Iterator> locks_;
-  std::string suffix_;
-  std::string key_;
-  std::string value_;
-  std::string lock_bytes_;
-  LockStrength strength_ = LockStrength::kNone;
+  bool has_locks_ahead_ = true;
 };
 
 }  // namespace
@@ -122,7 +146,7 @@ StatusOr<size_t> MvccWriteMany(OverlayBatch& batch, std::span<const MvccManyWrit
   if (writes.empty()) return size_t{0};
   if (options.txn->id.size() != kTxnIdBytes) return InvalidArgumentError("a transaction id has 16 bytes");
   const EngineBounds bounds{BoundsOf(writes.front().key, "").lower, BoundsOf(writes.back().key, "").upper};
-  ManyWriter writer(batch, bounds, options);
+  ManyWriter writer(batch, bounds, writes.size(), options);
   size_t done = 0;
   for (; done < writes.size(); ++done) {
     ASSIGN_OR_RETURN(const bool written, writer.Write(writes[done]));

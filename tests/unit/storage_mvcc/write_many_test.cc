@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/engine/rocksdb_engine.h"
 #include "unit/storage_mvcc/some_txn.h"
 
 namespace orrery::storage {
@@ -56,6 +57,7 @@ TEST(WriteMany, LeavesWhatSingleWritesLeave) {
     const TxnMeta txn = SomeTxn('t', 200);
     MvccWriteOptions options;
     options.txn = &txn;
+    options.abbreviates_locks = seed % 2 == 0;
     std::vector<std::string> keys;
     for (uint64_t i = 0; i < 50; ++i) {
       if (random() % 2 == 0) keys.push_back(WrittenKey(i));
@@ -91,6 +93,37 @@ TEST(WriteMany, LeavesWhatSingleWritesLeave) {
   }
   EXPECT_GT(stopped, 20u);
   EXPECT_GT(whole, 100u);
+}
+
+// Close keys are walked with a bulk iterator, and distant ones are sought.
+TEST(WriteMany, FindsTheNewestVersionsOfCloseAndDistantKeys) {
+  constexpr uint64_t kRows = 40'000;
+  const auto key_of = [](uint64_t i) { return WrittenKey(100'000 + i); };
+  for (const uint64_t close_until : {uint64_t{0}, uint64_t{1000}, kRows}) {
+    SCOPED_TRACE(close_until);
+    const auto engine = OpenStoreInMemory({}).value();
+    MvccStats stats;
+    MvccWriteOptions options;
+    options.stats = &stats;
+    for (const int64_t time : {1, 2, 50}) {
+      OverlayBatch batch(*engine);
+      for (uint64_t i = time == 50 ? kRows - 1 : 0; i < kRows; i += uint64_t(time))
+        ASSERT_TRUE(MvccPut(batch, key_of(i), {time, 0}, std::string(i % 7, 'v'), options).ok());
+      ASSERT_TRUE(
+          (time == 1 ? engine->Ingest(batch.batch(), nullptr) : engine->Write(batch.batch(), SyncMode::kNoSync)).ok());
+    }
+    std::vector<std::string> keys;
+    for (uint64_t i = 0; i < kRows - 1; i += i < close_until || i > kRows - 3000 ? 1 : 500) keys.push_back(key_of(i));
+    keys.push_back(key_of(kRows - 1));
+    std::vector<MvccManyWrite> writes;
+    for (const std::string& key : keys) writes.push_back({key, std::nullopt, {10, 0}});
+    const TxnMeta txn = SomeTxn('t', 200);
+    options.txn = &txn;
+    OverlayBatch batch(*engine);
+    EXPECT_EQ(MvccWriteMany(batch, writes, options).value(), writes.size() - 1) << "the last key is newer";
+    ASSERT_TRUE(engine->Write(batch.batch(), SyncMode::kNoSync).ok());
+    EXPECT_EQ(stats, MvccComputeStats(*engine, "", "z").value());
+  }
 }
 
 TEST(WriteMany, EndsBeforeALockedKeyAndPassesOthersLocks) {

@@ -11,11 +11,12 @@
 #include <string>
 #include <string_view>
 
+#include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/engine.h"
 
 namespace orrery::storage {
 
-class OverlayBatch final : public Reader {
+class OverlayBatch final : public Reader, public BulkWalks {
  public:
   explicit OverlayBatch(const Reader& base);
   ~OverlayBatch() override;
@@ -25,6 +26,10 @@ class OverlayBatch final : public Reader {
   void Put(ColumnFamily cf, std::string_view key, std::string_view value) {
     batch_.Put(cf, key, value);
     Note(cf, key);
+  }
+  void PutSimilarLock(std::string_view key, std::string_view value) {
+    batch_.PutSimilarLock(key, value);
+    Note(ColumnFamily::kLock, key);
   }
   void Delete(ColumnFamily cf, std::string_view key) {
     batch_.Delete(cf, key);
@@ -41,6 +46,7 @@ class OverlayBatch final : public Reader {
   // Iterators see the writes made before they were made, not later ones.
   StatusOr<bool> GetInto(ColumnFamily cf, std::string_view key, std::string& value) const override;
   std::unique_ptr<Iterator> NewIterator(ColumnFamily cf, IteratorOptions options) const override;
+  std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override;
   StatusOr<bool> SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                               std::string& key, std::string& value) const override;
 
@@ -62,7 +68,9 @@ class OverlayBatch final : public Reader {
     Extent& extent = extents_[size_t(cf)];
     if (extent.written && key <= extent.last) return;
     extent.written = true;
-    extent.last.assign(key);
+    // Most keys of a load are as long as the one before, and assign() is not inlined.
+    if (key.size() == extent.last.size()) key.copy(extent.last.data(), key.size());
+    else extent.last.assign(key);
   }
   // Nothing here concerns `target` or any key behind it.
   bool IsBehind(ColumnFamily cf, std::string_view target) const {

@@ -10,11 +10,12 @@
 #include <string>
 #include <string_view>
 
+#include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/engine.h"
 
 namespace orrery::storage {
 
-class SortedReader final : public Reader {
+class SortedReader final : public Reader, public BulkWalks {
  public:
   // Walks between the user keys `first` and `last`, both included; whatever lies outside of them, and all column
   // families but kMvcc, are the base's.
@@ -23,6 +24,7 @@ class SortedReader final : public Reader {
 
   StatusOr<bool> GetInto(ColumnFamily cf, std::string_view key, std::string& value) const override;
   std::unique_ptr<Iterator> NewIterator(ColumnFamily cf, IteratorOptions options) const override;
+  std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override;
   StatusOr<bool> SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                               std::string& key, std::string& value) const override;
 

@@ -33,6 +33,7 @@ storage::MvccWriteOptions Evaluation::WriteOptions(LockStrength intent,
   storage::MvccWriteOptions options;
   options.records_departures = view.records_departures;
   options.departures = departures;
+  options.abbreviates_locks = view.abbreviates_locks;
   options.strength = intent;
   options.txn = txn;
   if (header.txn) options.ignored = &header.txn->ignored;

@@ -34,10 +34,12 @@ Status PutAll(Evaluation& e, const InsertManyRequest& request) {
 
 // An estimate that is rather too large, because memory that is never touched costs nothing.
 size_t BytesOfEffects(const Evaluation& e, const InsertManyRequest& request) {
-  constexpr size_t kVersionBytes = 32;
+  constexpr size_t kVersionBytes = 40;
   constexpr size_t kIntentBytes = 96;
   const size_t key_bytes = std::min(request.span.end.size(), request.rows.bytes() / (request.rows.count() + 1));
-  const size_t of_intent = e.txn && !e.one_phase ? kIntentBytes + key_bytes + e.txn->anchor_key.size() : 0;
+  size_t of_intent = 0;
+  if (e.txn && !e.one_phase)
+    of_intent = key_bytes + (e.view.abbreviates_locks ? 0 : kIntentBytes + e.txn->anchor_key.size());
   return std::min<size_t>(request.rows.bytes() + request.rows.count() * (kVersionBytes + of_intent), size_t{64} << 20);
 }
 
