@@ -217,7 +217,9 @@ struct alignas(64) CachedEngine::Shard {
     // Who finds no version mostly writes one next, and that of an index's entry then fits in the same place.
     constexpr size_t kShortVersionBytes = 24;
     const size_t needed = key.empty() ? probe.prefix.size() + kShortVersionBytes : key.size() + value.size();
-    if (entry != nullptr && entry->capacity >= needed && entry->capacity / 2 <= needed) {
+    // A deletion of a small row leaves it in place too.
+    constexpr size_t kSpareBytesMax = 128;
+    if (entry != nullptr && entry->capacity >= needed && entry->capacity - needed <= std::max(needed, kSpareBytesMax)) {
       return entry->Set(probe.prefix, key, value);
     }
     const bool recent = entry != nullptr && entry->recent;
@@ -350,29 +352,48 @@ class CachedEngine::ShardSet {
 class CachedEngine::LoadByShard {
  public:
   explicit LoadByShard(const MvccOps& ops) {
-    std::vector<MvccOp> read;
+    puts_.reserve(ops.batch().op_count());
     ops.ForEach([&](const MvccOp& op) {
       if (op.prefix.empty()) return;
-      read.push_back(op);
-      read.back().known_hash = op.hash();
-      ++begin_[ShardNumber(read.back().known_hash) + 1];
+      puts_.push_back({op.hash(), op.key.data(), uint32_t(op.prefix.size()), uint32_t(op.key.size()),
+                       uint32_t(op.value.data() - op.key.data()), uint32_t(op.value.size())});
+      ++begin_[ShardNumber(puts_.back().hash) + 1];
     });
     for (size_t i = 0; i < kShards; ++i) begin_[i + 1] += begin_[i];
-    ops_.resize(read.size());
+    order_.resize(puts_.size());
     std::array<size_t, kShards + 1> next = begin_;
-    for (const MvccOp& op : read) ops_[next[ShardNumber(op.known_hash)]++] = op;
+    for (uint32_t i = 0; i < puts_.size(); ++i) order_[next[ShardNumber(puts_[i].hash)]++] = i;
   }
   // Calls f(shard number, its operations in their order) for each shard that has some.
   template <class F>
   void ForEach(F&& f) const {
+    std::vector<MvccOp> ops;
     for (size_t i = 0; i < kShards; ++i) {
-      const auto ops = std::span(ops_).subspan(begin_[i], begin_[i + 1] - begin_[i]);
-      if (!ops.empty()) f(i, ops);
+      ops.clear();
+      for (size_t at = begin_[i]; at < begin_[i + 1]; ++at) {
+        const Put& put = puts_[order_[at]];
+        ops.push_back({WriteBatch::OpKind::kPut,
+                       {put.key, put.key_bytes},
+                       {put.key + put.value_offset, put.value_bytes},
+                       {put.key, put.prefix_bytes},
+                       put.hash});
+      }
+      if (!ops.empty()) f(i, std::span<const MvccOp>(ops));
     }
   }
 
  private:
-  std::vector<MvccOp> ops_;
+  // Half the size of an MvccOp.
+  struct Put {
+    uint64_t hash;
+    const char* key;
+    uint32_t prefix_bytes;
+    uint32_t key_bytes;
+    uint32_t value_offset;
+    uint32_t value_bytes;
+  };
+  std::vector<Put> puts_;
+  std::vector<uint32_t> order_;  // of `puts_`, by shard
   std::array<size_t, kShards + 1> begin_{};
 };
 
@@ -493,6 +514,7 @@ class CachedEngine::LoadMarks {
   }
   void End(bool written) {
     const bool all_marked = !by_key_;
+    const bool is_new = ops_.batch().has_newest_versions();
     // Somebody may have learned one of the keys while the shards were told. Since then nobody can.
     if (all_marked && engine_.groups_->MayHold(first_, last_)) by_key_.emplace(ops_);
     if (by_key_) {
@@ -502,12 +524,13 @@ class CachedEngine::LoadMarks {
         Room room{kin_};
         for (const MvccOp& op : of_shard) {
           constexpr ptrdiff_t kAhead = 6;
-          if (&of_shard.back() - &op >= kAhead) {
-            const MvccOp& ahead = (&op)[kAhead];
+          if (&of_shard.back() - &op >= 2 * kAhead) {
+            const MvccOp& ahead = (&op)[2 * kAhead];
             shard.table.prefetch(Probe{ahead.prefix, ahead.known_hash});
             __builtin_prefetch(ahead.prefix.data());
           }
-          shard.EndWriteOf(op, {op.prefix, op.known_hash}, written, ops_.batch().has_newest_versions(), room);
+          if (!is_new && &of_shard.back() - &op >= kAhead) shard.ExpectEntry((&op)[kAhead].known_hash);
+          shard.EndWriteOf(op, {op.prefix, op.known_hash}, written, is_new, room);
         }
         if (!all_marked) shard.EndWriter();
       });
