@@ -6,6 +6,7 @@
 #include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/live_rows.h"
+#include "orrery/storage/mvcc/scan_series.h"
 #include "storage/mvcc/deleted_walk.h"
 #include "storage/mvcc/internal.h"
 
@@ -29,7 +30,7 @@ constexpr size_t kLearntMax = 1024;
 // key a scan, and each of them would else go to the store for that one.
 constexpr size_t kLearntAhead = 64;
 
-// A scan that may return more rows reads a chunk for a report. It would drive hot data out of the caches.
+// A scan that may return more rows is part of a report or of bulk work. It would drive hot data out of the caches.
 constexpr uint64_t kCachedPageRowsMax = 8192;
 
 // Walks the keys of a span in either direction and emits what is visible. One key at a time: its locks decide
@@ -37,8 +38,14 @@ constexpr uint64_t kCachedPageRowsMax = 8192;
 class Scanner final : private NewestEntries::Visitor {
  public:
   Scanner(const Reader& reader, std::string_view start, std::string_view end, Timestamp ts,
-          const MvccScanOptions& options)
-      : reader_(reader), start_(start), end_(end), ts_(ts), options_(options), bounds_(BoundsOf(start, end)) {
+          const MvccScanOptions& options, ScanSeries* series = nullptr)
+      : reader_(reader),
+        start_(start),
+        end_(end),
+        ts_(ts),
+        options_(options),
+        bounds_(BoundsOf(start, end)),
+        series_(series) {
     limit_ts_ = ts;
     if (options.lock_policy != LockPolicy::kInconsistent) {
       limit_ts_ = std::max(limit_ts_, options.uncertainty_limit);
@@ -112,7 +119,8 @@ class Scanner final : private NewestEntries::Visitor {
         continue;
       }
       if (walked.stop == Stop::kUnknown) {
-        ASSIGN_OR_RETURN(at, LearnGap(walked.next, walked.known_again));
+        versions_ = series_ != nullptr ? series_->Share({walked.next, walked.known_again}) : nullptr;
+        ASSIGN_OR_RETURN(at, versions_ ? ScanUncached(walked.known_again) : LearnGap(walked.next, walked.known_again));
         if (result_.resume) break;
         continue;
       }
@@ -211,10 +219,17 @@ class Scanner final : private NewestEntries::Visitor {
     return std::string(known_to);
   }
 
-  // As LearnGap, without the caches. A bulk iterator is slow to start, so a scan that is interrupted gets only one.
+  // A bulk iterator is slow to start, so a scan that is interrupted gets only one.
   StatusOr<std::string> ScanInBulk(const std::string& lower, const std::string& upper) {
     const IteratorOptions bounds{lower, upper, /*once=*/true};
+    constexpr uint64_t kReservedBytesMax = uint64_t{2} << 20;
+    if (options_.bytes_max <= kReservedBytesMax) result_.rows.Reserve(options_.bytes_max + options_.bytes_max / 8);
     versions_ = versions_ ? reader_.NewIterator(ColumnFamily::kMvcc, bounds) : BulkIteratorOf(reader_, bounds);
+    return ScanUncached(upper);
+  }
+
+  // As LearnGap, but with `versions_`, which ends at `upper`, and without filling the cache.
+  StatusOr<std::string> ScanUncached(const std::string& upper) {
     versions_->SeekToFirst();
     RETURN_IF_ERROR(VisitUnlockedKeys());
     RETURN_IF_ERROR(versions_->status());
@@ -545,6 +560,7 @@ class Scanner final : private NewestEntries::Visitor {
   const Timestamp ts_;
   const MvccScanOptions& options_;
   const EngineBounds bounds_;
+  ScanSeries* const series_;  // may be null
   Timestamp uncertain_to_;  // intents above ts_ up to here may be of the past
   Timestamp limit_ts_;  // versions above ts_ up to here are errors, above here they do not matter
 
@@ -580,6 +596,11 @@ class Scanner final : private NewestEntries::Visitor {
 StatusOr<MvccScanResult> MvccScan(const Reader& reader, std::string_view start, std::string_view end,
                                   Timestamp ts, const MvccScanOptions& options) {
   return Scanner(reader, start, end, ts, options).Run();
+}
+
+StatusOr<MvccScanResult> ScanSeries::Scan(std::string_view start, std::string_view end, Timestamp ts,
+                                          const MvccScanOptions& options) {
+  return Scanner(reader_, start, end, ts, options, this).Run();
 }
 
 StatusOr<std::vector<LockConflict>> MvccScanLocks(const Reader& reader, std::string_view start,

@@ -20,6 +20,7 @@
 #include "orrery/kv/txn/record.h"
 #include "orrery/storage/engine/sorted_reader.h"
 #include "orrery/storage/mvcc.h"
+#include "orrery/storage/mvcc/scan_series.h"
 
 namespace orrery::kv::eval {
 
@@ -113,6 +114,7 @@ struct Evaluation {
   Timestamp uncertainty_limit;                             // the same, of a batch without transaction
   Timestamp local_limit = Timestamp::Max();                // the same
   size_t new_rows = 0;            // put into the overlay as new versions, in key order
+  std::optional<storage::ScanSeries> scans;  // if the batch consists of many
   bool one_phase_failed = false;  // to be evaluated again with intents
   // SKIP LOCKED: locks on keys that were left out, whose holders may have finished: to be evaluated again when they
   // were asked. Who was found at work is in `seen_pending`.

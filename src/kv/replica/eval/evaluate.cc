@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "kv/replica/eval/eval.h"
@@ -103,6 +104,17 @@ StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
   return done;
 }
 
+// In another order, a shared iterator could pass the same deleted entries between the spans many times.
+bool IsScanSeries(const BatchRequest& batch) {
+  constexpr size_t kScansMin = 32;
+  std::string_view scanned_to;
+  return batch.requests.size() >= kScansMin && std::ranges::all_of(batch.requests, [&](const Request& request) {
+           const auto* scan = std::get_if<ScanRequest>(&request);
+           return scan && scan->lock == LockStrength::kNone &&
+                  std::exchange(scanned_to, scan->span.end) <= scan->span.start;
+         });
+}
+
 // Of a request that looks at one row; else empty.
 std::string_view RowOf(const Request& request) {
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
@@ -140,6 +152,7 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   const bool counts = e.txn && batch.requests.size() > 1 && !OnlyReads(batch);
   ASSIGN_OR_RETURN(const size_t done, WriteAtOnce(e, batch));
   if (done > 0) e.txn->sequence += uint32_t(std::min(done, batch.requests.size() - 1));
+  if (IsScanSeries(batch)) e.scans.emplace(e.reader, std::get<ScanRequest>(batch.requests.back()).span.end);
   uint64_t got_bytes = 0;
   for (size_t i = done; i < batch.requests.size(); ++i) {
     failed_index = i;

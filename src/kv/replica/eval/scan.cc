@@ -40,8 +40,9 @@ StatusOr<Response> Evaluate(Evaluation& e, const ScanRequest& request) {
   options.bytes_max = e.bytes_left;
   options.direction = request.direction == Direction::kForward ? storage::ScanDirection::kForward
                                                                : storage::ScanDirection::kReverse;
-  ASSIGN_OR_RETURN(auto result,
-                   storage::MvccScan(e.reader, request.span.start, request.span.end, e.read_ts, options));
+  const auto& [start, end] = request.span;
+  ASSIGN_OR_RETURN(auto result, e.scans ? e.scans->Scan(start, end, e.read_ts, options)
+                                        : storage::MvccScan(e.reader, start, end, e.read_ts, options));
   if (e.keys_limited) e.keys_left -= std::min(e.keys_left, result.rows.count());
   e.bytes_left -= std::min<uint64_t>(e.bytes_left, result.rows.bytes());
   if (options.strength != LockStrength::kNone) RETURN_IF_ERROR(LockRows(e, request, result.rows));
