@@ -10,13 +10,14 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_search.h"
+#include "sql/exec/bulk_pages.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
 namespace {
 
-constexpr uint64_t kFilledPageBytes = uint64_t{512} << 10;  // of rows that are read: still near when they are used
+constexpr uint64_t kSmallTableBytes = uint64_t{512} << 10;  // one task reads such a table
 constexpr uint64_t kEntryBlockBytes = uint64_t{2} << 20;    // of entries that are written together
 constexpr uint64_t kEntriesBytesMax = uint64_t{256} << 20;  // of entries that are sorted together
 constexpr size_t kTasks = 2;
@@ -132,7 +133,7 @@ Status IndexFiller::CutRest() {
   }
   kv::Batch ends;
   ends.Scan(span);
-  ends.max_bytes = kFilledPageBytes;
+  ends.max_bytes = kSmallTableBytes;
   RETURN_IF_ERROR(env_.database.Read(context_, ends));
   const std::optional<kv::Span> more = PageOf(ends).resume;
   if (!more) return OkStatus();
@@ -159,7 +160,8 @@ Status IndexFiller::ReadPage(Reads reads, const runtime::Context& context, const
                              kv::Batch& page) const {
   constexpr int kAttemptsMax = 8;  // a clock's uncertainty asks for a later look
   page.Scan(span);
-  page.max_bytes = kFilledPageBytes;
+  page.max_keys = kBulkPageRows;
+  page.max_bytes = kBulkPageBytes;
   if (reads == Reads::kInTxn) return SendKv(context, env_, page, &table_);
   for (int attempt = 0;; ++attempt) {
     const auto run = [&](kv::Batch& read) { return env_.database.Read(context, read); };

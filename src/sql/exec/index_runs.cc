@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/physical_changes.h"
 #include "orrery/sql/types/eval_cache.h"
+#include "sql/exec/bulk_pages.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/entry_run.h"
 #include "sql/exec/index_entries.h"
@@ -64,6 +65,7 @@ StatusOr<kv::ScanResponse> IndexRuns::AddPage(const runtime::Context& context, k
   State& state = *state_;
   kv::Batch batch;
   batch.Scan(span);
+  batch.max_keys = kBulkPageRows;
   batch.max_bytes = page_bytes;
   const auto run = [&](kv::Batch& read) { return database.Read(context, read); };
   for (int reads = 1;; ++reads) {

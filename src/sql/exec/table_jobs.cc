@@ -9,6 +9,7 @@
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
+#include "sql/exec/bulk_pages.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/index_filler.h"
 #include "sql/exec/operator.h"
@@ -16,7 +17,6 @@
 namespace orrery::sql {
 namespace {
 
-constexpr uint64_t kPageBytes = uint64_t{1} << 18;   // of rows that are read, and still cached when they are used
 constexpr uint64_t kBlockBytes = uint64_t{4} << 20;  // of keys that are written together
 
 // The work of one job: pages of rows come from the transaction, sorted blocks go where the caller wants them.
@@ -69,7 +69,8 @@ Status JobRun::ReadPages(const Table& table, const std::function<Status(const Kv
   while (rest) {
     kv::Batch read;
     read.Scan(*rest);
-    read.max_bytes = kPageBytes;
+    read.max_keys = kBulkPageRows;
+    read.max_bytes = kBulkPageBytes;
     RETURN_IF_ERROR(SendKv(context_, env_, read, &table));
     const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
     RETURN_IF_ERROR(use(page.rows));

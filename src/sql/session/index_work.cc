@@ -18,7 +18,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr std::string_view kIndexWork = "index";  // jobs::SpanWork::kind
-constexpr uint64_t kIndexedPageBytes = uint64_t{1} << 20;
+constexpr uint64_t kIndexedPageBytes = uint64_t{2} << 20;
 // Each sorted run is interleaved with all others in the index, so they should be few and large.
 constexpr uint64_t kRunBytesMax = uint64_t{128} << 20;
 constexpr size_t kIndexTasks = 2;

@@ -8,6 +8,7 @@
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/array.h"
+#include "sql/exec/bulk_pages.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/exclusion_check.h"
 #include "sql/exec/dml/values_apart.h"
@@ -86,8 +87,7 @@ uint64_t BytesOfPage(const kv::Batch& batch) {
 namespace {
 
 constexpr uint64_t kFirstPageRows = 128;
-constexpr uint64_t kPageRowsMax = 8 * RowBatch::kRowsMax;
-constexpr uint64_t kPageBytesMax = uint64_t{2} << 20;
+constexpr uint64_t kReadAheadRowsMin = 8 * RowBatch::kRowsMax;
 
 Status AnnotateMalformed(const Table& table) {
   return DataLossError("malformed scan result of table \"" + table.name() + "\"");
@@ -167,7 +167,7 @@ class ScanOperator final : public RowOperator {
   kv::Batch NextPage() const {
     kv::Batch batch;
     batch.max_keys = page_rows_;
-    batch.max_bytes = kPageBytesMax;
+    batch.max_bytes = kBulkPageBytes;
     batch.Scan(*rest_, node_.reverse ? kv::Direction::kReverse : kv::Direction::kForward);
     return batch;
   }
@@ -187,8 +187,8 @@ class ScanOperator final : public RowOperator {
     cursor_.emplace(page_->rows.Begin());
     state.allowance.Use(page_->rows.count());
     rest_ = page_->resume;
-    page_rows_ = std::min(page_rows_ * 4, kPageRowsMax);
-    if (rest_ && state.reads_ahead && page_rows_ == kPageRowsMax) {
+    page_rows_ = std::min(page_rows_ * 4, kBulkPageRows);
+    if (rest_ && state.reads_ahead && page_rows_ >= kReadAheadRowsMin) {
       ahead_ = std::make_unique<PageAhead>(state, NextPage(), *node_.table);
     }
     return OkStatus();
