@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "boost/sort/pdqsort/pdqsort.hpp"
 #include "orrery/base/headed_key.h"
 #include "orrery/base/wire.h"
 
@@ -110,7 +111,7 @@ void EntryRun::Distribute(const Heads& heads) {
   ForEach([&](uint64_t head, const char* at) { items_[ends[piece(head)]++] = {head, at}; });
   begin = 0;
   for (const size_t end : ends) {
-    std::sort(&items_[begin], &items_[end], [](const Item& a, const Item& b) {
+    boost::sort::pdqsort_branchless(&items_[begin], &items_[end], [](const Item& a, const Item& b) {
       return a.head != b.head ? a.head < b.head : EntryAt(a.at).key < EntryAt(b.at).key;
     });
     begin = end;

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "boost/sort/pdqsort/pdqsort.hpp"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/client/block_pipeline.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -39,7 +40,8 @@ void SortedWrites::Sort() {
     if (a.head != b.head) return a.head < b.head;
     return std::pair(KeyOf(a), a.offset) < std::pair(KeyOf(b), b.offset);
   };
-  if (!std::ranges::is_sorted(writes_, is_before)) std::ranges::sort(writes_, is_before);
+  if (!std::ranges::is_sorted(writes_, is_before))
+    boost::sort::pdqsort_branchless(writes_.data(), writes_.data() + writes_.size(), is_before);
 }
 
 // A block has keys of one index. Blocks are of equal size, so that the last is not too small to be ingested.
