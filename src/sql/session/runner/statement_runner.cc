@@ -148,6 +148,9 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   transaction_.NoteWrites(PlanOf(*compiled->plan));
   state_.recorder.NotePlan(*compiled, compiled->plan);
   ExecEnv env = MakeFrameEnv(statement.parameters, &txn);
+  // A statement that has left its locks to its writes can restart invisibly, and its actions restart with it.
+  if (transaction_.leaves_locks && !compiled->routines.runs_routines() && state_.routine_depth == 0)
+    env.leaves_locks = &transaction_.leaves_locks;
   StatementHooks hooks(state_, transaction_, *compiled, env.memory, state_.hooks);
   // The action of a foreign key runs its table's routines as that table's owner.
   std::optional<Settings::Definer> outer;

@@ -190,8 +190,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const uint64_t first_portal = ++transaction_.savepoint_count;
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
-    transaction_.leaves_locks = false;
     Status status = body(txn);
+    const bool has_left_locks = std::exchange(transaction_.leaves_locks, false);
     transaction_.is_first_run = false;
     if (transaction_.serial != serial) return status;  // the statement has ended the transaction
     if (status.ok() && !whole) txn.ReleaseSavepoint(savepoint);
@@ -218,7 +218,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
-    if (transaction_.leaves_locks && !retry->aborted()) {  // the snapshot is still valid
+    if (has_left_locks && !retry->aborted()) {  // the snapshot is still valid
       RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
       continue;
     }
