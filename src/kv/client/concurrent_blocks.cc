@@ -7,6 +7,7 @@
 #include "kv/client/cold_reads.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 
@@ -28,6 +29,8 @@ struct ConcurrentBlocks::Started {
   Span span;
   Beside beside;
   BatchResponse response;
+  Status status;  // once it has ended
+  bool is_tentative() const { return batch.wait == WaitPolicy::kError; }
 };
 
 ConcurrentBlocks::ConcurrentBlocks(TxnCoordinator& owner) : owner_(owner) {}
@@ -162,6 +165,12 @@ bool ConcurrentBlocks::MayOvertake(const Batch& batch) const {
          std::ranges::all_of(batch.requests, [&](const Request& r) { return ReadsOnly(r) && !OverlapsStarted(r); });
 }
 
+// How many blocks may still be in flight when this one is sent.
+size_t ConcurrentBlocks::MayPrecede(const Batch& batch, const Options& options) const {
+  const bool may_wait = !std::ranges::all_of(started_, &Started::is_tentative);
+  return OverlapsStarted(batch.requests[0]) || (options.keeps_lock_order && may_wait) ? 0 : options.in_flight_max - 1;
+}
+
 Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes, const Options& options) {
   ORRERY_ASSERT(!changes.empty(), "a block has changes");
   ORRERY_ASSERT(options.in_flight_max > 0, "a pipeline holds a block");
@@ -172,8 +181,9 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes,
   std::get<InsertManyRequest>(batch.requests[0]).is_changes = true;
   block->span = std::get<InsertManyRequest>(batch.requests[0]).span;
   owner_.env_.CheckPriority(owner_.priority_, batch);
-  RETURN_IF_ERROR(DrainTo(context, OverlapsStarted(batch.requests[0]) ? 0 : options.in_flight_max - 1));
+  RETURN_IF_ERROR(DrainTo(context, MayPrecede(batch, options)));
   if (!MayGoBeside(batch)) return failure_ = owner_.Run(context, batch);
+  if (options.keeps_lock_order && options.in_flight_max > 1 && !has_withdrawn_) batch.wait = WaitPolicy::kError;
   RETURN_IF_ERROR(BeginBeside(context, batch, block->beside));
   block->task.Spawn({.name = "kv block"}, [&sender = owner_.env_.sender, &own = *block](const runtime::Context& c) {
     own.response = sender.Route(c, own.beside.request, DistSender::Pieces::kMany);
@@ -183,21 +193,49 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes,
   return OkStatus();
 }
 
+// Voids the blocks as a rollback to a savepoint would (T30). The first keeps its locks, because they are in order.
+void ConcurrentBlocks::Withdraw(const runtime::Context& context, const std::vector<std::unique_ptr<Started>>& blocks) {
+  ORRERY_PROBE(context.runtime(), "client: tentative blocks are withdrawn");
+  has_withdrawn_ = true;
+  BatchRequest release;
+  for (const auto& block : blocks) {
+    const uint32_t sequence = block->beside.first_sequence;
+    std::erase(owner_.write_sequences_, sequence);
+    owner_.txn().ignored.push_back({sequence, sequence});
+    if (block == blocks.front()) continue;
+    ResolveIntentRequest give_back{.span = block->span, .txn = owner_.txn().meta, .ignored = {{sequence, sequence}}};
+    give_back.txn.write_ts = {};
+    release.requests.emplace_back(std::move(give_back));
+  }
+  // If this fails, the void intents stay until they are overwritten or the transaction ends.
+  if (!release.requests.empty()) (void)owner_.env_.sender.Route(context, release, DistSender::Pieces::kMany);
+}
+
 // Leaves at most `count` blocks in flight, and none if one has to be sent again.
 Status ConcurrentBlocks::DrainTo(const runtime::Context& context, size_t count) {
-  std::vector<std::pair<std::unique_ptr<Started>, Status>> failed;
-  for (; started_.size() > (failed.empty() ? count : 0); started_.erase(started_.begin())) {
+  std::vector<std::unique_ptr<Started>> doubtful;  // the first that has failed, and all later ones
+  for (; started_.size() > (doubtful.empty() ? count : 0); started_.erase(started_.begin())) {
     Started& block = *started_.front();
     if (const Status joined = block.task.Join(); !joined.ok()) block.response = ErrorResponse(joined);
-    Status status = EndBeside(block.batch, block.beside, block.response);
-    if (!status.ok()) failed.emplace_back(std::move(started_.front()), std::move(status));
+    block.status = EndBeside(block.batch, block.beside, block.response);
+    if (!block.status.ok() || !doubtful.empty()) doubtful.push_back(std::move(started_.front()));
   }
-  for (const auto& [block, error] : failed) {
+  const auto note = [&](Status status) {
+    if (failure_.ok() && !owner_.Planted(PlantedBug::kLosesBlockErrors)) failure_ = std::move(status);
+  };
+  const bool withdraws = !doubtful.empty() && doubtful.front()->is_tentative();
+  for (const auto& block : doubtful) {
+    if (block->status.ok()) continue;
     const Status waited = BeginAlone(context, block->beside);
     ORRERY_ASSERT(waited.ok(), "only the owner's task uses a transaction that has a pipeline");
-    Status status = Resend(context, block->batch, block->beside.first_sequence, error);
+    if (!withdraws) note(Resend(context, block->batch, block->beside.first_sequence, block->status));
     EndAlone();
-    if (failure_.ok() && !owner_.Planted(PlantedBug::kLosesBlockErrors)) failure_ = std::move(status);
+  }
+  if (!withdraws) return failure_;
+  Withdraw(context, doubtful);
+  for (const auto& block : doubtful) {
+    block->batch.wait = WaitPolicy::kBlock;
+    note(owner_.Run(context, block->batch));  // sends nothing after a failure
   }
   return failure_;
 }

@@ -3,6 +3,9 @@
 // A concurrent block neither moves the read timestamp nor is sent again, so its response only adds to what the
 // coordinator knows. Anything else (the first write, a batch that could be buffered, a retry) waits until no block is
 // in flight, and then has the coordinator to itself. Blocks that may share keys keep their order (T19, T30).
+//
+// Blocks that keep the lock order are *tentative*: they fail instead of waiting. The blocks after a failed one are then
+// withdrawn, and all are written again one at a time, as are the transaction's later ones.
 #pragma once
 
 #include <map>
@@ -41,7 +44,9 @@ class ConcurrentBlocks final : public BlockPipeline {
   struct Started;
   bool MayOvertake(const Batch& batch) const;
   bool OverlapsStarted(const Request& request) const;
+  size_t MayPrecede(const Batch& batch, const Options& options) const;
   Status DrainTo(const runtime::Context& context, size_t count);
+  void Withdraw(const runtime::Context& context, const std::vector<std::unique_ptr<Started>>& blocks);
   bool MayGoBeside(const Batch& batch) const;
   bool IsClearOfOthers(const Batch& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside);
@@ -53,6 +58,7 @@ class ConcurrentBlocks final : public BlockPipeline {
   TxnCoordinator& owner_;
   std::vector<std::unique_ptr<Started>> started_;  // oldest first; empty after a failure
   Status failure_;
+  bool has_withdrawn_ = false;
   runtime::Mutex mutex_{"txn.beside"};  // also guards the owner while blocks are in flight
   runtime::CondVar changed_;
   std::map<std::string, std::string, std::less<>> in_flight_ ABSL_GUARDED_BY(mutex_);  // the ends of spans, by start

@@ -213,12 +213,14 @@ void LoadWorkload::LoadInTxn(ClientEnv& env) {
 // As a large DELETE does, which reads on while its blocks are in flight (T46).
 Status LoadWorkload::EraseInBlocks(const runtime::Context& context, Rng& rng, kv::Txn& txn, const SeenReads& rows) {
   kv::BlockPipeline& pipeline = *txn.pipeline();
+  const bool keeps_lock_order = rng.Percent(50);
   Status status;
   for (size_t next = 0; next < rows.keys.size() && status.ok();) {
     KvBlock block;
     for (uint64_t left = 1 + rng.Below(20); left > 0 && next < rows.keys.size(); --left)
       block.Append(rows.keys[next++].first, "");
-    status = pipeline.Start(context, std::move(block), {.in_flight_max = 1 + rng.Below(3)});
+    status = pipeline.Start(context, std::move(block),
+                            {.in_flight_max = 1 + rng.Below(3), .keeps_lock_order = keeps_lock_order});
     if (!status.ok() || rng.Percent(60)) continue;
     const size_t chosen = rng.Below(rows.keys.size());
     kv::Batch read;

@@ -18,6 +18,11 @@ class BlocksTest : public KvClientTest {
     batch.InsertMany(std::move(rows));
     return txn.RunBeside(context_, batch);
   }
+  Status StartInLockOrder(Txn& txn, const std::vector<std::string>& keys) {
+    KvBlock deletions;
+    for (const std::string& key : keys) deletions.Append(K(key), "");
+    return txn.pipeline()->Start(context_, std::move(deletions), {.in_flight_max = 4, .keeps_lock_order = true});
+  }
   // Acts once, while a batch that begins with the insertion of a block from this key on is on its way to its range.
   void WhileItIsOnItsWay(const std::string& key, std::function<void()> act, MiniCluster::Fate fate = MiniCluster::Fate::kDeliver) {
     cluster_.fate = [key, act = std::move(act), fate, done = false](const BatchRequest& request) mutable {
@@ -101,6 +106,26 @@ TEST_F(BlocksTest, AFailedBlockOfChangesPreventsTheCommit) {
     EXPECT_TRUE(has_committed || txn->Rollback(context_).ok());
     EXPECT_EQ(Committed("c"), "newer");
   }
+}
+
+TEST_F(BlocksTest, LaterBlocksHoldNoLocksWhileOneWaits) {
+  ASSERT_TRUE(AutoCommit({{"c", "old"}, {"e", "old"}, {"z", "old"}}).ok());
+  auto holder = db_->Begin({});
+  ASSERT_TRUE(InsertBlock(*holder, {"d"}).ok());
+  auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
+  ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
+  ASSERT_TRUE(StartInLockOrder(*txn, {"d"}).ok());
+  ASSERT_TRUE(StartInLockOrder(*txn, {"e", "z"}).ok());
+  EXPECT_EQ(cluster_.intent_count(), 4U);
+  size_t intents_while_waiting = 0;
+  WhileItIsOnItsWay("d", [&] {
+    intents_while_waiting = cluster_.intent_count();
+    EXPECT_TRUE(holder->Rollback(context_).ok());
+  });
+  ASSERT_TRUE(txn->pipeline()->Await(context_).ok());
+  EXPECT_EQ(intents_while_waiting, 2U) << "T46";
+  ASSERT_TRUE(txn->Commit(context_).ok());
+  EXPECT_EQ(Committed("a") + Committed("c") + Committed("e") + Committed("z"), "aold--");
 }
 
 }  // namespace

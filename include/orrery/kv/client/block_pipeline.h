@@ -3,7 +3,7 @@
 //
 // Invariant (T46): the transaction acts as if each block had been written when it was started. Only plain reads of
 // other keys under READ COMMITTED overtake a block. After a block has failed, all reads, writes and commits return its
-// error until Await has done so.
+// error until Await has done so. While a block that keeps the lock order waits for a lock, later blocks hold none.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,9 @@ namespace orrery::kv {
 class BlockPipeline {
  public:
   struct Options {
-    size_t in_flight_max = 1;  // including this block; with 1, blocks take their locks in order
+    size_t in_flight_max = 1;  // including this block
     Duration lock_timeout{0};
+    bool keeps_lock_order = false;  // so that it cannot deadlock where row-by-row writes would not
   };
 
   // `changes` has strictly ascending keys. An error may be that of an earlier block. Await must follow in any case,

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kChangesOfBlockMin = 512;     // fewer may fit into the transaction's write buffer
 constexpr size_t kChangesOfBlockMax = 36'000;  // each block becomes a file, and few files mean few compactions
 constexpr size_t kChangeBytesOfBlockMax = size_t{4} << 20;
-constexpr size_t kEntryBlocksInFlightMax = 4;
+constexpr size_t kBlocksInFlightMax = 4;
 
 // SendKv takes locks for these entries.
 bool LocksExclusionEntries(const kv::Txn& txn, const Table& table) {
@@ -66,8 +66,8 @@ Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const T
   if (pipeline != nullptr && block.count() >= kChangesOfBlockMin && !LocksExclusionEntries(*env.txn, table)) {
     pipeline_ = pipeline;
     if (env.traffic != nullptr) *env.traffic += {.writes = block.count(), .bytes_written = block.bytes()};
-    const size_t in_flight_max = of_ == Of::kRows ? 1 : kEntryBlocksInFlightMax;
-    return ToSqlError(pipeline->Start(context, std::move(block), {in_flight_max, env.lock_timeout}), &table);
+    const kv::BlockPipeline::Options options{kBlocksInFlightMax, env.lock_timeout, of_ == Of::kRows};
+    return ToSqlError(pipeline->Start(context, std::move(block), options), &table);
   }
   kv::Batch batch;
   batch.requests.reserve(block.count());

@@ -14,7 +14,7 @@ namespace orrery::sql {
 
 class SortedWrites {
  public:
-  // Rows are written a block at a time, because two statements that lock them out of order could deadlock. Index
+  // Blocks of rows keep the lock order, because two statements that lock them out of order could deadlock. Index
   // entries are protected by the locks of their rows, which must have been written.
   enum class Of : uint8_t { kRows, kEntries };
   explicit SortedWrites(Of of) : of_(of) {}

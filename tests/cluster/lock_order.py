@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""A statement that changes many rows waits for them in key order, although it writes blocks concurrently (T46).
+A cascade that leaves its locks to its writes sees the changes that it has waited for."""
+
+from between_sessions import later, wait_blocked
+from harness import run as run_module, servers
+from harness.run import Run, check
+
+ROWS = 150_000
+EARLY, LATE = 50_000, 140_000  # in different blocks, and not in the first
+
+
+def holds_no_later_rows(run: Run, server: servers.Cluster, statement: str, expected: str) -> None:
+    """If the statement held the late row while it waits for the early one, the two would deadlock."""
+    with server.session(1, 120) as small, server.session(1, 120) as large:
+        small.query(f"BEGIN; UPDATE stock SET v = v + 10 WHERE id = {EARLY}")
+        outcome, thread = later(large, statement, 120)
+        wait_blocked(run, small, large.backend_key[0])
+        small.query(f"UPDATE stock SET v = v + 10 WHERE id = {LATE}; COMMIT")
+        thread.join()
+        check(outcome[0][0] == "", f"{statement}: {outcome}")
+        found = small.value("SELECT count(*) || ' ' || sum(v) FROM stock")
+        check(found == expected, f"{statement} leaves {found}, not {expected}")
+
+
+def cascade_meets_a_moved_child(run: Run, server: servers.Cluster) -> None:
+    with server.session(1, 120) as small, server.session(1, 120) as large:
+        small.query("""
+            CREATE TABLE parent (id int PRIMARY KEY);
+            CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);
+            CREATE INDEX ON child (parent);
+            INSERT INTO parent SELECT generate_series(0, 10000);
+            INSERT INTO child SELECT g, 1 + g % 10000 FROM generate_series(1, 30000) g""")
+        small.query("BEGIN; UPDATE child SET parent = 0 WHERE id = 25000")
+        outcome, thread = later(large, "DELETE FROM parent WHERE id > 0", 120)
+        wait_blocked(run, small, large.backend_key[0])
+        small.query("COMMIT")
+        thread.join()
+        check(outcome[0][0] == "", f"the cascade has failed: {outcome}")
+        for query in "SELECT id, parent FROM child", "SELECT id, parent FROM child WHERE parent >= 0":
+            check(small.rows(query) == [("25000", "0")], f"only the moved child is left: {query}")
+
+
+def test(run: Run) -> None:
+    server = servers.Cluster(run, 1)
+    server.up()
+    with server.session(1, 120) as session:
+        session.query("CREATE TABLE stock (id int PRIMARY KEY, v int)")
+        session.query(f"INSERT INTO stock SELECT g, 0 FROM generate_series(1, {ROWS}) g")
+    holds_no_later_rows(run, server, "UPDATE stock SET v = v + 1", f"{ROWS} {ROWS + 20}")
+    holds_no_later_rows(run, server, "DELETE FROM stock WHERE v < 15", "2 42")
+    cascade_meets_a_moved_child(run, server)
+    server.down()
+
+
+if __name__ == "__main__":
+    run_module.main(test, "lock_order", deadline=240)
