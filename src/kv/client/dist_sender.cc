@@ -245,6 +245,7 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
       if (is_far_read) reads_asked_.fetch_add(1, std::memory_order_relaxed);
       return response;
     }
+    if (!response.ts.IsZero()) effort.in_vain_since.reset();  // R15: it has waited for a lock, not for a leaseholder
     // T11: a request that was waiting for a lock has already found nothing uncertain.
     if (response.txn && request.header.txn) request.header.txn->uncertainty_limit = response.txn->uncertainty_limit;
     if (ErrorOf<RangeKeyMismatchError>(response)) {

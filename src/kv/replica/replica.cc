@@ -154,6 +154,7 @@ BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest&
   if (status.code() == Code::kDataLoss) status = Care(*this).FailOver(context, status);
   if (status.ok()) return response;
   BatchResponse failed = Fail(status, batch);
+  failed.ts = response.ts;
   if (response.txn && WantsSeenRow(batch) &&
       (GetError<NotLeaseholderError>(status) || GetError<RangeKeyMismatchError>(status) ||
        GetError<RangeNotFoundError>(status))) {
@@ -246,6 +247,9 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
       attempt.has_looked = true;
       response.txn = header.txn;  // tells the next leaseholder, through the gateway
     }
+    // R15: tells the sender that the range had a leaseholder meanwhile.
+    if (!status.ok() && attempt.request && attempt.request->waited == PendingRequest::Waited::kForLocks)
+      response.ts = attempt.arrived;
     if (attempt.push_waited && status.ok()) continue;
     // Turned away, certainly without effect: it learns where to go once that is known.
     if (IsLeaving() && GetError<NotLeaseholderError>(status)) continue;

@@ -157,6 +157,31 @@ TEST(Handover, LocksGoWithTheLease) {
   });
 }
 
+// R15: otherwise its sender would count the wait as time without a leaseholder.
+TEST(Handover, AWaiterThatIsTurnedAwaySaysThatItHasWaited) {
+  Cluster cluster({.nodes = 3, .replication = 3});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, kOther, "0"));
+    CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return cluster.OnThreeVoters(kOther); }));
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+    RETURN_IF_ERROR(Buffered::Begin(cluster, context, kOther).status());
+    const NodeId first = cluster.LeaseholderOf(kOther);
+    runtime::TaskGroup group(context, "mover");
+    group.Spawn({.name = "mover"}, [&](const Context& c) -> Status {
+      RETURN_IF_ERROR(c.runtime().scheduler().SleepFor(c, 100ms));
+      return MoveLease(cluster, c, kOther, Another(first));
+    });
+    const BatchRequest lock = WithRange(cluster, first, kOther, InTxn(cluster.NewTxn(kOther), {Lock(kOther)}));
+    const BatchResponse waited = cluster.store(first)->Send(context, lock);
+    RETURN_IF_ERROR(group.Join());
+    const BatchResponse late = cluster.store(first)->Send(context, lock);
+    CLUSTER_CHECK(waited.error && !waited.ts.IsZero());
+    CLUSTER_CHECK(late.error && late.ts.IsZero());
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST(Handover, LocksGoOnAndComeBack) {
   HoldsAcross([](Cluster& cluster, const Context& context) -> Status {
     const NodeId first = cluster.LeaseholderOf(kOther);
