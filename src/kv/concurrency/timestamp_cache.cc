@@ -119,6 +119,7 @@ void TimestampCache::MarkFinished(std::string_view txn_id, TxnStatus outcome, Ti
   mark.outcome = outcome;
   mark.commit_ts = commit_ts;
   if (!allowed_.empty()) allowed_.erase(txn_id);
+  if (!alive_.empty()) alive_.erase(txn_id);
 }
 
 void TimestampCache::MarkPushed(std::string_view txn_id, Timestamp to, Timestamp min_ts) {

@@ -55,6 +55,38 @@ StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, con
   }
 }
 
+// Read without latches, and a little early: the push itself judges by a later clock.
+bool LockRecovery::SeemsAbandoned(const TxnMeta& txn) const {
+  constexpr Duration kEarlierBy = 1s;
+  const Timestamp soon{replica_.host_.clock().Now().wall_ns + kEarlierBy.count(), 0};
+  if (!IsAbandoned({.meta = txn}, soon)) return false;
+  const auto stored = eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id);
+  if (!stored.ok()) return false;
+  TxnRecord record = stored->value_or(TxnRecord{.meta = txn, .status = TxnStatus::kPending});
+  const runtime::MutexLock lock(replica_.mutex_);
+  const RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
+  record.last_heartbeat.Forward(mark.alive_at);
+  return record.status == TxnStatus::kPending && (*stored || CanCreateRecord(txn, mark)) && IsAbandoned(record, soon);
+}
+
+void LockRecovery::ConfirmPushees(const runtime::Context& context, const BatchRequest& batch, LeaseSequence lease) {
+  if (!replica_.host_.limits().collect_claims || !replica_.host_.HasFeature(Feature::kLockRecovery)) return;
+  for (const Request& request : batch.requests) {
+    const auto* push = std::get_if<PushTxnRequest>(&request);
+    if (push == nullptr || !SeemsAbandoned(push->pushee)) continue;
+    const std::string& anchor = push->pushee.anchor_key;
+    const ClaimsByNode answers =
+        replica_.host_.limits().collect_claims(context, {{anchor, anchor + '\0'}, replica_.lease().start});
+    const Timestamp now = replica_.host_.clock().Now();
+    const auto is_pushee = [&](const TxnClaims& claims) { return claims.txn.id == push->pushee.id; };
+    const auto claims_it = [&](const auto& answer) { return std::ranges::any_of(answer.second.txns, is_pushee); };
+    if (std::ranges::none_of(answers, claims_it)) continue;
+    ORRERY_PROBE(context.runtime(), "replica: a gateway vouches for late heartbeats");
+    const runtime::MutexLock lock(replica_.mutex_);
+    if (StillHolds(lease)) replica_.reads_.MarkAlive(push->pushee.id, now);
+  }
+}
+
 Status LockRecovery::Run(const runtime::Context& context) {
   const Lease lease = replica_.lease();
   const auto range = replica_.descriptor();

@@ -34,6 +34,9 @@ class LockRecovery {
   // After an error the batch is certainly not executed.
   StatusOr<LeaseSequence> Await(const runtime::Context& context, const BatchRequest& batch);
   bool StillHolds(LeaseSequence lease) const;
+  // T22. Before a push can find a transaction abandoned, asks the gateways whether it is still open. Its heartbeats may
+  // only be late, because each needs a route, latches and a consensus round.
+  void ConfirmPushees(const runtime::Context& context, const BatchRequest& batch, LeaseSequence lease);
 
   // Inside a cycle: for the new right half of a split, and for the left range of a merge before its next lease.
   void InheritCommits(const Replica& left);
@@ -41,6 +44,7 @@ class LockRecovery {
 
  private:
   struct Plan;
+  bool SeemsAbandoned(const TxnMeta& txn) const;
   Status Run(const runtime::Context& context);
   StatusOr<bool> PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const;
   void Install(const Lease& lease, const Plan& plan);

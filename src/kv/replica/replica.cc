@@ -225,6 +225,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
     if (IsLeaving()) RETURN_IF_ERROR(WaitForAdmission(context));
     RETURN_IF_ERROR(AwaitLease(context));
     ASSIGN_OR_RETURN(attempt.recovered, LockRecovery(*this).Await(context, batch));
+    if (attempt.recovered) LockRecovery(*this).ConfirmPushees(context, batch, attempt.recovered);
     const Status may_lock = CheckMayLock(batch);
     if (!LockRecovery(*this).StillHolds(attempt.recovered)) continue;
     RETURN_IF_ERROR(may_lock);
