@@ -126,6 +126,7 @@ class LogFile final : public FSWritableFile {
   ~LogFile() override { Close(IOOptions(), nullptr).PermitUncheckedError(); }
 
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
+    const Turn appending(is_appending_);  // never contended, but ThreadSanitizer cannot see how RocksDB orders writers
     for (Slice rest = data; !has_failed_ && !rest.empty();) {
       const Slice part(rest.data(), std::min<uint64_t>(rest.size(), window_.end() - size_));
       window_.Put(size_, part);
@@ -235,7 +236,8 @@ class LogFile final : public FSWritableFile {
   std::unique_ptr<FSRandomRWFile> file_;
   Window window_;                   // it holds size_, and the page of written_
   std::atomic<uint64_t> size_{0};   // of what was appended
-  std::atomic<int> is_syncing_{0};  // taken before is_writing_
+  std::atomic<int> is_appending_{0};
+  std::atomic<int> is_syncing_{0};  // either is taken before is_writing_
   std::atomic<int> is_writing_{0};  // for changes of the following, and of the window's position
   Window copy_;
   uint64_t written_ = 0;             // of what was appended, on disk
