@@ -92,3 +92,15 @@ function(orrery_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ORRERY_UNIT_TEST_SECONDS} LABELS unit
     FIXTURES_REQUIRED all_programs)
 endfunction()
+
+# Shows ThreadSanitizer how gRPC synchronises in a program.
+function(orrery_annotate_grpc program)
+  if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+    return()
+  endif()
+  target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tools/sanitizers/grpc_annotations.cc)
+  foreach(symbol grpc_call_start_batch grpc_completion_queue_next gpr_mu_lock gpr_mu_unlock gpr_cv_wait
+      _ZN4absl7debian35Mutex4LockEv _ZN4absl7debian35Mutex6UnlockEv)
+    target_link_options(${program} PRIVATE LINKER:--wrap=${symbol})
+  endforeach()
+endfunction()

@@ -5,13 +5,12 @@ set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
 only=$1 list=$2 failed=0
 
-# run PRESET REGEX: builds and runs the unit, transcript, SQL logic and simulation tests whose names match.
+# run PRESET REGEX [TEST…]: builds and runs the unit and transcript tests that match, and the other tests named.
 run() {
   local tests=$ROOT/build/$1 names selection packages targets reports report
   build "$1" build.ninja
-  names=$({ ctest --test-dir "$tests" -N -L unit -FS all_programs 2>/dev/null | sed -nE 's/^ *Test +#[0-9]+: //p'
-    printf '%s\n' cluster_sql_logic_one_node sim_sample_{bank,ledger,schema,backup}; } |
-    grep -E "$2" | grep -E "$only" || true)
+  names=$({ ctest --test-dir "$tests" -N -L unit -FS all_programs 2>/dev/null | sed -nE 's/^ *Test +#[0-9]+: //p' |
+    grep -E "$2" || true; printf '%s\n' "${@:3}"; } | grep -E "$only" || true)
   [ -n "$names" ] || return 0
   found=1
   [ -z "$list" ] || { sed "s/^/$1: /" <<<"$names"; return 0; }
@@ -36,7 +35,7 @@ run() {
 }
 
 found=0
-run asan .
-run tsan '^runtime_'
+run asan . cluster_sql_logic_one_node sim_sample_{bank,ledger,schema,backup}
+run tsan '^runtime_' cluster_{kill_one,copy_load}  # three nodes with the pools of 32 CPUs
 [ $found -eq 1 ] || die "no test of the sanitizers matches '$only'"
 exit $failed

@@ -12,7 +12,7 @@ only what they need; --list names them. --full also runs the long forms of tests
 upgrades a cluster of the last release, checks that files include what they use, and enforces bounds on time, which
 need an otherwise idle machine.
 --sanitize runs the unit tests, the SQL logic files and a few simulation seeds under AddressSanitizer and
-UndefinedBehaviorSanitizer, and the tests of the runtime under ThreadSanitizer.
+UndefinedBehaviorSanitizer, and the tests of the runtime and of a cluster under ThreadSanitizer.
 --quick runs the unit tests of the SQL layers and the SQL logic files on one node, or only the tests and files named:
   ./dev test --quick sql_binder joins tests/sql/cases/views.sqltest"; exit 0 ;;
     --only) need_value "$@"; only=$2; shift 2 ;;
