@@ -45,7 +45,8 @@ WriteAdmission::Write WriteAdmission::Weigh(const BatchRequest& batch) const {
       write.row_overhead += double(overhead);
     }
   }
-  write.of = write.bytes < kBulkWriteBytes ? kClient : kBulk;
+  // A small block is still part of a load or job, which a refusal would end.
+  write.of = write.bytes < kBulkWriteBytes && write.row_overhead == 0 ? kClient : kBulk;
   return write;
 }
 

@@ -1,6 +1,7 @@
 // Admission control, the memory of replicas, and the rate of snapshots. All times are virtual.
 #include <gtest/gtest.h>
 
+#include "orrery/kv/api/overload.h"
 #include "unit/kv_store/cluster.h"
 
 namespace orrery::kv {
@@ -84,6 +85,29 @@ TEST(WriteAdmission, AFollowersBacklogQueuesThenRefusesAndPasses) {
     writers.Start(cluster, later, 1ms);
     RETURN_IF_ERROR(later.Join());
     EXPECT_TRUE(writers.errors.empty());
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+TEST(WriteAdmission, ASmallBlockOfALoadIsNeverRefused) {
+  Cluster cluster({.backlog = [](NodeId) { return 9.0; }});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+    std::set<std::string> errors;
+    runtime::TaskGroup group(context, "loaders");
+    for (int i = 0; i < 30; ++i) {
+      group.Spawn({}, [&, i](const Context& c) {
+        InsertManyRequest block{.span = {CapacityKey(i), CapacityKey(i + 1)}};
+        block.rows.Append(CapacityKey(i), std::string(16 << 10, 'v'));
+        const BatchResponse response = cluster.Send(c, {{.txn = cluster.NewTxn(CapacityKey(i))}, {block}});
+        if (response.error) errors.emplace(ToStatus(*response.error).sqlstate());
+        return OkStatus();
+      });
+    }
+    RETURN_IF_ERROR(group.Join());
+    EXPECT_TRUE(errors.contains(kStillQueuedState));
+    EXPECT_FALSE(errors.contains("53000"));
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();
