@@ -233,6 +233,8 @@ Status ConcurrentBlocks::DrainTo(const runtime::Context& context, size_t count) 
   }
   if (!withdraws) return failure_;
   Withdraw(context, doubtful);
+  // A cancellation may already have failed the transaction, in a read that overtook them.
+  if (owner_.state_ == TxnCoordinator::State::kFailed) note(context.Check());
   for (const auto& block : doubtful) {
     block->batch.wait = WaitPolicy::kBlock;
     note(owner_.Run(context, block->batch));  // sends nothing after a failure

@@ -108,6 +108,22 @@ TEST_F(BlocksTest, AFailedBlockOfChangesPreventsTheCommit) {
   }
 }
 
+TEST_F(BlocksTest, WithdrawnBlocksDoNotHideACancellation) {
+  auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
+  (void)Get(*txn, "q");
+  ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
+  const runtime::Context expired = context_.WithTimeout(Duration(0));
+  WhileItIsOnItsWay(
+      "d", [] {}, MiniCluster::Fate::kLoseRequest);
+  ASSERT_TRUE(StartInLockOrder(*txn, {"d"}).ok());
+  Batch read;
+  read.Get(K("r"));
+  EXPECT_EQ(txn->Run(expired, read).code(), Code::kDeadlineExceeded);
+  EXPECT_EQ(txn->pipeline()->Await(expired).code(), Code::kDeadlineExceeded);
+  EXPECT_FALSE(txn->Commit(context_).ok());
+  EXPECT_TRUE(txn->Rollback(context_).ok());
+}
+
 TEST_F(BlocksTest, LaterBlocksHoldNoLocksWhileOneWaits) {
   ASSERT_TRUE(AutoCommit({{"c", "old"}, {"e", "old"}, {"z", "old"}}).ok());
   auto holder = db_->Begin({});
