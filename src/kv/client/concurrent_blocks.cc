@@ -15,6 +15,21 @@ namespace orrery::kv {
 
 using runtime::MutexLock;
 
+namespace {
+
+constexpr size_t kDividedChangesMin = 4096;  // take much longer than a consensus round
+
+KvBlock TakeFirstPair(KvBlock& block) {
+  KvBlock first;
+  KvBlock rest;
+  rest.Reserve(block.bytes());
+  for (auto pair = block.Begin(); pair.Next();) (first.empty() ? first : rest).Append(pair.key(), pair.value());
+  block = std::move(rest);
+  return first;
+}
+
+}  // namespace
+
 struct ConcurrentBlocks::Beside {
   BatchRequest request;
   uint32_t first_sequence = 0;  // 0: to be sent alone
@@ -37,8 +52,10 @@ ConcurrentBlocks::ConcurrentBlocks(TxnCoordinator& owner) : owner_(owner) {}
 
 ConcurrentBlocks::~ConcurrentBlocks() { ORRERY_ASSERT(started_.empty(), "no block outlives its transaction"); }
 
+bool ConcurrentBlocks::HasSentWrites() const { return owner_.left_locks_ && !owner_.buffer_.has_unsent(); }
+
 bool ConcurrentBlocks::MayGoBeside(const Batch& batch) const {
-  return owner_.left_locks_ && !owner_.buffer_.has_unsent() && batch.requests.size() == 1 &&
+  return HasSentWrites() && batch.requests.size() == 1 &&
          std::holds_alternative<InsertManyRequest>(batch.requests[0]) && !HasColdRequests(batch);
 }
 
@@ -174,6 +191,9 @@ size_t ConcurrentBlocks::MayPrecede(const Batch& batch, const Options& options) 
 Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes, const Options& options) {
   ORRERY_ASSERT(!changes.empty(), "a block has changes");
   ORRERY_ASSERT(options.in_flight_max > 0, "a pipeline holds a block");
+  // The first write has the coordinator to itself, so it is kept short.
+  if (!HasSentWrites() && changes.count() >= kDividedChangesMin)
+    RETURN_IF_ERROR(Start(context, TakeFirstPair(changes), options));
   auto block = std::make_unique<Started>(context);
   Batch& batch = block->batch;
   batch.lock_timeout = options.lock_timeout;
@@ -194,7 +214,8 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes,
 }
 
 // Voids the blocks as a rollback to a savepoint would (T30). The first keeps its locks, because they are in order.
-void ConcurrentBlocks::Withdraw(const runtime::Context& context, const std::vector<std::unique_ptr<Started>>& blocks) {
+Status ConcurrentBlocks::Withdraw(const runtime::Context& context,
+                                  const std::vector<std::unique_ptr<Started>>& blocks) {
   ORRERY_PROBE(context.runtime(), "client: tentative blocks are withdrawn");
   has_withdrawn_ = true;
   BatchRequest release;
@@ -207,8 +228,12 @@ void ConcurrentBlocks::Withdraw(const runtime::Context& context, const std::vect
     give_back.txn.write_ts = {};
     release.requests.emplace_back(std::move(give_back));
   }
-  // If this fails, the void intents stay until they are overwritten or the transaction ends.
-  if (!release.requests.empty()) (void)owner_.env_.sender.Route(context, release, DistSender::Pieces::kMany);
+  if (release.requests.empty()) return OkStatus();
+  const BatchResponse response = owner_.env_.sender.Route(context, release, DistSender::Pieces::kMany);
+  if (!response.error) return OkStatus();
+  // The statement fails, because it must not wait while it may hold later locks.
+  RETURN_IF_ERROR(context.Check());
+  return UnavailableError("locks could not be released: " + std::string(ToStatus(*response.error).message()));
 }
 
 // Leaves at most `count` blocks in flight, and none if one has to be sent again.
@@ -232,9 +257,9 @@ Status ConcurrentBlocks::DrainTo(const runtime::Context& context, size_t count) 
     EndAlone();
   }
   if (!withdraws) return failure_;
-  Withdraw(context, doubtful);
-  // A cancellation may already have failed the transaction, in a read that overtook them.
-  if (owner_.state_ == TxnCoordinator::State::kFailed) note(context.Check());
+  // A read that overtook them may already have failed the transaction.
+  if (owner_.state_ == TxnCoordinator::State::kFailed) note(owner_.failed_with_);
+  note(Withdraw(context, doubtful));
   for (const auto& block : doubtful) {
     block->batch.wait = WaitPolicy::kBlock;
     note(owner_.Run(context, block->batch));  // sends nothing after a failure

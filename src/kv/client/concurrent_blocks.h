@@ -46,7 +46,8 @@ class ConcurrentBlocks final : public BlockPipeline {
   bool OverlapsStarted(const Request& request) const;
   size_t MayPrecede(const Batch& batch, const Options& options) const;
   Status DrainTo(const runtime::Context& context, size_t count);
-  void Withdraw(const runtime::Context& context, const std::vector<std::unique_ptr<Started>>& blocks);
+  Status Withdraw(const runtime::Context& context, const std::vector<std::unique_ptr<Started>>& blocks);
+  bool HasSentWrites() const;
   bool MayGoBeside(const Batch& batch) const;
   bool IsClearOfOthers(const Batch& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status BeginBeside(const runtime::Context& context, Batch& batch, Beside& beside);

@@ -585,7 +585,7 @@ Status TxnCoordinator::Failed(const std::vector<Request>& requests, uint32_t fir
   const bool condition = GetError<ConditionFailedError>(error) != nullptr;
   if (!retry && !condition && !GetError<LockConflictError>(error)) {
     state_ = State::kFailed;
-    return error;
+    return failed_with_ = error;
   }
   if (condition) NoteReads(requests, {});  // the caller has learnt what is there
   // Parts on other ranges may have been written: they do not count (a batch has all of its effect or none).

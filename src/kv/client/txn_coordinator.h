@@ -204,6 +204,7 @@ class TxnCoordinator : public Txn {
   const bool refreshes_;
   bool is_certain_ = false;  // T42: the clock has passed every commit that the client can know of
   State state_ = State::kOpen;
+  Status failed_with_;    // the error of the last batch that has led to kFailed
   BatchRequest request_;  // re-used; its header's transaction is *the* transaction
   uint32_t last_sequence_ = 0;
   std::vector<uint32_t> write_sequences_;  // of batches with writes that were not rolled back

@@ -108,7 +108,7 @@ TEST_F(BlocksTest, AFailedBlockOfChangesPreventsTheCommit) {
   }
 }
 
-TEST_F(BlocksTest, WithdrawnBlocksDoNotHideACancellation) {
+TEST_F(BlocksTest, WithdrawnBlocksDoNotHideTheErrorOfARead) {
   auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
   (void)Get(*txn, "q");
   ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
@@ -119,7 +119,7 @@ TEST_F(BlocksTest, WithdrawnBlocksDoNotHideACancellation) {
   Batch read;
   read.Get(K("r"));
   EXPECT_EQ(txn->Run(expired, read).code(), Code::kDeadlineExceeded);
-  EXPECT_EQ(txn->pipeline()->Await(expired).code(), Code::kDeadlineExceeded);
+  EXPECT_EQ(txn->pipeline()->Await(context_).code(), Code::kDeadlineExceeded);
   EXPECT_FALSE(txn->Commit(context_).ok());
   EXPECT_TRUE(txn->Rollback(context_).ok());
 }
@@ -142,6 +142,40 @@ TEST_F(BlocksTest, LaterBlocksHoldNoLocksWhileOneWaits) {
   EXPECT_EQ(intents_while_waiting, 2U) << "T46";
   ASSERT_TRUE(txn->Commit(context_).ok());
   EXPECT_EQ(Committed("a") + Committed("c") + Committed("e") + Committed("z"), "aold--");
+}
+
+TEST_F(BlocksTest, NoBlockWaitsIfLaterLocksCannotBeReleased) {
+  auto holder = db_->Begin({});
+  ASSERT_TRUE(InsertBlock(*holder, {"d"}).ok());
+  auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
+  ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
+  ASSERT_TRUE(StartInLockOrder(*txn, {"d"}).ok());
+  ASSERT_TRUE(StartInLockOrder(*txn, {"e"}).ok());
+  cluster_.fate = [](const BatchRequest& request) {
+    EXPECT_TRUE(std::holds_alternative<ResolveIntentRequest>(request.requests[0])) << "T46";
+    return MiniCluster::Fate::kLoseRequest;
+  };
+  EXPECT_EQ(txn->pipeline()->Await(context_).code(), Code::kUnavailable);
+  cluster_.fate = nullptr;
+  EXPECT_TRUE(txn->Rollback(context_).ok());
+}
+
+TEST_F(BlocksTest, OnlyOneRowOfALargeFirstBlockIsWrittenAlone) {
+  std::vector<std::string> keys;
+  for (int i = 10'000; i < 15'000; ++i) keys.push_back("b" + std::to_string(i));
+  ASSERT_TRUE(AutoCommit({{keys.front(), "old"}, {keys[1], "old"}, {keys.back(), "old"}, {"c", "old"}}).ok());
+  std::vector<std::pair<uint64_t, WaitPolicy>> sent;
+  cluster_.fate = [&](const BatchRequest& request) {
+    if (const auto* block = std::get_if<InsertManyRequest>(&request.requests[0]))
+      sent.emplace_back(block->rows.count(), request.header.wait);
+    return MiniCluster::Fate::kDeliver;
+  };
+  auto txn = db_->Begin({.isolation = IsolationLevel::kReadCommitted});
+  ASSERT_TRUE(StartInLockOrder(*txn, keys).ok());
+  ASSERT_TRUE(txn->Commit(context_).ok());
+  cluster_.fate = nullptr;
+  EXPECT_EQ(sent, (decltype(sent){{1, WaitPolicy::kBlock}, {keys.size() - 1, WaitPolicy::kError}}));
+  EXPECT_EQ(Committed(keys.front()) + Committed(keys[1]) + Committed(keys.back()) + Committed("c"), "---old");
 }
 
 }  // namespace
