@@ -6,12 +6,12 @@ from between_sessions import later, wait_blocked
 from harness import run as run_module, servers
 from harness.run import Run, check
 
-ROWS = 150_000
-EARLY, LATE = 50_000, 140_000  # in different blocks, and not in the first
+ROWS = 50_000
+EARLY, LATE = 15_000, 45_000  # in different blocks, which are still in flight when the index entries are written
 
 
 def holds_no_later_rows(run: Run, server: servers.Cluster, statement: str, expected: str) -> None:
-    """If the statement held the late row while it waits for the early one, the two would deadlock."""
+    """If the statement held the late row or its entry while it waits for the early one, the two would deadlock."""
     with server.session(1, 120) as small, server.session(1, 120) as large:
         small.query(f"BEGIN; UPDATE stock SET v = v + 10 WHERE id = {EARLY}")
         outcome, thread = later(large, statement, 120)
@@ -45,7 +45,7 @@ def test(run: Run) -> None:
     server = servers.Cluster(run, 1)
     server.up()
     with server.session(1, 120) as session:
-        session.query("CREATE TABLE stock (id int PRIMARY KEY, v int)")
+        session.query("CREATE TABLE stock (id int PRIMARY KEY, v int); CREATE INDEX ON stock (v)")
         session.query(f"INSERT INTO stock SELECT g, 0 FROM generate_series(1, {ROWS}) g")
     holds_no_later_rows(run, server, "UPDATE stock SET v = v + 1", f"{ROWS} {ROWS + 20}")
     holds_no_later_rows(run, server, "DELETE FROM stock WHERE v < 15", "2 42")

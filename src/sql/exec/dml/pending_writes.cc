@@ -146,7 +146,7 @@ void PendingWrites::Collect(const Table& table) {
 }
 
 Status PendingWrites::SendRows(const runtime::Context& context, ExecEnv& env, const TableWriter& writer) {
-  RETURN_IF_ERROR(rows_.Start(context, env, writer.table()));
+  RETURN_IF_ERROR(rows_.Start(context, env, writer.table(), SortedWrites::LockOrder::kKept));
   if (batch_.requests.empty()) return OkStatus();
   RETURN_IF_ERROR(rows_.Await(context, writer.table()));
   return Send(context, env, writer, batch_);
@@ -154,10 +154,11 @@ Status PendingWrites::SendRows(const runtime::Context& context, ExecEnv& env, co
 
 // Precondition: their rows have been sent.
 Status PendingWrites::SendEntries(const runtime::Context& context, ExecEnv& env, const Table& table) {
-  entries_.Sort();  // while the last rows are in flight
-  RETURN_IF_ERROR(rows_.Await(context, table));
-  const Status started = entries_.Start(context, env, table);
+  const auto order = rows_.has_blocks_in_flight() ? SortedWrites::LockOrder::kKept : SortedWrites::LockOrder::kAny;
+  const Status started = entries_.Start(context, env, table, order);
+  const Status of_rows = rows_.Await(context, table);
   RETURN_IF_ERROR(entries_.Await(context, table));
+  RETURN_IF_ERROR(of_rows);
   RETURN_IF_ERROR(started);
   return env.memory.Resize(charged_, 0);
 }

@@ -67,7 +67,7 @@ class PendingWrites {
   Deferred deferred_;
   SortedWrites rows_{SortedWrites::Of::kRows};  // these precede batch_
   SortedWrites entries_{SortedWrites::Of::kEntries};
-  size_t rows_max_ = 10'000;  // the first block is small, because nothing overlaps with it
+  size_t rows_max_ = 10'000;  // the first block is small, so that the leaseholder starts early
   uint64_t charged_ = 0;      // for entries_
   bool has_collected_ = false;
   size_t bytes_ = 0;

@@ -16,7 +16,8 @@ namespace {
 constexpr size_t kChangesOfBlockMin = 512;     // fewer may fit into the transaction's write buffer
 constexpr size_t kChangesOfBlockMax = 36'000;  // each block becomes a file, and few files mean few compactions
 constexpr size_t kChangeBytesOfBlockMax = size_t{4} << 20;
-constexpr size_t kBlocksInFlightMax = 4;
+constexpr size_t kRowBlocksInFlightMax = 4;
+constexpr size_t kEntryBlocksInFlightMax = 8;  // these are all ready at the same time
 
 // SendKv takes locks for these entries.
 bool LocksExclusionEntries(const kv::Txn& txn, const Table& table) {
@@ -61,12 +62,14 @@ KvBlock SortedWrites::TakeBlock(std::span<const Write>& rest) const {
   return block;
 }
 
-Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block) {
+Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block,
+                          LockOrder order) {
   kv::BlockPipeline* const pipeline = env.txn->pipeline();
   if (pipeline != nullptr && block.count() >= kChangesOfBlockMin && !LocksExclusionEntries(*env.txn, table)) {
     pipeline_ = pipeline;
     if (env.traffic != nullptr) *env.traffic += {.writes = block.count(), .bytes_written = block.bytes()};
-    const kv::BlockPipeline::Options options{kBlocksInFlightMax, env.lock_timeout, of_ == Of::kRows};
+    const size_t in_flight_max = of_ == Of::kRows ? kRowBlocksInFlightMax : kEntryBlocksInFlightMax;
+    const kv::BlockPipeline::Options options{in_flight_max, env.lock_timeout, order == LockOrder::kKept};
     return ToSqlError(pipeline->Start(context, std::move(block), options), &table);
   }
   kv::Batch batch;
@@ -82,11 +85,11 @@ Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const T
   return SendKv(context, env, batch, &table);
 }
 
-Status SortedWrites::Start(const runtime::Context& context, ExecEnv& env, const Table& table) {
+Status SortedWrites::Start(const runtime::Context& context, ExecEnv& env, const Table& table, LockOrder order) {
   Sort();
   Status status;
   for (std::span<const Write> rest = writes_; !rest.empty() && status.ok();) {
-    status = Send(context, env, table, TakeBlock(rest));
+    status = Send(context, env, table, TakeBlock(rest), order);
     if (status.ok()) status = context.Check();
   }
   writes_.clear();

@@ -15,18 +15,19 @@ namespace orrery::sql {
 class SortedWrites {
  public:
   // Blocks of rows keep the lock order, because two statements that lock them out of order could deadlock. Index
-  // entries are protected by the locks of their rows, which must have been written.
+  // entries are protected by the locks of their rows, so they need an order only while those are in flight.
   enum class Of : uint8_t { kRows, kEntries };
+  enum class LockOrder : uint8_t { kKept, kAny };
   explicit SortedWrites(Of of) : of_(of) {}
 
   bool empty() const { return writes_.empty(); }
+  bool has_blocks_in_flight() const { return pipeline_ != nullptr; }
   size_t count() const { return writes_.size(); }
   uint64_t bytes() const { return bytes_.size() + writes_.size() * sizeof(Write); }
 
   void Add(std::string_view key, const kv::BlockChange& change);
-  void Sort();
   // Sends all that was added. The last blocks may still be in flight, so Await must follow even after an error.
-  Status Start(const runtime::Context& context, ExecEnv& env, const Table& table);
+  Status Start(const runtime::Context& context, ExecEnv& env, const Table& table, LockOrder order);
   Status Await(const runtime::Context& context, const Table& table);
 
  private:
@@ -37,8 +38,9 @@ class SortedWrites {
     uint32_t change_bytes;
   };
   std::string_view KeyOf(const Write& write) const { return {bytes_.data() + write.offset, write.key_bytes}; }
+  void Sort();
   KvBlock TakeBlock(std::span<const Write>& rest) const;
-  Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block);
+  Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block, LockOrder order);
 
   Of of_;
   std::string bytes_;
