@@ -1,5 +1,6 @@
 """Random requests of Redis clients, right and wrong ones: any two servers answer them alike."""
 
+import re
 import subprocess
 from collections import namedtuple
 
@@ -50,6 +51,7 @@ FORMS = {
 MORE = {"SET": OPTIONS, "GETEX": OPTIONS + [["PERSIST"]], "EXPIRE": OF_NOW, "PEXPIRE": OF_NOW,
         "EXPIREAT": CONDITIONS, "PEXPIREAT": CONDITIONS, "COPY": [["REPLACE"], ["DB", ["0", "x", "99"]], ["FOO"]]}
 STRINGS = Vocabulary(SETUP, FORMS, MORE)
+TTL_ATTEMPTS = 4
 
 # Answers in an order that a server is free to choose: so many answers make one of its pieces.
 FREE_ORDER = {"smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2, "sscan": 1,
@@ -119,8 +121,22 @@ def request(rng, vocabulary):
 
 
 def differences(ours, theirs, rng, protocol, rounds, vocabulary=STRINGS, at_once=20, generate=request):
-    """What our server and Redis answer differently, a line each. The requests of a round come together."""
-    found = []
+    """What our server and Redis answer differently, a line each. The requests of a round come together.
+
+    The two evaluate a TTL at different times, so it can be rounded differently. Such a difference counts only if the
+    same requests cause it repeatedly.
+    """
+    start = rng.getstate()
+    for _ in range(TTL_ATTEMPTS):
+        rng.setstate(start)
+        found, words = first_difference(ours, theirs, rng, protocol, rounds, vocabulary, at_once, generate)
+        if not re.search(r"\bttl\b", str(words), re.IGNORECASE):
+            break
+    return found
+
+
+def first_difference(ours, theirs, rng, protocol, rounds, vocabulary, at_once, generate):
+    """Returns at most one line, and the requests whose replies differ."""
     with resp.Client(ours, strict=True) as us, resp.Client(theirs, strict=True) as them:
         clients = (us, them)
         for client in clients:
@@ -136,14 +152,10 @@ def differences(ours, theirs, rng, protocol, rounds, vocabulary=STRINGS, at_once
             queued = []
             for i, words in enumerate(requests):
                 mine, oracles = (in_order(words, client.read(), queued) for client in clients)
+                if mine != oracles:
+                    return [f"{words}: {mine!r}, Redis says {oracles!r} (after {requests[:i]})"], [*queued, words]
                 if oracles[1] in ("QUEUED", b"QUEUED"):
                     queued.append(words)
                 elif words[0].lower() in ("exec", "discard"):
                     queued = []
-                if mine != oracles:
-                    found.append(f"{words}: {mine!r}, Redis says {oracles!r} (after {requests[:i]})")
-                    break
-            else:
-                continue
-            return found  # what follows may follow from that
-    return found
+    return [], []
