@@ -13,11 +13,21 @@
 #include "orrery/backup/service.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/sql/catalog/kept_storage.h"
 
 namespace orrery::backup {
 namespace {
 
 using runtime::Context;
+
+// These spans are only retained for reads of the past. No restore of `to` or a later time needs them.
+StatusOr<std::vector<kv::Span>> SpansDroppedBy(const Context& context, kv::Database& database, Timestamp to) {
+  ASSIGN_OR_RETURN(const std::vector<sql::KeptStorage> all, sql::ListKeptStorages(context, database));
+  std::vector<kv::Span> dropped;
+  for (const sql::KeptStorage& kept : all)
+    if (kept.since <= to) dropped.push_back(kept.span);
+  return dropped;
+}
 
 class Creation {
  public:
@@ -130,6 +140,8 @@ Status Creation::SumUpParent(const Context& context, const Manifest& parent) {
 }
 
 Status Creation::Export(const Context& context, kv::HeldProtection& protection) {
+  ASSIGN_OR_RETURN(std::vector<kv::Span> dropped, SpansDroppedBy(context, deps_.database, manifest_.to));
+  rest_ = WithoutSpans(std::move(rest_), std::move(dropped));
   if (parent_ && IsOfWholeCluster(*parent_))  // else some of it may come from the beginning
     rest_ = WithoutUnchanged(context, deps_, rest_, parent_->to, manifest_.to);
   ExportWork work{.manifest_id = manifest_.id, .spans = rest_, .to = manifest_.to, .observer = observer_};

@@ -237,5 +237,33 @@ TEST_F(CreateTest, ATableThatIsEmptiedMeanwhileIsThereAsItWas) {
   });
 }
 
+TEST_F(CreateTest, OmitsOnlyStoragesThatWereDroppedBeforeItsTimestamp) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    const auto truncate = [&](const std::string& name) {
+      sql::TruncateTablesCommand command;
+      command.tables = {{.name = name}};
+      EXPECT_TRUE(RunDdl(context, command).ok());
+      Sleep(context, 1s);
+    };
+    for (const char* name : {"early", "late"}) {
+      RETURN_IF_ERROR(MakeTable(context, name));
+      RETURN_IF_ERROR(Write(context, name, {{"a", "1"}}));
+    }
+    ASSIGN_OR_RETURN(const std::string early, PrefixOf(context, "early"));
+    ASSIGN_OR_RETURN(const std::string late, PrefixOf(context, "late"));
+    truncate("early");
+    bool is_done = false;
+    database_->before_export = [&](const kv::Span& span) {
+      if (!std::exchange(is_done, true)) truncate("late");
+      EXPECT_FALSE(span.Contains(early));
+      return OkStatus();
+    };
+    ASSIGN_OR_RETURN(const Manifest manifest, Create(context, {}));
+    ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, late, manifest.to));
+    EXPECT_EQ(rows.size(), 1U);
+    return VerifyBackup(context, *Repository::Open(context, {}).value(), manifest.id, nullptr);
+  });
+}
+
 }  // namespace
 }  // namespace orrery::backup
