@@ -40,10 +40,10 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
       frames(settings, memory, node.limits.statement_memory_bytes),
       recorder(*this, start) {
   eval.cache = &eval_cache;
-  // A value is built before it can be accounted for. Limit it to an eighth of the memory, but allow the largest row.
+  // A value is built before it can be accounted for. Limit it to a sixth of the memory, but allow the largest row.
   constexpr uint64_t kTextBytesMin = uint64_t{64} << 20;
   if (const MemoryPool* const pool = shared.services.memory) {
-    eval_cache.set_text_bytes_max(std::max(kTextBytesMin, pool->limit_bytes() / 8));
+    eval_cache.set_text_bytes_max(std::max(kTextBytesMin, pool->limit_bytes() / 6));
   }
 }
 

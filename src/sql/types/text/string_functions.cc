@@ -24,8 +24,8 @@ Status CheckLength(const EvalContext& context, size_t bytes) {
   if (bytes > kTextBytesMax) return TooLong();
   if (context.cache == nullptr || bytes <= context.cache->text_bytes_max()) return OkStatus();
   return Status(Code::kResourceExhausted, "53200", "out of memory")
-      .WithDetail("A value of " + std::to_string(bytes >> 20) + " MB is wanted; one may have " +
-                  std::to_string(context.cache->text_bytes_max() >> 20) + " MB on this node.")
+      .WithDetail("The value would have " + std::to_string(bytes) + " bytes, but the limit on this node is " +
+                  std::to_string(context.cache->text_bytes_max()) + ".")
       .WithHint("Start the node with a larger --max-memory.");
 }
 
