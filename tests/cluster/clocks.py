@@ -51,6 +51,16 @@ def condition(cluster, number, name):
     return told.get(name, "")
 
 
+def check_relative_time(cluster, table):
+    """An interval counts from the cluster's timestamps, wherever the wall clock is."""
+    with cluster.session(1) as session:
+        session.query(f"CREATE TABLE {table} AS SELECT 7")
+        committed = float(session.value("SHOW orrery.read_token"))
+        session.query("BEGIN AS OF SYSTEM TIME '-1s'")
+        age = (committed - float(session.value("SELECT current_setting('orrery.read_timestamp')"))) / 1e9
+        check(abs(age) < HOUR / 10, f"a second ago is {age:.0f} s before the last commit")
+
+
 def all_ahead(run, cluster, clocks):
     writers_module.create_tables(cluster, 1)
     writers = writers_module.Writers(cluster, list(cluster.nodes), count=4, seed=run.random.random(),
@@ -59,6 +69,7 @@ def all_ahead(run, cluster, clocks):
     writers.wait_acknowledged(100, 30)
     clocks.set(HOUR)
     writers.wait_acknowledged(300, 20)
+    check_relative_time(cluster, "wall_ahead")
     clocks.set(0)
     writers.wait_acknowledged(300, 20)
     check(all(cluster.readiness(n)[0] for n in cluster.nodes), "a node gave up although all clocks agree")
@@ -76,6 +87,7 @@ def all_ahead(run, cluster, clocks):
     writers.wait_acknowledged(300, 30)
     run.wait_until(lambda: all(condition(cluster, n, "timestamps_ahead") for n in cluster.nodes), 10,
                    "the nodes tell that timestamps are ahead")
+    check_relative_time(cluster, "wall_behind")
     kill(cluster, 2)
     clocks.start(2)
     wait_ready(run, cluster, 40)

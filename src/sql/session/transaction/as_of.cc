@@ -125,7 +125,8 @@ StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransactio
   } else if (!ReadClock(time, at)) {
     const auto distance = ParseText({oid::kInterval, -1}, time, format);
     if (!distance.ok()) return Invalid(time, "is neither a time nor an interval");
-    fits = AddTo(state.eval.statement_time, distance->as_interval(), at);
+    // Not from the wall clock, whose leaps timestamps do not follow (T2).
+    fits = AddTo(FromUnixUs(state.shared.services.database.Now().wall_ns / kNsPerUs), distance->as_interval(), at);
   }
   if (!fits || at.wall_ns <= 0) return Invalid(time, "is out of range");
   if (at > state.shared.services.database.Now()) return Invalid(time, "lies in the future");
