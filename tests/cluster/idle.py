@@ -12,6 +12,7 @@ from harness.run import check, check_time
 CPU_GOAL, CPU_MAX = 0.03, 0.15  # of one core, all nodes together
 RSS_GOAL, RSS_MAX = 150, 400  # MB, each node
 QUIET_SECONDS, TIDIED_SECONDS = 90, 12
+SYSTEM_RANGES = 2  # of the cluster's records and of the catalog
 EXPORT_SECONDS, EXPORTS = 5, 4
 AWAKE_MAX = 0.25  # of the ranges' time, while they are exported. With a rest of two seconds after each it would be 0.4
 
@@ -28,13 +29,13 @@ def quiet_replicas(cluster):
 
 
 def wait_quiet(cluster, count):
-    """Until on every node all ranges but the system's, which descriptor leases wake now and then, have been quiet for longer
-    than anything that was left to do waits (records are tidied up after 10 s)."""
+    """Until all ranges but the system's, which periodic tasks wake, have been quiet on every node for longer than any
+    remaining work waits (records are tidied up after 10 s)."""
     limit = time.monotonic() + QUIET_SECONDS * run_module.PATIENCE
     since = time.monotonic()
     while time.monotonic() < limit:
         quiet = quiet_replicas(cluster)
-        if min(quiet) < count - 1:
+        if min(quiet) < count - SYSTEM_RANGES:
             since = time.monotonic()
         if time.monotonic() - since > TIDIED_SECONDS:
             return
