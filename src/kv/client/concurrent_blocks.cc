@@ -229,11 +229,10 @@ Status ConcurrentBlocks::Withdraw(const runtime::Context& context,
     release.requests.emplace_back(std::move(give_back));
   }
   if (release.requests.empty()) return OkStatus();
-  const BatchResponse response = owner_.env_.sender.Route(context, release, DistSender::Pieces::kMany);
-  if (!response.error) return OkStatus();
-  // The statement fails, because it must not wait while it may hold later locks.
-  RETURN_IF_ERROR(context.Check());
-  return UnavailableError("locks could not be released: " + std::string(ToStatus(*response.error).message()));
+  // An error fails the statement, which must not wait while it may hold later locks.
+  const Status released = SendGivenBack(context, owner_.env_.sender, std::move(release));
+  if (!released.ok()) RETURN_IF_ERROR(context.Check());
+  return released;
 }
 
 // Leaves at most `count` blocks in flight, and none if one has to be sent again.

@@ -249,6 +249,8 @@ class TxnCoordinator : public Txn {
 void NumberMoves(std::vector<Request>& requests, uint32_t last_sequence);
 // T18: the error for a write whose outcome is unknown. No commit was sent, so the transaction has no effect.
 Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error);
+// Sends requests that release some locks of a running transaction. The error is never an ambiguous one.
+Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release);
 bool LocksWhatItFinds(const Batch& batch);
 bool FitsOnePhase(const Batch& batch);
 void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);

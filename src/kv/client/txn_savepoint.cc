@@ -5,7 +5,6 @@
 #include "kv/client/txn_coordinator.h"
 
 namespace orrery::kv {
-namespace {
 
 Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release) {
   const BatchResponse response = sender.Route(context, release, DistSender::Pieces::kMany);
@@ -15,8 +14,6 @@ Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchR
   if (error.code() != Code::kAmbiguous) return error;
   return UnavailableError("locks could not be given back: " + std::string(error.message()));
 }
-
-}  // namespace
 
 uint32_t TxnCoordinator::CreateSavepoint(SavepointUse use) {
   if (use == SavepointUse::kClient && !std::exchange(has_savepoint_, true))
