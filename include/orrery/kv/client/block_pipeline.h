@@ -3,7 +3,9 @@
 //
 // Invariant (T46): the transaction acts as if each block had been written when it was started. Only plain reads of
 // other keys under READ COMMITTED overtake a block. After a block has failed, all reads, writes and commits return its
-// error until Await has done so. While a block that keeps the lock order waits for a lock, later blocks hold none.
+// error until Await has done so. Before a block that keeps the lock order waits for a lock, later blocks are voided and
+// their locks released. A request that arrives after that release can still leave a void intent. The parts of one block
+// on several ranges are locked concurrently.
 #pragma once
 
 #include <cstddef>
