@@ -10,7 +10,8 @@ import tempfile
 
 COMMITTED = pathlib.Path(__file__).resolve().parents[2] / "cmake/profile/release.tar.xz"
 HOT_FUNCTIONS = ("MessageSink::Row", "Session::Execute", "sql::Parse", "RowReader::Read", "TxnCoordinator::Send",
-                 "Replica::Send", "eval::EvaluateBatch", "RaftDriver::Cycle", "Raft::Step", "storage::MvccGet")
+                 "Replica::Send", "eval::EvaluateBatch", "RaftDriver::RunWorker", "Raft::Step", "storage::MvccGet",
+                 "storage::MvccWriteMany")
 COUNT_MIN = 1000  # more than starting and stopping the servers accounts for
 
 

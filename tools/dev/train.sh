@@ -25,6 +25,7 @@ rm -rf "$build/profile"
 # One file for each process. The default name can be the same for dbctl and dbserver, whose counts are then refused.
 export LLVM_PROFILE_FILE=$build/profile/%p.profraw
 
+# Code that no load reaches is optimised for size, so each kind of work needs a load.
 # load BENCHMARK OPTIONS…: its load on this server alone. The counts are written when a server ends.
 load() {
   say "== $*"
@@ -34,16 +35,22 @@ load oltp --seconds "$seconds" --scale 2 --clients 8
 load apps --seconds "$seconds" --documents 20000 --clients 8
 load raft --seconds "$seconds"
 load copy --rows 100000
+load sysbench --seconds 2 --rows 10000
+load tpcc --seconds "$seconds" --scale 1 --nodes 1 --workloads tpcc
+load index --rows 100000
+load routines --seconds 1 --rows 5000
 load cluster --seconds "$seconds" --scale 2 --clients 32 --workloads select-only,simple-update
 # These have no form without the peer.
 ORRERY_BIN=$build/bin "$ROOT/dev" bench queries --runs 1 --base-port "$port" >&2
-ORRERY_BIN=$build/bin "$ROOT/dev" bench reports --runs 1 --scale 0.01 --base-port "$port" >&2
+ORRERY_BIN=$build/bin "$ROOT/dev" bench reports --runs 1 --scale 0.01 --clean-restart --base-port "$port" >&2
+ORRERY_BIN=$build/bin "$ROOT/dev" bench bulk --runs 1 --rows 20000 --base-port "$port" >&2
 load catalog --seconds 1 --tables 200 --ways describe,list
 # Commits over several ranges, from clients on all nodes.
 export ORRERY_TABLE_RANGES=own
 load cluster --seconds "$((2 * seconds))" --scale 5 --clients 8 --gateways all --rows 10000
 load cluster --seconds "$seconds" --scale 2 --clients 8 --gateways all --workloads tpcb-like --schema app
 
+[ -z "$(find "$build/profile" -empty)" ] || die "a server was killed before it wrote its counts"
 llvm-profdata-19 merge --sparse -o "$build/profile/release.profdata" "$build"/profile/*.profraw
 tar -C "$build/profile" --owner=0 --group=0 --numeric-owner --mtime=@0 -cJf "$build/profile/release.tar.xz" \
   release.profdata

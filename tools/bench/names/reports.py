@@ -42,11 +42,15 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--max-memory", metavar="MIB", help="of our node")
     parser.add_argument("--changes", type=float, default=0, metavar="ROWS",
                         help="update so many random rows a second, here and in PostgreSQL, during the warm runs")
+    parser.add_argument("--clean-restart", action="store_true", help="stop the node instead of killing it")
     parser.set_defaults(pairs=0, noise=False)
 
 
 def restart(run: Any, side: Any) -> None:
-    side.cluster.kill(1)
+    if run.options.clean_restart:
+        side.cluster.down()
+    else:
+        side.cluster.kill(1)
     side.cluster.start(1, *(("--max-memory", run.options.max_memory) if run.options.max_memory else ()))
     run.wait_until(lambda: side.cluster.readiness(1)[0], 300, "the node is ready again")
 
