@@ -72,7 +72,8 @@ class ProgressLine {
 
 // The node that worked at it is lost, perhaps.
 std::string_view HowToGoOn(backup_jobs::JobKind kind) {
-  if (kind == backup_jobs::JobKind::kRestore) return "Run the same command on another node to resume the restore.";
+  if (kind == backup_jobs::JobKind::kRestore)
+    return "Another node may continue the job. Unless SHOW JOBS reports its success, run the same command there.";
   if (kind == backup_jobs::JobKind::kCreate)
     return "Another node may continue the job. If SHOW JOBS reports a failure, run the command with --resume.";
   return "The view orrery.jobs shows the running jobs.";
@@ -106,6 +107,11 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
       line.Clear();
       const Status unknown = asked.Annotate("the outcome of job " + std::to_string(begun.job) + " is unknown");
       return unknown.WithHint(HowToGoOn(request.kind));
+    }
+    if (failures == 1 && !asked.ok()) {
+      line.Clear();
+      const std::string notice = "the node does not answer about job " + std::to_string(begun.job) + "; retrying";
+      (void)std::fprintf(stderr, "%s\n", notice.c_str());
     }
     if (!asked.ok()) continue;
     failures = 0;

@@ -46,11 +46,14 @@ def killed_recovery(run):
     cluster.stop(1)
 
 
-def kill_after(run, node, words, step):
+def kill_after(run, node, words, step, awaits_notice=False):
     """Kills the node when its log reports that many steps of the restore."""
     with node:
         tool = node.start_dbctl(*words)
         run.wait_until(lambda: node.cluster.log(1).count(STEP) >= step, 60, f"step {step} is complete", 0.001)
+    if awaits_notice:
+        notice = tool.stderr.readline()
+        check("does not answer" in notice or tool.wait() == 0, f"dbctl does not report the loss of its node: {notice}")
     tool.kill()
     tool.communicate()
 
@@ -97,7 +100,7 @@ def killed_restores(run):
                     repeat_restore(node, words, *expected[:2], totals, expected[2])
             run.say(f"restore of a {kind}: {steps} kills")
     node, words = BackupNode(run, "alone"), ["restore", "--from", place, "--table=t"]
-    kill_after(run, node, words, 4)
+    kill_after(run, node, words, 4, awaits_notice=True)
     with node:
         begin = time.monotonic()
         repeat_restore(node, words, "postgres", "t", totals, "already exists")
