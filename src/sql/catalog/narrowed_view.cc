@@ -38,7 +38,8 @@ class WantedRelations {
       case By::kRowType:
         if (value.as_int() == 0) return false;  // of indexes and sequences
         return AddOne(RelationOfRowType(Oid(value.as_int())));
-      case By::kBuiltIn: break;
+      case By::kBuiltIn:
+      case By::kKind: break;
     }
     return false;
   }

@@ -154,7 +154,7 @@ StatusOr<Built> Builder::BuildVirtualScan(const Relation& scan, const std::vecto
   if (!conjuncts.empty()) {
     ASSIGN_OR_RETURN(node->filter, Translate(MakeAnd(conjuncts), built.slots));
   }
-  if (auto key = FindVirtualKey(scan, conjuncts)) {
+  if (auto key = FindVirtualFilter(scan, conjuncts)) {
     ASSIGN_OR_RETURN(key->values, TranslateAll(key->values, {}));
     ASSIGN_OR_RETURN(key->array, Translate(key->array, {}));
     node->key = std::move(key);

@@ -21,7 +21,14 @@ std::optional<std::string_view> AsPlainName(std::string_view pattern) {
 
 class KeyFinder {
  public:
-  explicit KeyFinder(const Relation& scan) : scan_(scan), columns_(Outputs(scan)) {}
+  using Usable = const FindingTable* (*)(const Table& table, uint32_t ordinal);
+  KeyFinder(const Relation& scan, Usable usable) : scan_(scan), columns_(Outputs(scan)), usable_(usable) {}
+
+  std::optional<PhysicalFindingScan::Key> FindFirst(const std::vector<ExprPtr>& conjuncts) const {
+    for (const ExprPtr& e : conjuncts)
+      if (auto key = Find(e)) return key;
+    return std::nullopt;
+  }
 
   std::optional<PhysicalFindingScan::Key> Find(const ExprPtr& e) const {
     if (e->negated || e->args.size() < 2) return std::nullopt;
@@ -78,20 +85,23 @@ class KeyFinder {
     const auto column = std::ranges::find(scan_.columns, plain->column, &RelationColumn::id);
     if (column == scan_.columns.end()) return std::nullopt;
     const uint32_t ordinal = scan_.ordinals[size_t(column - scan_.columns.begin())];
-    return FinderBy(*scan_.table, ordinal) != nullptr ? std::optional(ordinal) : std::nullopt;
+    return usable_(*scan_.table, ordinal) != nullptr ? std::optional(ordinal) : std::nullopt;
   }
 
   const Relation& scan_;
   const ColumnSet columns_;
+  const Usable usable_;
 };
 
 }  // namespace
 
 std::optional<PhysicalFindingScan::Key> FindVirtualKey(const Relation& scan, const std::vector<ExprPtr>& conjuncts) {
-  const KeyFinder finder(scan);
-  for (const ExprPtr& e : conjuncts)
-    if (auto key = finder.Find(e)) return key;
-  return std::nullopt;
+  return KeyFinder(scan, &FinderBy).FindFirst(conjuncts);
+}
+
+std::optional<PhysicalFindingScan::Key> FindVirtualFilter(const Relation& scan, const std::vector<ExprPtr>& conjuncts) {
+  if (auto key = FindVirtualKey(scan, conjuncts)) return key;
+  return KeyFinder(scan, &FilterBy).FindFirst(conjuncts);
 }
 
 }  // namespace orrery::sql::optimizer

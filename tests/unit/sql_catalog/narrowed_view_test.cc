@@ -1,6 +1,7 @@
 // What a system catalog finds by a column is all that has the value: compared with the whole, value by value.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -99,7 +100,7 @@ TEST_F(NarrowedViewTest, FindsAllThatHasAValue) {
   size_t found_values = 0;
   for (const TablePtr& table : reader_.virtual_tables) {
     for (uint32_t ordinal = 0; ordinal < table->columns().size(); ++ordinal) {
-      const FindingTable* const finder = FinderBy(*table, ordinal);
+      const FindingTable* const finder = FilterBy(*table, ordinal);
       if (finder == nullptr) continue;
       SCOPED_TRACE(table->name() + "." + table->columns()[ordinal].name);
       VirtualContext source{reader_, *functions_, {}};
@@ -121,6 +122,19 @@ TEST_F(NarrowedViewTest, FindsAllThatHasAValue) {
     }
   }
   EXPECT_GT(found_values, 300u);
+}
+
+TEST_F(NarrowedViewTest, ListingDomainsMakesNoRowTypes) {
+  constexpr uint32_t kTypType = 6;
+  const Table& types = **std::ranges::find(reader_.virtual_tables, "pg_type", &Table::name);
+  EXPECT_EQ(FinderBy(types, kTypType), nullptr) << "the planner would expect few rows";
+  VirtualContext source{reader_, *functions_, {}};
+  const auto count_cats = [&](char kind) {
+    const auto found = FilterBy(types, kTypType)->Find(context_, source, {kTypType, {Datum::Int(kind)}});
+    return With(types, 1, "cat", *found).size();
+  };
+  EXPECT_EQ(count_cats('c'), 1u);
+  EXPECT_EQ(count_cats('d'), 0u);
 }
 
 }  // namespace

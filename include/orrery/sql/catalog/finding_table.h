@@ -19,6 +19,8 @@ class FindingTable : public VirtualTable {
  public:
   // Whether Find makes few rows for few values of that column.
   virtual bool FindsBy(uint32_t ordinal) const = 0;
+  // Whether Find can omit rows for values of that column, even if each value has many. Implied by FindsBy.
+  virtual bool FiltersBy(uint32_t ordinal) const { return FindsBy(ordinal); }
   // The rows that are wanted, and perhaps others.
   virtual StatusOr<std::vector<std::vector<Datum>>> Find(const runtime::Context& context,
                                                          VirtualContext& virtual_context,
@@ -29,6 +31,10 @@ class FindingTable : public VirtualTable {
 inline const FindingTable* FinderBy(const Table& table, uint32_t ordinal) {
   const auto* const found = dynamic_cast<const FindingTable*>(table.virtual_table.get());
   return found != nullptr && found->FindsBy(ordinal) ? found : nullptr;
+}
+inline const FindingTable* FilterBy(const Table& table, uint32_t ordinal) {
+  const auto* const found = dynamic_cast<const FindingTable*>(table.virtual_table.get());
+  return found != nullptr && found->FiltersBy(ordinal) ? found : nullptr;
 }
 
 }  // namespace orrery::sql

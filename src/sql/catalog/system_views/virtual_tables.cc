@@ -92,7 +92,10 @@ class ComputedTable final : public FindingTable {
   StatusOr<std::vector<Row>> Rows(const runtime::Context& context, VirtualContext& source) const override {
     return MakeRows(context, source, nullptr);
   }
-  bool FindsBy(uint32_t ordinal) const override { return WayOf(ordinal) != nullptr; }
+  bool FindsBy(uint32_t ordinal) const override {
+    return FiltersBy(ordinal) && *WayOf(ordinal) != FindingColumn::By::kKind;
+  }
+  bool FiltersBy(uint32_t ordinal) const override { return WayOf(ordinal) != nullptr; }
   StatusOr<std::vector<Row>> Find(const runtime::Context& context, VirtualContext& source,
                                   const WantedRows& wanted) const override {
     if (wanted.values.empty()) return std::vector<Row>();
@@ -203,6 +206,8 @@ class ComputedTable final : public FindingTable {
     };
     std::vector<Row> rows = BuiltIn(wanted);
     if (WantsFew(wanted)) view.wanted = wanted->values;
+    if (wanted != nullptr && !FindsBy(wanted->ordinal) && FiltersBy(wanted->ordinal))
+      view.wanted_kinds = wanted->values;
     maker_.make(view, rows);
     RETURN_IF_ERROR(status);
     return rows;

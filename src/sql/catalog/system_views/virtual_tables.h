@@ -94,7 +94,14 @@ struct CatalogView {
   std::vector<PreparedTransactionRow> prepared_transactions = {};  // the same
   std::map<uint64_t, uint64_t> sequential_scans = {}, index_scans = {};  // the same; by the ID of a table or an index
   std::span<const Datum> wanted = {};  // OIDs or names, if a few rows are found by FindingColumn::By::kBuiltIn
+  std::span<const Datum> wanted_kinds = {};  // if rows are filtered by FindingColumn::By::kKind
 };
+// Whether the reader may want rows of this kind.
+inline bool IsWantedKind(const CatalogView& view, char kind) {
+  return view.wanted_kinds.empty() || std::ranges::any_of(view.wanted_kinds, [&](const Datum& value) {
+           return !value.is_null() && (value.kind() == Datum::Kind::kBytes || value.as_int() == kind);
+         });
+}
 // Whether the reader may want the row of this object.
 inline bool IsWanted(const CatalogView& view, Oid oid, std::string_view name) {
   return view.wanted.empty() || std::ranges::any_of(view.wanted, [&](const Datum& value) {
@@ -137,6 +144,7 @@ struct FindingColumn {
     kNeeded,      // the OID of what others depend on: pg_depend.refobjid
     kRowType,     // the OID of its row type
     kBuiltIn,     // the OID or name of a type or function: the maker asks IsWanted
+    kKind,        // a "char" that many rows share, so it only filters: the maker asks IsWantedKind
   };
   std::string_view column;
   By by = By::kOid;

@@ -155,7 +155,8 @@ void Types(const CatalogView& view, std::vector<Row>& rows) {
     AddArrayType(type, *made, rows);
   }
   for (const auto& [id, table] : WantedRowTypes(view)) AddRowType(*table, rows);
-  if (!view.wanted.empty()) return;
+  // Drivers and ORMs list the domains or enums, which must not cost two rows for each table. Arrays are base types.
+  if (!view.wanted.empty() || !(IsWantedKind(view, 'c') || IsWantedKind(view, 'b'))) return;
   for (const TablePtr& table : view.relations().virtual_tables()) AddRowType(*table, rows);
   for (const TablePtr& table : view.relations().tables()) AddRowType(*table, rows);
 }
@@ -263,7 +264,9 @@ void Ranges(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
-constexpr FindingColumn kByType[] = {{"oid", FindingColumn::By::kBuiltIn}, {"typname", FindingColumn::By::kBuiltIn}};
+constexpr FindingColumn kByType[] = {{"oid", FindingColumn::By::kBuiltIn},
+                                     {"typname", FindingColumn::By::kBuiltIn},
+                                     {"typtype", FindingColumn::By::kKind}};
 
 constexpr RowMaker kTypeMakers[] = {
     {"pg_catalog.pg_range", kNoTables, &Ranges},

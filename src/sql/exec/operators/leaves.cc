@@ -19,7 +19,7 @@ class VirtualScanOperator final : public RowOperator, public Narrowable {
       RETURN_IF_ERROR(FindWanted(state, by_plan));
       wanted = &by_plan;
     }
-    const FindingTable* const finder = wanted == nullptr ? nullptr : FinderBy(*node_.table, wanted->ordinal);
+    const FindingTable* const finder = wanted == nullptr ? nullptr : FilterBy(*node_.table, wanted->ordinal);
     ASSIGN_OR_RETURN(rows_, finder != nullptr
                                 ? finder->Find(*state.context, *state.env.virtual_context, *wanted)
                                 : node_.table->virtual_table->Rows(*state.context, *state.env.virtual_context));
