@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "cli/backup_words.h"
+#include "orrery/base/time.h"
+#include "orrery/runtime/threads_runtime.h"
 
 namespace orrery::cli {
 
@@ -18,7 +20,8 @@ using backup_jobs::JobState;
 
 namespace {
 
-constexpr int kFailuresMax = 60;  // questions in a row that a node does not answer: it may be restarting
+// Long enough for a node to restart. It bounds time, not attempts: each question to a frozen node takes --timeout.
+constexpr Duration kSilenceMax = 60s;
 
 // Ctrl-C and SIGTERM wait until somebody looks.
 class Interruptions {
@@ -92,6 +95,8 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
   RETURN_IF_ERROR(Ask(settings, backup_jobs::kStartJobMethod, request, begun));
   backup_jobs::JobRequest question{.job = begun.job};
   int failures = 0;
+  const auto local = runtime::ThreadsRuntime::Create();
+  MonoTime answered_at = local->clock().MonoNow();
   for (int pause_ms = 50;; pause_ms = std::min(pause_ms * 2, 1000)) {
     if (interruptions.Await(pause_ms)) {
       line.Clear();
@@ -103,7 +108,9 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
     }
     JobReport report;
     const Status asked = Ask(settings, backup_jobs::kJobMethod, question, report);
-    if (!asked.ok() && (!MayPass(asked) || ++failures > kFailuresMax)) {
+    const MonoTime now = local->clock().MonoNow();
+    // The first failure is always retried: this process may have been suspended since the last answer.
+    if (!asked.ok() && (!MayPass(asked) || (++failures > 1 && now - answered_at > kSilenceMax))) {
       line.Clear();
       const Status unknown = asked.Annotate("the outcome of job " + std::to_string(begun.job) + " is unknown");
       return unknown.WithHint(HowToGoOn(request.kind));
@@ -115,6 +122,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
     }
     if (!asked.ok()) continue;
     failures = 0;
+    answered_at = now;
     if (report.state == JobState::kRunning) {
       line.Show(report.progress);
       continue;
