@@ -5,6 +5,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::server {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/oid.h"
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/status.h"
+#include "orrery/base/status_or.h"
 
 namespace orrery::sql {
 

@@ -6,6 +6,7 @@
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/bind_context.h"
+#include "sql/binder/ddl/storage_parameters.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"

@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/overloads.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/query/query_notes.h"
