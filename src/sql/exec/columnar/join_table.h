@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/status_or.h"
 #include "sql/exec/columnar/column_batch.h"
 #include "sql/exec/columnar/key_table.h"
 
