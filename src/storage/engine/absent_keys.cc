@@ -9,20 +9,21 @@ namespace orrery::storage {
 
 using runtime::MutexLock;
 
+std::vector<AbsentKeys::Interval>::iterator AbsentKeys::Find(std::string_view prefix) {
+  const auto behind = std::ranges::partition_point(gaps_, [&](const Interval& gap) { return gap.lower <= prefix; });
+  return behind != gaps_.begin() && std::prev(behind)->Holds(prefix) ? std::prev(behind) : gaps_.end();
+}
+
 bool AbsentKeys::Knows(std::string_view prefix) {
   MutexLock lock(mutex_);
-  for (size_t i = 0; i < gaps_.size(); ++i) {
-    if (!gaps_[i].Holds(prefix)) continue;
-    const Keys& written = gaps_[i].written;
-    const bool absent = written.empty() || *written.rbegin() < prefix || !written.contains(prefix);
-    if (absent) {
-      ++answers_;
-      if (++gaps_[i].answers == kMissesALookMin) misses_a_look_ = kMissesALookMin;
-    }
-    if (i > 0) std::swap(gaps_[i], gaps_[i - 1]);
-    return absent;
-  }
-  return false;
+  const auto gap = Find(prefix);
+  if (gap == gaps_.end()) return false;
+  const Keys& written = gap->written;
+  if (!written.empty() && *written.rbegin() >= prefix && written.contains(prefix)) return false;
+  ++answers_;
+  gap->used_at = ++uses_;
+  if (++gap->answers == kMissesALookMin) misses_a_look_ = kMissesALookMin;
+  return true;
 }
 
 // A write that is under way could have put a key that the look to come does not see.
@@ -52,13 +53,17 @@ void AbsentKeys::EndLearning(uint64_t ticket, std::optional<Gap> gap) {
     return (!learned->upper || old.lower < *learned->upper) && (!old.upper || learned->lower < *old.upper);
   });
   MakeRoom();
-  gaps_.push_back(std::move(*learned));
+  misses_a_look_ = std::min(2 * misses_a_look_, kMissesALookMax);
+  learned->used_at = ++uses_;
+  gaps_.insert(std::ranges::lower_bound(gaps_, learned->lower, {}, &Interval::lower), std::move(*learned));
 }
 
+// Gaps that nobody asks for only displace each other.
 void AbsentKeys::MakeRoom() {
-  if (gaps_.size() < kGapsMax) return;
-  if (gaps_.back().answers < kMissesALookMin) misses_a_look_ = std::min(2 * misses_a_look_, kMissesALookMax);
-  gaps_.pop_back();
+  const bool drops_unpaid = gaps_.size() - size_t(std::ranges::count_if(gaps_, &Interval::has_paid)) >= kUnpaidMax;
+  if (!drops_unpaid && gaps_.size() < kGapsMax) return;
+  const auto worth = [&](const Interval& gap) { return std::pair(drops_unpaid && gap.has_paid(), gap.used_at); };
+  gaps_.erase(std::ranges::min_element(gaps_, {}, worth));
 }
 
 void AbsentKeys::BeginWrite(const MvccOps& ops) {
@@ -70,16 +75,10 @@ void AbsentKeys::BeginWrite(const MvccOps& ops) {
     learning_.reset();
     return;
   }
-  ops.ForEach([&](const MvccOp& op) {
+  ops.ForEach([&](const MvccOp& op) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (op.kind != WriteBatch::OpKind::kPut) return;  // a deletion makes no key
     if (learning_ && !Add(*learning_, op.prefix)) learning_.reset();
-    for (size_t i = 0; i < gaps_.size();) {
-      if (!gaps_[i].Holds(op.prefix) || Add(gaps_[i], op.prefix)) {
-        ++i;
-      } else {
-        gaps_.erase(gaps_.begin() + ptrdiff_t(i));
-      }
-    }
+    if (const auto gap = Find(op.prefix); gap != gaps_.end() && !Add(*gap, op.prefix)) gaps_.erase(gap);
   });
 }
 
@@ -96,14 +95,15 @@ void AbsentKeys::EndWrite() {
 }
 
 // False if the gap cannot be kept with that key.
-bool AbsentKeys::Add(Interval& gap, std::string_view prefix) {
+bool AbsentKeys::Add(Interval& gap, std::string_view prefix) const {
   if (prefix.size() > kKeyBytesMax) return false;
   // Nearly always a table's next key: behind all that were written before it.
   const auto at = gap.written.empty() || *gap.written.rbegin() < prefix ? gap.written.end() : gap.written.lower_bound(prefix);
   if (at != gap.written.end() && *at == prefix) return true;
   gap.written.insert(at, std::string(prefix));
-  if (gap.written.size() <= kWrittenMax) return true;
-  const auto middle = std::next(gap.written.begin(), kWrittenMax / 2);
+  const size_t written_max = std::clamp(kWrittenOfAll / (gaps_.size() + 1), kWrittenMin, kWrittenMax);
+  if (gap.written.size() <= written_max) return true;
+  const auto middle = std::prev(gap.written.end(), ptrdiff_t(written_max / 2));
   gap.written.erase(gap.written.begin(), middle);
   gap.lower = *gap.written.begin();
   return true;

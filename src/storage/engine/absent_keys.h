@@ -1,6 +1,6 @@
 // AbsentKeys: gaps between the user keys of kMvcc, so that looking for a key that nobody has written yet costs no search
 // through the levels of a store. Tables that only grow at their end (hidden row ids, identity columns, times) look for such
-// a key with every row they insert.
+// a key with every row they insert. So do those that grow at many places, such as the orders of each tenant.
 //
 // A gap is an interval of encoded user keys in which the store had none, and the keys that were written into it since.
 // Invariant: a key that is in a gap and not among the written ones has no version, and no write of it has begun.
@@ -42,11 +42,15 @@ class AbsentKeys {
   uint64_t answers() const;
 
  private:
-  static constexpr size_t kGapsMax = 4;
-  static constexpr size_t kWrittenMax = 512;    // of one gap; the lower half is given up then
-  static constexpr size_t kKeyBytesMax = 256;   // longer keys end what is known
-  // A look for a gap is two seeks through all levels. It is spent on so many misses: on few while looks find gaps that
-  // are asked for, and on twice as many after each one that has not paid for its look.
+  static constexpr size_t kGapsMax = 1024;
+  static constexpr size_t kUnpaidMax = 64;  // of the gaps: those with fewer than kMissesALookMin answers
+  // Of one gap, which then gives up the lower half. Many gaps keep fewer, so that they share about kWrittenOfAll.
+  static constexpr size_t kWrittenMin = 16;
+  static constexpr size_t kWrittenMax = 512;
+  static constexpr size_t kWrittenOfAll = kGapsMax * kWrittenMin;
+  static constexpr size_t kKeyBytesMax = 256;  // longer keys end what is known
+  // A look for a gap is two seeks through all levels. Each is spent on twice as many misses as the one before, until a
+  // gap has paid for its look.
   static constexpr uint64_t kMissesALookMin = 8;
   static constexpr uint64_t kMissesALookMax = 256;
 
@@ -56,20 +60,24 @@ class AbsentKeys {
     std::optional<std::string> upper;  // no key of the gap; nullopt: to the end
     Keys written;
     uint64_t answers = 0;
+    uint64_t used_at = 0;  // by `uses_`
+    bool has_paid() const { return answers >= kMissesALookMin; }
     bool Holds(std::string_view prefix) const { return lower <= prefix && (!upper || prefix < *upper); }
   };
 
-  static bool Add(Interval& gap, std::string_view prefix);
+  std::vector<Interval>::iterator Find(std::string_view prefix) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool Add(Interval& gap, std::string_view prefix) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable runtime::Mutex mutex_{"absent_keys"};
-  std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);      // the last one of use first
+  std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);        // disjoint, in key order
   std::optional<Interval> learning_ ABSL_GUARDED_BY(mutex_);  // everything, until its bounds are known
   std::string sought_ ABSL_GUARDED_BY(mutex_);              // what is being learned around
   uint64_t ticket_ ABSL_GUARDED_BY(mutex_) = 0;             // of what is being learned, or was last
   uint64_t writers_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t misses_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t misses_a_look_ ABSL_GUARDED_BY(mutex_) = kMissesALookMin;
+  uint64_t uses_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t answers_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

@@ -238,6 +238,40 @@ TEST(CachedEngineTest, AppendedKeysAreKnownToBeAbsent) {
   EXPECT_FALSE(has(3, 1));
 }
 
+// As the orders of many tenants, beside misses at random keys whose gaps are never asked for again.
+TEST(CachedEngineTest, ManyPlacesOfGrowthAreKnownAtOnce) {
+  constexpr int kTenants = 200;
+  MemEngine base;
+  CachedEngine cached(base, 0);
+  std::mt19937_64 random(1);
+  const auto insert = [&](const std::string& name) {
+    const std::string prefix = name + std::string("\0\x01", 2);
+    std::string key;
+    std::string value;
+    EXPECT_FALSE(cached.SeekInPrefix(kMvcc, prefix, prefix.size(), key, value).value());
+    WriteBatch batch;
+    batch.Put(kMvcc, prefix + "v", "row");
+    EXPECT_TRUE(cached.Write(batch, SyncMode::kNoSync).ok());
+    EXPECT_TRUE(cached.SeekInPrefix(kMvcc, prefix, prefix.size(), key, value).value());
+  };
+  for (int i = 0; i < 5000; ++i) insert("r" + std::to_string(random()));
+  std::vector<int> orders(kTenants, 10'000);
+  const auto order = [&](size_t tenant) {
+    insert("t" + std::to_string(1000 + tenant) + std::to_string(orders[tenant]++));
+  };
+  for (size_t tenant = 0; tenant < kTenants; ++tenant) order(tenant);
+  const auto answers_during = [&](int count) {
+    const uint64_t before = cached.metrics().absent_answers;
+    for (int i = 0; i < count; ++i) {
+      order(random() % kTenants);
+      if (i % 4 == 0) insert("r" + std::to_string(random()));
+    }
+    return cached.metrics().absent_answers - before;
+  };
+  answers_during(15'000);
+  EXPECT_GT(answers_during(2000), 1800U);
+}
+
 // A look for a gap that a load has made worthless must not be taken for one that began after the load.
 TEST(AbsentKeysTest, AGapIsLearnedByWhoLookedForIt) {
   AbsentKeys absent;
