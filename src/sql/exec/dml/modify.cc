@@ -410,13 +410,16 @@ class DeleteOperator final : public ModifyOperator {
     size_t width = writer_.table().columns().size();
     for (size_t i = 0; i < in.count(); ++i) {
       const std::span<const Datum> row = in.row(i).first(width);
-      const std::string key = writer_.Key(row);
-      if (IsChanged(key)) continue;
-      ASSIGN_OR_RETURN(const bool writes, Admit(state, row, {}, in.row(i), out));
-      if (!writes) continue;
-      RETURN_IF_ERROR(writer_.Delete(state.expr, key, row, writes_.batch()));
-      RETURN_IF_ERROR(NoteChanged(state, key));
-      writes_.Count();
+      ASSIGN_OR_RETURN(const bool is_collected, writes_.CollectDeletion(state, writer_, row));
+      if (!is_collected) {
+        const std::string key = writer_.Key(row);
+        if (IsChanged(key)) continue;
+        ASSIGN_OR_RETURN(const bool writes, Admit(state, row, {}, in.row(i), out));
+        if (!writes) continue;
+        RETURN_IF_ERROR(writer_.Delete(state.expr, key, row, writes_.batch()));
+        RETURN_IF_ERROR(NoteChanged(state, key));
+        writes_.Count();
+      }
       if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));
       RETURN_IF_ERROR(Return(state, in.row(i), out));
     }

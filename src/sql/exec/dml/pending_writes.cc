@@ -121,6 +121,7 @@ Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const 
 // Moves the writes that may wait out of the batch. Once a batch has any other write, rows are not deferred any more.
 void PendingWrites::Collect(const Table& table) {
   has_collected_ = true;
+  collected_ = 0;
   const std::string rows_end = ordered::PrefixEnd(table.key_prefix());
   const auto key_of_entry = [&](const kv::Request& request) {
     const auto* const put = std::get_if<kv::PutRequest>(&request);
@@ -143,6 +144,17 @@ void PendingWrites::Collect(const Table& table) {
     else if (deferred_.rows) rows_.Add(*KeyOfPlainRow(request), change);
     return entry != nullptr || deferred_.rows;
   });
+}
+
+StatusOr<bool> PendingWrites::CollectDeletion(ExecState& state, const TableWriter& writer, std::span<const Datum> row) {
+  const bool defers = has_collected_ && deferred_.rows && deferred_.unique_deletions && batch_.requests.empty();
+  if (!defers || !writer.DeletesByKeys(row)) return false;
+  RETURN_IF_ERROR(writer.DeleteKeys(state.expr, row, key_buffer_, [this](std::string_view key, bool is_entry) {
+    (is_entry ? entries_ : rows_).Add(key, {});
+    bytes_ += key.size();
+    ++collected_;
+  }));
+  return true;
 }
 
 Status PendingWrites::SendRows(const runtime::Context& context, ExecEnv& env, const TableWriter& writer) {

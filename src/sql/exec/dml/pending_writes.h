@@ -26,9 +26,12 @@ class PendingWrites {
   void Count() {
     for (; counted_ < batch_.requests.size(); ++counted_) bytes_ += BytesOf(batch_.requests[counted_]);
   }
+  // Once a DELETE has proved large, its keys are collected without requests. False: the row must be deleted through
+  // batch(), and nothing was done.
+  StatusOr<bool> CollectDeletion(ExecState& state, const TableWriter& writer, std::span<const Datum> row);
   bool full() const {
     const size_t requests_max = deferred_.rows ? kCollectedAtOnce : (entries_.empty() ? 1 : 2) * kRequestsMax;
-    return batch_.requests.size() >= requests_max || bytes_ >= kBytesMax;
+    return batch_.requests.size() + collected_ >= requests_max || bytes_ >= kBytesMax;
   }
   Status Flush(ExecState& state, const TableWriter& writer) { return Flush(*state.context, state.env, writer); }
   Status Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);
@@ -70,6 +73,8 @@ class PendingWrites {
   size_t rows_max_ = 10'000;  // the first block is small, so that the leaseholder starts early
   uint64_t charged_ = 0;      // for entries_
   bool has_collected_ = false;
+  std::string key_buffer_;
+  size_t collected_ = 0;  // keys, by CollectDeletion since the last Collect
   size_t bytes_ = 0;
   size_t counted_ = 0;  // requests of batch_ that are in bytes_
 };

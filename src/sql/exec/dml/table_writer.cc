@@ -40,6 +40,10 @@ TableWriter::TableWriter(const Table& table, const PhysicalRowRules& rules, std:
     has_unique_entries_ |= table.indexes[i].descriptor.unique;
   }
   if (table.descriptor.change) pending_ = std::make_shared<const PendingPairs>(table, rules);
+  has_simple_entries_ = !pending_ && std::ranges::all_of(entries_, [&](const IndexEntries& entries) {
+    const Table::Index& index = entries.index();
+    return !entries.is_inverted() && !index.descriptor.is_pending() && index.key_prefix > table.key_prefix();
+  });
 }
 
 bool IsFaultOfRow(const Status& status) {
@@ -288,13 +292,31 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
   return OkStatus();
 }
 
-Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
-  if (family_) return family_->Write(expr, key, row, {}, batch);
+Status TableWriter::NoteDeletion(ExprEnv& expr, std::string_view key, std::span<const Datum> row) const {
   RETURN_IF_ERROR(NoteChange(expr, key, row, {}));
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kDelete, key);
+  return OkStatus();
+}
+
+Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
+  if (family_) return family_->Write(expr, key, row, {}, batch);
+  RETURN_IF_ERROR(NoteDeletion(expr, key, row));
   batch.Delete(key);
   return DeleteEntries(expr, row, batch);
+}
+
+Status TableWriter::DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::string& buffer, KeySink on_key) const {
+  buffer.clear();
+  rows_.AppendKey(row, buffer);
+  RETURN_IF_ERROR(NoteDeletion(expr, buffer, row));
+  on_key(buffer, false);
+  for (const IndexEntries& entries : entries_) {
+    buffer.clear();
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, buffer));
+    if (form != IndexEntries::Form::kNone) on_key(buffer, true);
+  }
+  return OkStatus();
 }
 
 Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {

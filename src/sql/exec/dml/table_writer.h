@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/sql/exec/error_values.h"
@@ -73,6 +74,11 @@ class TableWriter {
   };
   Status Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
               kv::LoadedRows& rows) const;
+  // As Delete, for many rows: reports the row's key and then those of its entries. Precondition: DeletesByKeys(row).
+  using KeySink = absl::FunctionRef<void(std::string_view key, bool is_entry)>;
+  Status DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::string& buffer, KeySink on_key) const;
+  // Whether the row has at most one entry in each index, all sorted behind the rows, and nothing else to write.
+  bool DeletesByKeys(std::span<const Datum> row) const { return has_simple_entries_ && !apart_.Applies(row); }
   // INSERT … ON CONFLICT that replaces the whole row (PhysicalOnConflict::replaces_row). Precondition: no entries.
   // The write fails with kRowHasValuesApart if the existing row has.
   void Replace(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
@@ -95,6 +101,7 @@ class TableWriter {
   // Tells whoever looks after foreign keys. `before` is empty for a new row, `after` for one that is deleted.
   Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                     std::span<const Datum> after) const;
+  Status NoteDeletion(ExprEnv& expr, std::string_view key, std::span<const Datum> row) const;
   // Writes what differs; `before` is empty for a new row, `after` for one that is deleted.
   static Status UpdateInverted(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
                                std::span<const Datum> after, kv::Batch& batch);
@@ -112,6 +119,7 @@ class TableWriter {
   std::span<const uint32_t> arbiters_;
   std::vector<uint32_t> referenced_;   // ordinals: Table::MayBeReferenced
   bool has_unique_entries_ = false;
+  bool has_simple_entries_ = false;  // DeletesByKeys
 };
 
 }  // namespace orrery::sql
