@@ -9,6 +9,19 @@
 
 namespace orrery::storage {
 
+// The keys that a load puts into one column family.
+struct LoadExtent {
+  std::string first;
+  std::string last;
+  size_t count = 0;
+};
+struct LoadExtents {
+  LoadExtent versions;
+  LoadExtent locks;
+};
+// Does not read rows that come from TakeLoad again.
+LoadExtents ExtentsOf(const WriteBatch& rows);
+
 struct Load {
   WriteBatch rows;       // versions, and the intents on them: WriteBatch::IsLoad
   size_t row_count = 0;  // versions among them; not 0

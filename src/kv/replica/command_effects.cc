@@ -15,7 +15,8 @@ std::optional<std::string> CompressEffects(std::string_view effects) {
   if (effects.size() > LZ4_MAX_INPUT_SIZE) return std::nullopt;
   const size_t capacity = effects.size() / 8 * 7;
   const auto block = std::make_unique_for_overwrite<char[]>(capacity);
-  const int size = LZ4_compress_default(effects.data(), block.get(), int(effects.size()), int(capacity));
+  constexpr int kAcceleration = 4;  // saves a quarter of the time for a few percent of the size
+  const int size = LZ4_compress_fast(effects.data(), block.get(), int(effects.size()), int(capacity), kAcceleration);
   if (size <= 0) return std::nullopt;
   std::string out;
   wire::AppendVarint(out, effects.size());

@@ -15,6 +15,7 @@
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/storage/load.h"
 #include "storage/engine/absent_keys.h"
 #include "storage/engine/key_groups.h"
 #include "storage/engine/key_intervals.h"
@@ -579,13 +580,9 @@ Status CachedEngine::IngestStaged(uint64_t id, const IteratorOptions& bounds) {
 // Of scans, what lies between the first row and the last is forgotten: they would be many insertions into blocks that
 // nobody reads while a load goes on.
 Status CachedEngine::Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad> prepared) {
-  std::string_view first;
-  std::string_view last;
-  rows.ForEach([&](const WriteBatch::Op& op) {
-    if (op.cf != ColumnFamily::kMvcc) return;
-    if (first.empty()) first = op.key;
-    last = op.key;
-  });
+  const LoadExtent versions = ExtentsOf(rows).versions;
+  const std::string_view first = versions.first;
+  const std::string_view last = versions.last;
   if (first.empty()) return base_.Ingest(rows, std::move(prepared));
   const MvccOps ops(rows);
   absent_->BeginWrite(ops);

@@ -3,12 +3,12 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "orrery/storage/engine/engine.h"
 #include "orrery/storage/engine/write_batch.h"
+#include "orrery/storage/load.h"
 #include "rocksdb/db.h"
 
 namespace orrery::storage {
@@ -18,9 +18,7 @@ struct LoadTable {
   rocksdb::ColumnFamilyHandle* family;
   uint64_t number = 0;  // from 1, and unique while the store is open
   std::string path;
-  bool exists = false;          // set once the file may exist; a family without rows gets none
-  std::string_view first = {};  // of its keys, in the load's rows
-  std::string_view last = {};
+  LoadExtent extent;  // a family without rows gets no file
 };
 
 // Table files beside the store's own; their names are gone once the store has taken them in.
@@ -36,17 +34,25 @@ class LoadFiles final : public PreparedLoad {
   };
   void Add(ColumnFamily cf, std::string path) { files_.push_back({cf, std::move(path)}); }
   const std::vector<File>& files() const { return files_; }
+  std::vector<LoadExtent>& lock_runs() { return lock_runs_; }
 
  private:
   rocksdb::Env& env_;
   std::vector<File> files_;
+  std::vector<LoadExtent> lock_runs_;
 };
 
-// Writes and syncs both files, side by side. The rows of each family must be in key order.
-rocksdb::Status WriteLoadTables(rocksdb::DB& db, const WriteBatch& rows, LoadTable& versions, LoadTable& locks);
+struct LoadTables {
+  LoadTable versions;
+  LoadTable locks;
+  size_t run_max = 0;  // locks in each of LoadFiles::lock_runs
+  // An ingestion first flushes the memtables that have keys within its files, and no write proceeds meanwhile. With
+  // this, large ones are flushed while the files are written, and writes continue.
+  bool flushes_ahead = false;
+};
 
-// An ingestion first flushes the memtables that have keys within its file, and no write proceeds meanwhile. If they are
-// large, this flushes them now and waits, while writes continue.
-void FlushAheadOf(rocksdb::DB& db, const LoadTable& table);
+// Writes and syncs both files concurrently, and adds them to `files` even after a failure. The rows of each family must
+// be in key order.
+rocksdb::Status WriteLoadTables(rocksdb::DB& db, const WriteBatch& rows, const LoadTables& tables, LoadFiles& files);
 
 }  // namespace orrery::storage

@@ -37,11 +37,9 @@ class LockRuns {
       run.count = 0;
     };
     size_t position = 0;
-    size_t outside = 0;
     batch.ForEach([&](const WriteBatch::Op& op) {
       const size_t at = position++;
       if (op.cf != ColumnFamily::kLock) return;
-      ++outside;
       const bool put = op.kind == WriteBatch::OpKind::kPut && TerminatedBytes(op.key) > 0;
       if (!put || (run.count > 0 && op.key <= run.last)) {
         close();
@@ -57,10 +55,7 @@ class LockRuns {
       ++run.count;
     });
     close();
-    for (const Run& found : runs_) outside -= found.count;
-    contain_all_ = outside == 0;
   }
-  bool contain_all() const { return contain_all_; }  // of the operations on locks
   const std::vector<Run>& all() const { return runs_; }
   // Whether the operation at this position puts one of the locks of a run.
   bool Contain(size_t position, const WriteBatch::Op& op) const {
@@ -71,7 +66,6 @@ class LockRuns {
 
  private:
   std::vector<Run> runs_;
-  bool contain_all_ = false;
 };
 
 }  // namespace orrery::storage

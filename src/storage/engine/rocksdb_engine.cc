@@ -387,16 +387,14 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     auto files = std::make_unique<LoadFiles>(*env_);
     const runtime::KernelWait wait;
     rocksdb::Status status = env_->CreateDirIfMissing(LoadPath());
-    const auto table_of = [&](ColumnFamily cf) {
+    const auto table_of = [&](ColumnFamily cf, const LoadExtent& extent) {
       const uint64_t number = next_load_++;
-      return LoadTable{cf, Family(cf), number, LoadPath() + "/" + std::to_string(number) + ".sst"};
+      return LoadTable{cf, Family(cf), number, LoadPath() + "/" + std::to_string(number) + ".sst", extent};
     };
-    LoadTable tables[] = {table_of(ColumnFamily::kMvcc), table_of(ColumnFamily::kLock)};
-    if (status.ok()) status = WriteLoadTables(*db_, rows, tables[0], tables[1]);
-    for (const LoadTable& table : tables) {
-      if (table.exists) files->Add(table.cf, table.path);
-      if (table.exists && has_space && status.ok()) FlushAheadOf(*db_, table);
-    }
+    const LoadExtents extents = ExtentsOf(rows);
+    const LoadTables tables{table_of(ColumnFamily::kMvcc, extents.versions),
+                            table_of(ColumnFamily::kLock, extents.locks), locks_.limits().run_max, has_space};
+    if (status.ok()) status = WriteLoadTables(*db_, rows, tables, *files);
     // A disk without room for it is no reason to stop: nothing has happened to the store yet.
     if (status.IsNoSpace()) return FromRocks(status, "writing a load's file");
     RETURN_IF_ERROR(AfterWrite(status, "writing a load's file"));
@@ -414,9 +412,8 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       prepared = std::move(*made);
     }
     std::vector<rocksdb::IngestExternalFileArg> args;
-    bool has_locks = false;
-    for (const LoadFiles::File& file : static_cast<LoadFiles&>(*prepared).files()) {
-      has_locks = has_locks || file.cf == ColumnFamily::kLock;
+    auto& files = static_cast<LoadFiles&>(*prepared);
+    for (const LoadFiles::File& file : files.files()) {
       rocksdb::IngestExternalFileArg& arg = args.emplace_back();
       arg.column_family = Family(file.cf);
       arg.external_files = {file.path};
@@ -424,7 +421,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       arg.options.write_global_seqno = false;  // a file is never written again
     }
     const KeyIndex::WriteScope locks_scope(locks_);
-    if (has_locks) NoteLocks(rows);
+    NoteLocks(rows, files.lock_runs());
     const runtime::KernelWait wait;
     const LogPriority::Ingestion ingestion(*log_priority_);
     const rocksdb::Status status = db_->IngestExternalFiles(args);
@@ -572,13 +569,16 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   }
 
   // The locks of a load become known before they are there.
-  void NoteLocks(const WriteBatch& rows) {
-    const LockRuns runs(rows, locks_.limits());
-    for (const LockRuns::Run& run : runs.all()) locks_.AddRun(run.first, run.last, run.count);
-    if (runs.contain_all()) return;
-    size_t position = 0;
+  void NoteLocks(const WriteBatch& rows, const std::vector<LoadExtent>& runs) {
+    const auto is_run = [&](const LoadExtent& run) {
+      return run.count >= locks_.limits().run_min && TerminatedBytes(run.first) > 0 && TerminatedBytes(run.last) > 0;
+    };
+    if (std::ranges::all_of(runs, is_run)) {
+      for (const LoadExtent& run : runs) locks_.AddRun(run.first, run.last, run.count);
+      return;
+    }
     rows.ForEach([&](const WriteBatch::Op& op) {
-      if (!runs.Contain(position++, op) && op.cf == ColumnFamily::kLock) locks_.Add(op.key);
+      if (op.cf == ColumnFamily::kLock) locks_.Add(op.key);
     });
   }
   // What an earlier life has prepared and not taken in.

@@ -123,73 +123,71 @@ void WriteBatch::Append(const WriteBatch& other) {
 
 void WriteBatch::Clear() {
   bytes_.clear();
+  extents_.reset();
   op_count_ = 0;
   omitted_bytes_ = 0;
 }
 
 namespace {
 
-// Watches the operations of a batch go by: whether those on versions and locks can be ingested.
+bool IsOfLoad(const WriteBatch::Op& op) { return op.cf == ColumnFamily::kMvcc || op.cf == ColumnFamily::kLock; }
+
+// Whether a batch's operations on versions and locks can be ingested.
 class LoadCheck {
  public:
-  static bool Concerns(const WriteBatch::Op& op) { return op.cf == ColumnFamily::kMvcc || op.cf == ColumnFamily::kLock; }
-  // Precondition: Concerns.
-  void See(const WriteBatch::Op& op) {
-    const bool version = op.cf == ColumnFamily::kMvcc;
-    std::string_view& last = version ? last_version_ : last_lock_;
-    fits_ = fits_ && op.kind == WriteBatch::OpKind::kPut && op.key > last;
-    last = op.key;
-    rows_ += version;
-    if (version && rows_ == 1) first_version_ = op.key;
+  explicit LoadCheck(const WriteBatch& batch) {
+    batch.ForEach([&](const WriteBatch::Op& op) {
+      has_others_ = has_others_ || !IsOfLoad(op);
+      if (!IsOfLoad(op)) return;
+      Seen& seen = op.cf == ColumnFamily::kMvcc ? versions_ : locks_;
+      fits_ = fits_ && op.kind == WriteBatch::OpKind::kPut && op.key > seen.last;
+      if (seen.count++ == 0) seen.first = op.key;
+      seen.last = op.key;
+    });
   }
   bool fits() const { return fits_; }
-  size_t rows() const { return rows_; }
-  std::string_view first_version() const { return first_version_; }
+  bool has_others() const { return has_others_; }
+  LoadExtents extents() const { return {versions_.extent(), locks_.extent()}; }
 
  private:
-  std::string_view first_version_;
-  std::string_view last_version_;
-  std::string_view last_lock_;
+  struct Seen {
+    std::string_view first;
+    std::string_view last;
+    size_t count = 0;
+    LoadExtent extent() const { return {std::string(first), std::string(last), count}; }
+  };
+  Seen versions_;
+  Seen locks_;
   bool fits_ = true;
-  size_t rows_ = 0;
+  bool has_others_ = false;
 };
 
 }  // namespace
 
+LoadExtents ExtentsOf(const WriteBatch& rows) {
+  return rows.known_extents() != nullptr ? *rows.known_extents() : LoadCheck(rows).extents();
+}
+
 std::optional<Load> TakeLoad(WriteBatch& batch) {
-  LoadCheck check;
-  bool all = true;
-  batch.ForEach([&](const WriteBatch::Op& op) {
-    if (LoadCheck::Concerns(op)) {
-      check.See(op);
-    } else {
-      all = false;
-    }
-  });
-  if (!check.fits() || check.rows() == 0) return std::nullopt;
-  Load load;
-  load.row_count = check.rows();
-  load.first_key = check.first_version();
   WriteBatch rest;
-  if (!all) rest = batch.TakeOut([](const WriteBatch::Op& op) { return !LoadCheck::Concerns(op); });
-  load.rows = std::exchange(batch, std::move(rest));
-  return load;
+  if (batch.known_extents() == nullptr) {
+    const LoadCheck check(batch);
+    auto extents = std::make_shared<const LoadExtents>(check.extents());
+    if (!check.fits() || extents->versions.count == 0) return std::nullopt;
+    if (check.has_others()) rest = batch.TakeOut([](const WriteBatch::Op& op) { return !IsOfLoad(op); });
+    batch.set_known_extents(std::move(extents));
+  }
+  const LoadExtent versions = batch.known_extents()->versions;
+  return Load{std::exchange(batch, std::move(rest)), versions.count, versions.first};
 }
 
 bool WriteBatch::IsLoad() const {
-  LoadCheck check;
-  bool others = false;
-  ForEach([&](const Op& op) {
-    if (LoadCheck::Concerns(op)) {
-      check.See(op);
-    } else {
-      others = true;
-    }
-  });
-  return check.fits() && !others;
+  const LoadCheck check(*this);
+  return check.fits() && !check.has_others();
 }
 
 std::string WriteBatch::TakeBytes() && {
+  extents_.reset();
   op_count_ = 0;
   omitted_bytes_ = 0;
   return std::exchange(bytes_, {});

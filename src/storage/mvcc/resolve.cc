@@ -283,7 +283,7 @@ StatusOr<std::optional<MvccResolveResult>> ResolveInterval(OverlayBatch& batch, 
                                                            uint64_t locks_max, MvccStats* stats) {
   if (update.status != TxnStatus::kCommitted || update.end.empty()) return std::optional<MvccResolveResult>();
   const EngineBounds bounds = BoundsOf(update.start, update.end);
-  const auto it = batch.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper});
+  const auto it = batch.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper, /*once=*/true});
   StatsDelta delta(stats);
   MvccResolveResult result;
   std::string first;

@@ -96,6 +96,24 @@ TEST(WriteBatchTest, ALoadIsTakenOutOfWhatFits) {
   EXPECT_FALSE(TakeLoad(locks_alone));
 }
 
+TEST(WriteBatchTest, AChangedLoadIsExaminedAgain) {
+  const auto take_rows = [] {
+    WriteBatch batch;
+    batch.Put(ColumnFamily::kMvcc, "b", "1");
+    batch.Put(ColumnFamily::kMvcc, "c", "1");
+    return TakeLoad(batch)->rows;
+  };
+  WriteBatch rows = take_rows();
+  ASSERT_NE(rows.known_extents(), nullptr);
+  rows.Put(ColumnFamily::kMvcc, "d", "1");
+  EXPECT_EQ(ExtentsOf(rows).versions.last, "d");
+  rows = take_rows();
+  rows.Clear();
+  rows.Put(ColumnFamily::kMvcc, "c", "1");  // as many bytes as before, but out of order
+  rows.Put(ColumnFamily::kMvcc, "b", "1");
+  EXPECT_FALSE(TakeLoad(rows));
+}
+
 TEST(WriteBatchTest, RefusesDamagedBytes) {
   WriteBatch batch;
   batch.Put(ColumnFamily::kMvcc, "key", "value");

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,6 +26,8 @@ enum class ColumnFamily : uint8_t {
   kMvcc = 3,   // versions of user keys
 };
 inline constexpr size_t kColumnFamilyCount = 4;
+
+struct LoadExtents;
 
 class WriteBatch {
  public:
@@ -70,11 +73,18 @@ class WriteBatch {
 
   // Whether it holds puts into kMvcc and kLock alone, in each of them by ascending key, each key once.
   bool IsLoad() const;
+  // What TakeLoad has found, so that a load is examined once. Null after any change of the batch.
+  const LoadExtents* known_extents() const { return extents_at_ == bytes_.size() ? extents_.get() : nullptr; }
+  void set_known_extents(std::shared_ptr<const LoadExtents> extents) {
+    extents_ = std::move(extents);
+    extents_at_ = bytes_.size();
+  }
   // Takes the operations out for which goes(const Op&) holds. They, and those that stay, keep their order. All puts
   // into kLock must go, or none.
   template <class F>
   WriteBatch TakeOut(F&& goes) {
     WriteBatch taken;
+    extents_.reset();
     size_t kept = 0;
     Walk walk{bytes_};
     Op op;
@@ -139,6 +149,8 @@ class WriteBatch {
   std::string bytes_;
   size_t op_count_ = 0;
   size_t omitted_bytes_ = 0;
+  std::shared_ptr<const LoadExtents> extents_;  // reset whenever bytes_ shrinks
+  size_t extents_at_ = 0;
   bool newest_versions_ = false;
   const std::function<void()>* when_durable_ = nullptr;
 };

@@ -35,7 +35,8 @@ char* PutLength(char* out, size_t length) {
   return out;
 }
 
-char* PutBytes(char* out, std::string_view bytes) { return std::ranges::copy(bytes, out).out; }
+// In libstdc++ 12, std::ranges::copy copies constant bytes one at a time.
+char* PutBytes(char* out, std::string_view bytes) { return out + bytes.copy(out, bytes.size()); }
 
 template <class Number>
 std::string LittleEndianBytes(Number number) {
@@ -176,7 +177,8 @@ std::string TableFileWriter::WriteBlock(std::string_view block, bool compresses)
     const size_t capacity = block.size() / 8 * 7;
     if (compressed_.size() < kLengthBytesMax + capacity) compressed_.resize(kLengthBytesMax + capacity);
     char* const out = PutLength(compressed_.data(), block.size());
-    if (const int size = LZ4_compress_default(block.data(), out, int(block.size()), int(capacity)); size > 0) {
+    const int size = LZ4_compress_fast(block.data(), out, int(block.size()), int(capacity), options_.acceleration);
+    if (size > 0) {
       block = {compressed_.data(), out + size};
       compression = rocksdb::kLZ4Compression;
     }

@@ -23,6 +23,7 @@ class TableFileWriter {
   struct Options {
     uint32_t family_id = 0;
     bool has_filter = true;  // of the prefixes that the family extracts
+    int acceleration = 1;    // of LZ4: more is faster, and compresses less
     // RocksDB caches blocks by these two, so no other file may have both.
     std::string session;
     uint64_t number = 0;
