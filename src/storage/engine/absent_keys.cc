@@ -58,7 +58,7 @@ void AbsentKeys::EndLearning(uint64_t ticket, std::optional<Gap> gap) {
   gaps_.insert(std::ranges::lower_bound(gaps_, learned->lower, {}, &Interval::lower), std::move(*learned));
 }
 
-// Gaps that nobody asks for only displace each other.
+// Evicts the least recently used gap. Rarely used gaps have their own limit, so that they cannot fill the list.
 void AbsentKeys::MakeRoom() {
   const bool drops_unpaid = gaps_.size() - size_t(std::ranges::count_if(gaps_, &Interval::has_paid)) >= kUnpaidMax;
   if (!drops_unpaid && gaps_.size() < kGapsMax) return;

@@ -43,14 +43,14 @@ class AbsentKeys {
 
  private:
   static constexpr size_t kGapsMax = 1024;
-  static constexpr size_t kUnpaidMax = 64;  // of the gaps: those with fewer than kMissesALookMin answers
-  // Of one gap, which then gives up the lower half. Many gaps keep fewer, so that they share about kWrittenOfAll.
+  static constexpr size_t kUnpaidMax = 64;  // limits the gaps with fewer than kMissesALookMin hits
+  // A gap with too many written keys drops the lower half. Its limit is a share of kWrittenOfAll, within these bounds.
   static constexpr size_t kWrittenMin = 16;
   static constexpr size_t kWrittenMax = 512;
   static constexpr size_t kWrittenOfAll = kGapsMax * kWrittenMin;
   static constexpr size_t kKeyBytesMax = 256;  // longer keys end what is known
-  // A look for a gap is two seeks through all levels. Each is spent on twice as many misses as the one before, until a
-  // gap has paid for its look.
+  // A search for a gap takes two seeks through all levels. The number of misses between searches doubles with each new
+  // gap, and is reset when a gap reaches kMissesALookMin hits.
   static constexpr uint64_t kMissesALookMin = 8;
   static constexpr uint64_t kMissesALookMax = 256;
 
@@ -60,7 +60,7 @@ class AbsentKeys {
     std::optional<std::string> upper;  // no key of the gap; nullopt: to the end
     Keys written;
     uint64_t answers = 0;
-    uint64_t used_at = 0;  // by `uses_`
+    uint64_t used_at = 0;  // the value of `uses_` at its last hit
     bool has_paid() const { return answers >= kMissesALookMin; }
     bool Holds(std::string_view prefix) const { return lower <= prefix && (!upper || prefix < *upper); }
   };
@@ -70,7 +70,7 @@ class AbsentKeys {
   void MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable runtime::Mutex mutex_{"absent_keys"};
-  std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);        // disjoint, in key order
+  std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);        // sorted and disjoint: a write updates only one
   std::optional<Interval> learning_ ABSL_GUARDED_BY(mutex_);  // everything, until its bounds are known
   std::string sought_ ABSL_GUARDED_BY(mutex_);              // what is being learned around
   uint64_t ticket_ ABSL_GUARDED_BY(mutex_) = 0;             // of what is being learned, or was last

@@ -238,7 +238,7 @@ TEST(CachedEngineTest, AppendedKeysAreKnownToBeAbsent) {
   EXPECT_FALSE(has(3, 1));
 }
 
-// As the orders of many tenants, beside misses at random keys whose gaps are never asked for again.
+// Many tenants append orders, while inserts at random keys create gaps that are never used again.
 TEST(CachedEngineTest, ManyPlacesOfGrowthAreKnownAtOnce) {
   constexpr int kTenants = 200;
   MemEngine base;
