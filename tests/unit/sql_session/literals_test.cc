@@ -11,7 +11,12 @@ std::string Taken(std::string_view text) {
   const auto taken = TakeLiterals(text);
   if (!taken) return "-";
   std::string out = taken->text;
-  for (const Literal& literal : taken->literals) out += (literal.is_number ? " | " : " |'") + literal.value;
+  for (const Literal& literal : taken->literals) {
+    out += (literal.is_number ? " | " : " |'") + literal.value;
+    if (literal.type == oid::kInt4) out += " int4";
+    if (literal.type == oid::kInt8) out += " int8";
+    if (literal.type == oid::kNumeric) out += " numeric";
+  }
   return out;
 }
 
@@ -32,9 +37,19 @@ TEST(LiteralsTest, WrittenValuesAreTaken) {
             " | 1 |'x | -2 | 2.5");
   EXPECT_EQ(Taken("INSERT INTO t VALUES (1, ARRAY[2, 3, 4], 5 + 6, (7)) ON CONFLICT (a) DO UPDATE SET b = 8"),
             "INSERT INTO t VALUES ($1, ARRAY[2, 3, 4], 5 + 6, (7)) ON CONFLICT (a) DO UPDATE SET b = 8 | 1");
-  EXPECT_EQ(Taken("UPDATE t SET a = 5, b = 'x', n = n + 1 WHERE id = 7 RETURNING CASE WHEN (a = 5) THEN b END"),
-            "UPDATE t SET a = $1, b = $2, n = n + 1 WHERE id = $3 RETURNING CASE WHEN (a = 5) THEN b END | 5 |'x | 7");
+  EXPECT_EQ(Taken("UPDATE t SET a = 5, b = 'x', n = n % 2 WHERE id = 7 RETURNING CASE WHEN (a = 5) THEN b END"),
+            "UPDATE t SET a = $1, b = $2, n = n % 2 WHERE id = $3 RETURNING CASE WHEN (a = 5) THEN b END | 5 |'x | 7");
   EXPECT_EQ(Taken("DELETE FROM t WHERE id = 7"), "DELETE FROM t WHERE id = $1 | 7");
+}
+
+TEST(LiteralsTest, OperandsKeepTheirTypes) {
+  EXPECT_EQ(Taken("UPDATE t SET n = n + -5 WHERE id = 7"), "UPDATE t SET n = n + $1 WHERE id = $2 | -5 int4 | 7");
+  EXPECT_EQ(Taken("UPDATE t SET a=a-5,b=b*-1.10,c=greatest(c / 2147483647, 0) RETURNING a + 1"),
+            "UPDATE t SET a=a-$1,b=b*$2,c=greatest(c / $3, 0) RETURNING a + 1"
+            " | 5 int4 | -1.10 numeric | 2147483647 int4");
+  EXPECT_EQ(Taken("UPDATE t SET a = a - -2147483649, b = b + 2147483649::numeric, c = c + 00000000001"),
+            "UPDATE t SET a = a - $1, b = b + $2::numeric, c = c + $3"
+            " | -2147483649 int8 | 2147483649 int8 | 00000000001 int4");
 }
 
 TEST(LiteralsTest, WhatMeansMoreStays) {
@@ -56,7 +71,15 @@ TEST(LiteralsTest, WhatMeansMoreStays) {
            "SELECT a FROM t WHERE f(x => 5)",
            "SELECT a FROM t WHERE id <= 5 AND b <> 'x'",
            "SELECT a FROM t WHERE b <@ 'x'",
-           "UPDATE t SET a = a + 5 RETURNING a = 5",
+           "SELECT a FROM t WHERE id = -32768::int2",
+           "SELECT a FROM t WHERE id = b + 5",
+           "UPDATE t SET a = b RETURNING a = 5",
+           "UPDATE t SET a = a + '5'",
+           "UPDATE t SET a = a + 5 * b",
+           "UPDATE t SET a = a * 1e-5, b = b * 2.5E+3",
+           "UPDATE t SET a = a * - 2147483648, b = b + -2147483648",
+           "UPDATE t SET a = a + -32768::int2",
+           "UPDATE t SET a = a #- 5, b = |/ 4, c = c ->> 1",
            "VALUES (5)",
        }) {
     EXPECT_EQ(Taken(text), "-") << text;

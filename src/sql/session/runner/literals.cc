@@ -1,6 +1,10 @@
 #include "sql/session/runner/literals.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <cstdlib>
+#include <limits>
 
 namespace orrery::sql {
 namespace {
@@ -17,6 +21,17 @@ bool IsOfWord(char c) {
 }
 // `:=` names an argument.
 bool IsOperator(char c) { return std::string_view("+-*/<>=~!@#%^&|`?:").find(c) != std::string_view::npos; }
+bool IsArithmetic(char c) { return c == '+' || c == '-' || c == '*' || c == '/'; }
+
+// The type of a numeric constant of at most kDigitsMax characters. kInvalid for ±2147483648, whose type depends on the
+// minus signs before it: the parser folds those into a constant, but not into a parameter.
+Oid TypeOfNumber(std::string_view number) {
+  if (number.find('.') != std::string_view::npos) return oid::kNumeric;
+  int64_t value = 0;
+  std::from_chars(number.data(), number.data() + number.size(), value);
+  const int64_t excess = std::abs(value) - std::numeric_limits<int32_t>::max();
+  return excess <= 0 ? oid::kInt4 : excess == 1 ? oid::kInvalid : oid::kInt8;
+}
 
 bool IsWord(std::string_view text, std::string_view lower) {
   return text.size() == lower.size() &&
@@ -101,7 +116,7 @@ class LiteralReader {
 
   bool IsSign() const {
     const char before = Before(at_);
-    return before == '(' || before == ',' || before == '=';
+    return before == '(' || before == ',' || before == '=' || IsArithmetic(before);
   }
 
   // False: it is of a kind that needs more than to be copied.
@@ -117,7 +132,11 @@ class LiteralReader {
       }
       value += text_[end];
     }
-    Take(end + 1, {std::move(value), false});
+    if (Begins()) {
+      Take(end + 1, {.value = std::move(value)});
+    } else {
+      CopyTo(end + 1);
+    }
     return true;
   }
 
@@ -128,13 +147,20 @@ class LiteralReader {
     };
     size_t end = skip_digits(at_ + (text_[at_] == '-' ? 1 : 0));
     if (end + 1 < text_.size() && text_[end] == '.' && IsDigit(text_[end + 1])) end = skip_digits(end + 1);
+    const std::string_view next = text_.substr(end, 2);
+    if (next == "e+" || next == "e-" || next == "E+" || next == "E-") return CopyTo(skip_digits(end + 2));
     const bool ends = end == text_.size() || (!IsOfWord(text_[end]) && text_[end] != '.');
     if (!ends || end - at_ > kDigitsMax || (at_ > 0 && text_[at_ - 1] == '.')) return CopyTo(end);
-    Take(end, {std::string(text_.substr(at_, end - at_)), true});
+    // A cast applies before the sign: -32768::int2 is out of range.
+    if (text_[at_] == '-' && text_.substr(SkipBlanks(end), 2) == "::") return CopyTo(end);
+    const std::string_view number = text_.substr(at_, end - at_);
+    const Oid type = IsOperand() ? TypeOfNumber(number) : oid::kInvalid;
+    if (type == oid::kInvalid && !Begins()) return CopyTo(end);
+    Take(end, {.value = std::string(number), .is_number = true, .type = type});
   }
 
   void Take(size_t end, Literal literal) {
-    if (!Begins() || !Ends(end) || out_.literals.size() >= kLiteralsMax) return CopyTo(end);
+    if (!Ends(end) || out_.literals.size() >= kLiteralsMax) return CopyTo(end);
     out_.literals.push_back(std::move(literal));
     out_.text.append("$").append(std::to_string(out_.literals.size()));
     at_ = end;
@@ -148,6 +174,9 @@ class LiteralReader {
     if (before == '=') return !IsOperator(Before(at_, 1));
     return place_ == Place::kCondition && before == '>' && Before(at_, 1) == '@' && !IsOperator(Before(at_, 2));
   }
+
+  // Whether an arithmetic operator in a SET clause precedes the literal.
+  bool IsOperand() const { return place_ == Place::kSet && IsArithmetic(Before(at_)) && !IsOperator(Before(at_, 1)); }
 
   // Whether nothing more belongs to the value but a cast: no operator, no second part of a string.
   bool Ends(size_t end) const {

@@ -90,6 +90,17 @@ bool MayShare(const CompiledStatement& compiled, const std::vector<Literal>& lit
          std::ranges::equal(compiled.parameter_types, literals, Takes);
 }
 
+// Ends with the last declared type. Without one, the plan is also that of a statement prepared without types.
+std::vector<Oid> DeclaredTypes(const std::vector<Literal>& literals) {
+  std::vector<Oid> types;
+  for (size_t i = 0; i < literals.size(); ++i) {
+    if (literals[i].type == oid::kInvalid) continue;
+    types.resize(i, oid::kInvalid);
+    types.push_back(literals[i].type);
+  }
+  return types;
+}
+
 }  // namespace
 
 CompiledStatementPtr LiteralPlans::Find(std::string_view text, std::vector<Datum>& parameters) {
@@ -101,9 +112,9 @@ CompiledStatementPtr LiteralPlans::Find(std::string_view text, std::vector<Datum
   if (!taken || !CheckText(text).ok()) return nullptr;
   // With other statistics a text that was refused gets another chance.
   uint64_t hash = Hash64(taken->text) + compiler_.StatisticsVersion();
-  for (const Literal& literal : taken->literals) hash = 3 * hash + (literal.is_number ? 1 : 0);
+  for (const Literal& literal : taken->literals) hash = 3 * hash + (literal.is_number ? 1 : 0) + literal.type;
   if (wish != SharedPlans::kAlways && !state_.shared.plans.IsShape(hash)) return nullptr;
-  const auto compiled = compiler_.CompileText(taken->text, {});
+  const auto compiled = compiler_.CompileText(taken->text, DeclaredTypes(taken->literals));
   if (!compiled.ok() || !MayShare(**compiled, taken->literals) ||
       (wish != SharedPlans::kAlways && !IsSameForAll(**compiled))) {
     state_.shared.plans.RefuseShape(hash);
