@@ -72,6 +72,7 @@ TEST(LiteralsTest, WhatMeansMoreStays) {
            "SELECT a FROM t WHERE id <= 5 AND b <> 'x'",
            "SELECT a FROM t WHERE b <@ 'x'",
            "SELECT a FROM t WHERE id = -32768::int2",
+           "INSERT INTO t VALUES (-0, -0.00)",
            "SELECT a FROM t WHERE id = b + 5",
            "UPDATE t SET a = b RETURNING a = 5",
            "UPDATE t SET a = a + '5'",

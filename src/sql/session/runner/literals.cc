@@ -151,9 +151,10 @@ class LiteralReader {
     if (next == "e+" || next == "e-" || next == "E+" || next == "E-") return CopyTo(skip_digits(end + 2));
     const bool ends = end == text_.size() || (!IsOfWord(text_[end]) && text_[end] != '.');
     if (!ends || end - at_ > kDigitsMax || (at_ > 0 && text_[at_ - 1] == '.')) return CopyTo(end);
-    // A cast applies before the sign: -32768::int2 is out of range.
-    if (text_[at_] == '-' && text_.substr(SkipBlanks(end), 2) == "::") return CopyTo(end);
     const std::string_view number = text_.substr(at_, end - at_);
+    // The sign is an operator: -32768::int2 is out of range, and -0 is not the negative zero of a floating-point type.
+    const bool is_zero = number.find_first_not_of("-0.") == std::string_view::npos;
+    if (number[0] == '-' && (is_zero || text_.substr(SkipBlanks(end), 2) == "::")) return CopyTo(end);
     const Oid type = IsOperand() ? TypeOfNumber(number) : oid::kInvalid;
     if (type == oid::kInvalid && !Begins()) return CopyTo(end);
     Take(end, {.value = std::string(number), .is_number = true, .type = type});
