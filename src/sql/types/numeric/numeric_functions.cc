@@ -5,6 +5,7 @@
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/numeric/numeric_packed.h"
+#include "sql/types/scalar_io.h"
 
 namespace orrery::sql {
 namespace {
@@ -42,25 +43,11 @@ Status ToInt(EvalContext&, Args a, Datum* out) {
   return OkStatus();
 }
 
-Status ToFloat8(EvalContext&, Args a, Datum* out) {
-  const Numeric n = Numeric::FromDatum(a[0]);
-  const double value = n.ToDouble();
-  if (!n.is_special() && value - value != 0) {
-    return Status(Code::kOutOfRange, "22003",
-                  "\"" + n.ToString() + "\" is out of range for type double precision");
-  }
+// The conversion goes through text, as in PostgreSQL, so it rounds once and reports overflow and underflow.
+template <Oid kType>
+Status ToFloat(EvalContext&, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const double value, ParseFloat(Numeric::FromDatum(a[0]).ToString(), kType));
   *out = Datum::Float(value);
-  return OkStatus();
-}
-
-Status ToFloat4(EvalContext&, Args a, Datum* out) {
-  const Numeric n = Numeric::FromDatum(a[0]);
-  const auto value = float(n.ToDouble());
-  if (!n.is_special() && (value - value != 0 || (value == 0 && !n.is_zero()))) {
-    return Status(Code::kOutOfRange, "22003",
-                  "\"" + n.ToString() + "\" is out of range for type real");
-  }
-  *out = Datum::Float(double(value));
   return OkStatus();
 }
 
@@ -172,8 +159,8 @@ void RegisterNumericFunctions(EvaluatorTable& table) {
   table.Add("numeric_int2", &ToInt<int16_t>);
   table.Add("numeric_int4", &ToInt<int32_t>);
   table.Add("numeric_int8", &ToInt<int64_t>);
-  table.Add("numeric_float8", &ToFloat8);
-  table.Add("numeric_float4", &ToFloat4);
+  table.Add("numeric_float8", &ToFloat<oid::kFloat8>);
+  table.Add("numeric_float4", &ToFloat<oid::kFloat4>);
   table.Add("float8_numeric", [](EvalContext&, Args a, Datum* out) -> Status {
     return Set(Numeric::FromDouble(a[0].as_float()), out);
   });
