@@ -29,6 +29,14 @@ std::string_view FromTheRight(std::string_view op) {
   return op == ">=" ? "<=" : op;
 }
 
+// The type by which `value` is ordered in a comparison that begins with `first`. Integers of all sizes share one
+// order, and so do floating-point numbers.
+Oid OrderingType(const Expr& first, const Expr& value) {
+  const Oid type = PlainType(value.type.oid);
+  if (type == oid::kInt2 || type == oid::kInt4) return oid::kInt8;
+  return type == oid::kFloat4 ? oid::kFloat8 : CollatedType(type, CollationOfType(first.type.oid));
+}
+
 std::optional<Test> AsTest(const ExprPtr& e) {
   if (e->kind == Expr::Kind::kNot) {
     if (e->args[0]->kind == Expr::Kind::kBooleanTest) return std::nullopt;  // it may be true of NULL
@@ -48,7 +56,7 @@ std::optional<Test> AsTest(const ExprPtr& e) {
     const Expr& value = *e->args[swapped ? 0 : 1];
     if (!IsConstant(value) || value.value.is_null() || IsConstant(*e->args[swapped ? 1 : 0])) continue;
     return Test{e->args[swapped ? 1 : 0], swapped ? FromTheRight(e->op->name) : std::string_view(e->op->name),
-                CollatedType(PlainType(value.type.oid), CollationOfType(e->args[0]->type.oid)), value.value};
+                OrderingType(*e->args[0], value), value.value};
   }
   return std::nullopt;
 }
@@ -79,8 +87,7 @@ std::optional<std::vector<Test>> MembersOf(const Expr& in) {
     const Expr& value = *in.args[i];
     if (!IsConstant(value) || (value.value.is_null() && in.negated)) return std::nullopt;
     if (value.value.is_null()) continue;
-    const Oid type = CollatedType(PlainType(value.type.oid), CollationOfType(in.args[0]->type.oid));
-    out.push_back({in.args[0], in.negated ? "<>" : "=", type, value.value});
+    out.push_back({in.args[0], in.negated ? "<>" : "=", OrderingType(*in.args[0], value), value.value});
   }
   return out;
 }
