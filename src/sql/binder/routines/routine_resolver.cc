@@ -171,11 +171,16 @@ StatusOr<ResolvedOperator> RoutineResolver::ChooseOperator(std::span<const std::
     if ((op->left == oid::kInvalid) == (left == oid::kInvalid)) built_in.push_back(operands(op->left, op->right));
   }
   HideBuiltIns(context_.options().catalog, visible, {operands(left, right)}, built_in);
-  // An unknown literal is first assumed to have the type of the other operand.
-  const std::vector<Oid> assumed =
-      operands(left == oid::kUnknown ? right : left, right == oid::kUnknown ? left : right);
-  const bool is_exact = std::ranges::count(built_in, assumed) > 0 ||
-                        std::ranges::count(visible, assumed, &RoutineDescriptor::InputTypes) > 0;
+  const auto exists = [&](const std::vector<Oid>& types) {
+    return std::ranges::count(built_in, types) > 0 ||
+           std::ranges::count(visible, types, &RoutineDescriptor::InputTypes) > 0;
+  };
+  // An unknown literal is first assumed to have the type of the other operand, and then both to have its base type.
+  std::vector<Oid> assumed = operands(left == oid::kUnknown ? right : left, right == oid::kUnknown ? left : right);
+  if ((left == oid::kUnknown || right == oid::kUnknown) && !exists(assumed)) {
+    for (Oid& type : assumed) type = BaseTypeOf(type);
+  }
+  const bool is_exact = exists(assumed);
   const auto ambiguous = [&] {
     return context_.Error(
         "42725", "operator is not unique: " + (left == oid::kInvalid ? "" : FormatType({left}) + " ") + name.back() +
