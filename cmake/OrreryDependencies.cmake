@@ -64,3 +64,9 @@ execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} rev-parse --short=12 HEAD
 if(NOT ORRERY_COMMIT)
   set(ORRERY_COMMIT "unknown")
 endif()
+# Git appends to this log whenever HEAD moves, so the next build configures again.
+execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} rev-parse --path-format=absolute --git-path logs/HEAD
+  OUTPUT_VARIABLE ORRERY_HEAD_LOG OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+if(EXISTS "${ORRERY_HEAD_LOG}")
+  set_property(DIRECTORY ${CMAKE_SOURCE_DIR} APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${ORRERY_HEAD_LOG}")
+endif()
