@@ -34,6 +34,7 @@
 #include "storage/engine/lsm_counters.h"
 #include "storage/engine/lsm_upkeep.h"
 #include "storage/engine/memtable.h"
+#include "storage/engine/prefix_seeker.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/rocksdb_store.h"
 #include "storage/engine/seeker_pool.h"
@@ -312,8 +313,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
                               std::string& key, std::string& value) const override {
     if (cf == ColumnFamily::kLock && !locks_.MayHold(target.substr(0, prefix_bytes))) return false;
     SeekerPool::Seeker seeker = seekers_->Take(cf, *cache_);
-    if (seeker.iterator != nullptr && !seeker.iterator->Refresh().ok()) seeker.iterator.reset();
-    if (seeker.iterator == nullptr) seeker.iterator = NewSeeker(nullptr, cf, seeker.fills_cache);
+    if (seeker.iterator != nullptr && !seeker.iterator->Refresh()) seeker.iterator.reset();
+    if (seeker.iterator == nullptr)
+      seeker.iterator = std::make_unique<PrefixSeeker>(*db_, cf, Family(cf), nullptr, seeker.fills_cache);
     auto found = SeekWith(*seeker.iterator, target, prefix_bytes, key, value);
     if (found.ok()) seekers_->Return(cf, std::move(seeker));
     return found;
@@ -541,8 +543,8 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   StatusOr<bool> SeekInPrefixAt(const rocksdb::Snapshot* snapshot, ColumnFamily cf, std::string_view target,
                                 size_t prefix_bytes, std::string& key, std::string& value) const {
-    const auto iterator = NewSeeker(snapshot, cf);
-    return SeekWith(*iterator, target, prefix_bytes, key, value);
+    PrefixSeeker seeker(*db_, cf, Family(cf), snapshot, /*fills_cache=*/true);
+    return SeekWith(seeker, target, prefix_bytes, key, value);
   }
 
   const rocksdb::Snapshot* GetSnapshot() const { return db_->GetSnapshot(); }
@@ -633,29 +635,11 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       }
     }
   }
-  std::unique_ptr<rocksdb::Iterator> NewSeeker(const rocksdb::Snapshot* snapshot, ColumnFamily cf,
-                                               bool fills_cache = true) const {
-    rocksdb::ReadOptions read;
-    read.fill_cache = fills_cache;
-    read.snapshot = snapshot;
-    const bool has_filter = cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock;
-    read.prefix_same_as_start = has_filter;
-    read.total_order_seek = !has_filter;
-    return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(read, Family(cf)));
-  }
-
-  StatusOr<bool> SeekWith(rocksdb::Iterator& iterator, std::string_view target, size_t prefix_bytes,
-                          std::string& key, std::string& value) const {
-    iterator.Seek(ToSlice(target));
-    if (!iterator.Valid()) {
-      if (!iterator.status().ok()) return ReadError(iterator.status());
-      return false;
-    }
-    const std::string_view found = ToView(iterator.key());
-    if (!found.starts_with(target.substr(0, prefix_bytes))) return false;
-    key.assign(found);
-    value.assign(ToView(iterator.value()));
-    return true;
+  StatusOr<bool> SeekWith(PrefixSeeker& seeker, std::string_view target, size_t prefix_bytes, std::string& key,
+                          std::string& value) const {
+    if (seeker.Seek(target, prefix_bytes, key, value)) return true;
+    if (!seeker.status().ok()) return ReadError(seeker.status());
+    return false;
   }
 
   void NoteSync(uint64_t start_ns) {

@@ -8,7 +8,7 @@
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/engine/write_batch.h"
 #include "rocksdb/cache.h"
-#include "rocksdb/iterator.h"
+#include "storage/engine/prefix_seeker.h"
 
 namespace orrery::storage {
 
@@ -18,7 +18,7 @@ namespace orrery::storage {
 class SeekerPool {
  public:
   struct Seeker {
-    std::unique_ptr<rocksdb::Iterator> iterator;
+    std::unique_ptr<PrefixSeeker> iterator;
     uint64_t generation = 0;
     bool fills_cache = true;
   };
@@ -43,7 +43,7 @@ class SeekerPool {
     if (seeker.generation == generation_ && kept.size() < kKeptMax) kept.push_back(std::move(seeker.iterator));
   }
   void Clear() {
-    std::vector<std::unique_ptr<rocksdb::Iterator>> doomed[kColumnFamilyCount + 1];
+    std::vector<std::unique_ptr<PrefixSeeker>> doomed[kColumnFamilyCount + 1];
     const runtime::MutexLock lock(mutex_);
     ++generation_;
     std::swap(kept_, doomed);
@@ -60,7 +60,7 @@ class SeekerPool {
   uint64_t seeks_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_cache_full_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t generation_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::vector<std::unique_ptr<rocksdb::Iterator>> kept_[kColumnFamilyCount + 1] ABSL_GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<PrefixSeeker>> kept_[kColumnFamilyCount + 1] ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace orrery::storage

@@ -77,6 +77,38 @@ TEST_F(DroppedDataTest, ScansPassItAtOnceInBothDirections) {
   }
 }
 
+// A large transaction's intents are resolved in many adjacent intervals, and the next one locks the same keys.
+TEST_F(DroppedDataTest, APointReadPassesOnlyTheIntervalOfItsKey) {
+  constexpr int kPerInterval = 10;
+  const auto prefix = [](int row) { return Row('c', row) + std::string("\0\1", 2); };
+  for (const ColumnFamily cf : {ColumnFamily::kLock, ColumnFamily::kMvcc}) {
+    WriteBatch written;
+    WriteBatch erased;
+    WriteBatch again;
+    for (int i = 0; i < kErased; ++i) written.Put(cf, prefix(i) + "a", "old");
+    for (int i = 0; i < kErased; i += kPerInterval)
+      erased.DeleteRange(cf, prefix(i), prefix(i + kPerInterval - 1) + "b");
+    again.Put(cf, prefix(0) + "a", "new");
+    again.Put(cf, prefix(kErased - 1) + "a", "new");
+    for (const WriteBatch* batch : {&written, &erased, &again}) {
+      ASSERT_TRUE(store_->Write(*batch, SyncMode::kNoSync).ok());
+      ASSERT_TRUE(store_->Flush().ok());
+    }
+    const auto snapshot = store_->NewSnapshot();  // has no index of locks
+    for (const Reader* reader : std::initializer_list<const Reader*>{store_.get(), snapshot.get()}) {
+      for (const int row : {1, kErased - 1, kErased / 2, 0}) {
+        std::string key;
+        std::string value;
+        rocksdb::get_perf_context()->Reset();
+        const auto found = reader->SeekInPrefix(cf, prefix(row), prefix(row).size(), key, value);
+        ASSERT_TRUE(found.ok());
+        EXPECT_EQ(*found ? value : "none", row == 0 || row == kErased - 1 ? "new" : "none") << row;
+        EXPECT_LE(rocksdb::get_perf_context()->internal_range_del_reseek_count, 2U) << row;
+      }
+    }
+  }
+}
+
 TEST_F(DroppedDataTest, LittleIsNotWorthAFlush) {
   Fill('b', kKept);
   Drop('b');
