@@ -8,6 +8,7 @@
 
 #include "orrery/base/kv_block.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/kv_errors.h"
 
 namespace orrery::sql {
 namespace {
@@ -37,21 +38,21 @@ struct NewPair {
   std::string_view value;
 };
 // None: not a row that was not there, nor an entry of one.
-std::optional<NewPair> NewPairOf(const kv::Request& request, std::string_view rows) {
+std::optional<NewPair> NewPairOf(const kv::Request& request) {
   const auto* put = std::get_if<kv::PutRequest>(&request);
   if (put != nullptr) return put->is_entry ? std::optional(NewPair{put->key, put->value}) : std::nullopt;
   const auto* cput = std::get_if<kv::ConditionalPutRequest>(&request);
-  const bool inserts = cput != nullptr && !cput->expected && cput->deletes == 0 && cput->key.starts_with(rows);
+  const bool inserts = cput != nullptr && !cput->expected && cput->deletes == 0;
   return inserts ? std::optional(NewPair{cput->key, cput->value}) : std::nullopt;
 }
 
-// An INSERT's many rows as a block, if nothing but the rows' own keys can be taken.
+// An INSERT's many rows and their index entries as a block, unless a key occurs twice.
 std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table) {
   if (batch.requests.size() < kManyRows || table.family) return std::nullopt;
   std::vector<NewPair> pairs;
   pairs.reserve(batch.requests.size());
   for (const kv::Request& request : batch.requests) {
-    const std::optional<NewPair> pair = NewPairOf(request, table.key_prefix());
+    const std::optional<NewPair> pair = NewPairOf(request);
     if (!pair) return std::nullopt;
     pairs.push_back(*pair);
   }
@@ -104,9 +105,13 @@ Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const 
   if (std::optional<KvBlock> rows = BlockOf(batch, writer.table())) {
     Traffic* const traffic = env.traffic;
     if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
-    const Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
-    // Of several keys that are taken the first row's is the error: it is found row by row.
-    if (kv::GetError<kv::ConditionFailedError>(status) == nullptr) {
+    const uint32_t before = env.txn->CreateSavepoint(kv::SavepointUse::kStatement);
+    Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
+    // The error must name the first row with a duplicate key, so the block is undone and the rows are sent in order.
+    const bool has_duplicate = kv::GetError<kv::ConditionFailedError>(status) != nullptr;
+    if (has_duplicate) status = ToSqlError(env.txn->RollbackTo(context, before, kv::SavepointUse::kStatement));
+    env.txn->ReleaseSavepoint(before);
+    if (!has_duplicate || !status.ok()) {
       batch.Clear();
       return status;
     }
