@@ -95,7 +95,7 @@ class ModifyInput {
 
 // What the three have in common: pull a batch, turn each row into writes, give out RETURNING's rows once
 // their writes are done. Subqueries see the table as it was before the statement: where one reads it, no write is sent
-// before the input's end.
+// before the input's end. A large change stores the rows of RETURNING, so that its writes can be sent in large blocks.
 class ModifyOperator : public RowOperator {
  public:
   ModifyOperator(const PhysicalNode& node, const Table& table, const PhysicalRowRules& rules,
@@ -116,43 +116,34 @@ class ModifyOperator : public RowOperator {
     }
     is_root_ = &node_ == state.plan.root.get();
     changed_ = state.changed_rows && state.changed_rows->IsShared(writer_.table()) ? state.changed_rows : nullptr;
-    const bool defers_rows = node_.kind != PhysicalKind::kInsert && !holds_writes_ && !is_watched && RunsAlone() &&
-                             PendingWrites::MayDefer(state.env, writer_);
-    writes_ = PendingWrites({.rows = defers_rows, .unique_deletions = node_.kind == PhysicalKind::kDelete});
-    returned_.clear();
-    emitter_.Start();
-    finished_ = false;
+    may_defer_ = !holds_writes_ && !is_watched && !changed_ && PendingWrites::MayDefer(state.env, writer_);
+    returned_.reset();
+    streamed_count_ = 0;
+    StartWrites();
     if (state.env.hooks != nullptr)
       state.env.hooks->AddWriter(writer_.table(), [this, &state] { return FlushForRoutine(state); });
     return input_.Open(state);
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    if (!holds_writes_) {
+    if (!returned_ && (holds_writes_ || (may_defer_ && streamed_count_ >= kManyRows))) RETURN_IF_ERROR(RunToEnd(state));
+    if (!returned_) {
       const Status status = NextRows(state, out);
       RETURN_IF_ERROR(writes_.Await(*state.context, writer_.table()));
+      streamed_count_ += out.count();
       return status;
     }
-    while (!finished_) {
-      RETURN_IF_ERROR(NextRows(state, out));
-      finished_ = out.empty();
-      for (size_t i = 0; i < out.count(); ++i) {
-        returned_.push_back(CopyOwned(out.row(i)));
-        RETURN_IF_ERROR(state.Charge(BytesOf(returned_.back())));
-      }
-    }
-    emitter_.Next(returned_, returning_.size(), out);
-    return OkStatus();
+    out.Reset(returning_.size());
+    while (next_returned_ < returned_->size() && !out.full()) out.AddStoredRow(returned_->At(next_returned_++));
+    return returned_->status();
   }
 
  protected:
   virtual Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) = 0;
   Status SendWrites(ExecState& state) {
     if (holds_writes_) return writes_.Hold(state);
-    return RunsAlone() ? writes_.FlushRows(state, writer_) : writes_.Flush(state, writer_);
+    return streams_rows() || changed_ ? writes_.Flush(state, writer_) : writes_.FlushRows(state, writer_);
   }
-  // A portal may be left before all rows of RETURNING are read, and other parts of the statement may write the table.
-  bool RunsAlone() const { return is_root_ && returning_.empty() && !changed_; }
 
   // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
   bool IsChanged(std::string_view key) const { return changed_ && changed_->Has(key); }
@@ -195,6 +186,29 @@ class ModifyOperator : public RowOperator {
   PendingWrites writes_;
 
  private:
+  // Invariant: no write is pending while the caller has control, because it may never ask for the remaining rows.
+  bool streams_rows() const { return !returning_.empty() && !returned_; }
+
+  void StartWrites() {
+    writes_ = PendingWrites({.rows = may_defer_ && node_.kind != PhysicalKind::kInsert && !streams_rows(),
+                             .unique_deletions = node_.kind == PhysicalKind::kDelete});
+  }
+
+  // Changes all remaining rows, and stores their results.
+  Status RunToEnd(ExecState& state) {
+    returned_ = std::make_unique<RowStore>(state.env.memory, state.env.workspace);
+    next_returned_ = 0;
+    StartWrites();
+    RowBatch rows;
+    Status status;
+    do {
+      status = NextRows(state, rows);
+      for (size_t i = 0; i < rows.count() && status.ok(); ++i) status = returned_->Add(rows.row(i));
+    } while (status.ok() && !rows.empty());
+    RETURN_IF_ERROR(writes_.Await(*state.context, writer_.table()));
+    return status;
+  }
+
   Status NextRows(ExecState& state, RowBatch& out) {
     while (true) {
       if (node_.kind == PhysicalKind::kInsert && state.env.hooks != nullptr && state.env.hooks->calls_volatile())
@@ -206,7 +220,7 @@ class ModifyOperator : public RowOperator {
       if (in_.empty()) return writes_.Flush(state, writer_);
       status = ModifyBatch(state, in_, out);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      if (!returning_.empty() || writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      if (streams_rows() || writes_.full()) RETURN_IF_ERROR(SendWrites(state));
       if (!out.empty()) return OkStatus();
     }
   }
@@ -226,9 +240,10 @@ class ModifyOperator : public RowOperator {
   bool is_root_ = false;
   std::shared_ptr<ChangedRows> changed_;  // null: nobody else changes this table
   bool holds_writes_ = false;
-  std::vector<OwnedRow> returned_;  // while writes are held
-  RowEmitter emitter_;
-  bool finished_ = false;
+  bool may_defer_ = false;              // nothing can observe the order of its writes
+  uint64_t streamed_count_ = 0;         // of RETURNING's rows
+  std::unique_ptr<RowStore> returned_;  // null before RunToEnd
+  uint64_t next_returned_ = 0;
 };
 
 class InsertOperator final : public ModifyOperator {
