@@ -34,7 +34,9 @@ Status Retry(const Status& status, const kv::TxnRetryError& error) {
       converted = Status(Code::kAborted, "40001", kRestart).WithHint("The transaction might succeed if retried.");
       if (status.message() != "restart transaction") converted = converted.WithDetail(status.message());
   }
-  if (!error.detail.empty()) converted = converted.WithDetail(error.detail);
+  // A leaseholder's detail quotes the key, whose values the client may not be allowed to see.
+  const bool quotes_key = error.detail.starts_with("Key ") || error.detail.starts_with("key ");
+  if (!error.detail.empty() && !quotes_key) converted = converted.WithDetail(error.detail);
   const auto* payload = status.payload<kv::KvErrorPayload>();
   return converted.WithPayload(std::make_shared<kv::KvErrorPayload>(payload->error()));
 }
