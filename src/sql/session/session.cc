@@ -201,7 +201,8 @@ void Session::Abandon(const Status& reason) {
 
 Status Session::TranslateError(Status status) {
   status = ToSqlError(status);
-  if (status.code() == Code::kCancelled && !status.has_payload()) {
+  // A cancellation that a range reports has the payload of KV.
+  if (status.code() == Code::kCancelled && (!status.has_payload() || kv::GetError<kv::OtherError>(status) != nullptr)) {
     if (Status reason = state_.slot->end_reason(); !reason.ok()) return reason;
     if (state_.slot->stopping())
       return {Code::kUnavailable, "57P01", "terminating connection due to administrator command"};
