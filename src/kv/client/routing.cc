@@ -80,6 +80,9 @@ Request WithSpan(const Request& request, Span span) {
 
 const KvError& WorseOf(const KvError& a, const KvError& b) {
   if (Rank(a) != Rank(b)) return Rank(a) > Rank(b) ? a : b;
+  // Requests that ran in order would have stopped at the first failed condition.
+  if (std::holds_alternative<ConditionFailedError>(a.detail) && std::holds_alternative<ConditionFailedError>(b.detail))
+    return a.request_index && b.request_index && *b.request_index < *a.request_index ? b : a;
   const auto* ra = std::get_if<TxnRetryError>(&a.detail);
   const auto* rb = std::get_if<TxnRetryError>(&b.detail);
   return ra && rb && rb->retry_ts > ra->retry_ts ? b : a;

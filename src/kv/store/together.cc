@@ -1,6 +1,7 @@
 // A transaction whose keys several ranges of this store hold, committed in one phase: all its parts are evaluated at one
 // timestamp under the latches of all their ranges, and their commands enter the logs in one synced batch.
 #include <algorithm>
+#include <span>
 
 #include "kv/replica/commit_part.h"
 #include "kv/replica/joint.h"
@@ -53,6 +54,19 @@ BatchResponse Merge(const BatchRequest& request, std::vector<CommitPart>& parts)
     if (part.record == CommitPart::Record::kHere) response.txn = std::move(part.response.txn);
   }
   return response;
+}
+
+// `rest` has the part that has failed, and then those that were not evaluated. Only the first failed condition of a
+// batch may be reported, so if an earlier request is among those, the coordinator must send the parts separately.
+Status ErrorOfWhole(const Status& status, std::span<const CommitPart> rest) {
+  KvError error = FromStatus(status);
+  if (!error.request_index || *error.request_index >= rest[0].from.size()) return ToStatus(error);
+  const size_t failed = rest[0].from[*error.request_index];
+  error.request_index = uint32_t(failed);
+  const auto precedes = [&](const CommitPart& part) { return part.from.front() < failed; };
+  const bool may_hide_earlier =
+      GetError<ConditionFailedError>(status) && std::ranges::any_of(rest.subspan(1), precedes);
+  return may_hide_earlier ? NotTogether() : ToStatus(error);
 }
 
 }  // namespace
@@ -138,11 +152,7 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
       // The range has moved since CutByRange. Nothing is proposed yet, so the coordinator can commit in two phases.
       if (GetError<NotLeaseholderError>(status) || GetError<RangeNotFoundError>(status)) status = NotTogether();
       if (!status.ok()) {
-        KvError error = FromStatus(status);
-        if (error.request_index && *error.request_index < part.from.size()) {
-          error.request_index = uint32_t(part.from[*error.request_index]);
-        }
-        status = ToStatus(error);
+        status = ErrorOfWhole(status, std::span(&part, parts.data() + parts.size()));
         break;
       }
       if (part.writes) reached.Forward(part.write_ts);
