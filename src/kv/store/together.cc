@@ -56,16 +56,17 @@ BatchResponse Merge(const BatchRequest& request, std::vector<CommitPart>& parts)
   return response;
 }
 
-// `rest` has the part that has failed, and then those that were not evaluated. Only the first failed condition of a
-// batch may be reported, so if an earlier request is among those, the coordinator must send the parts separately.
+// `rest` has the part that has failed, and then those that were not evaluated. Of a batch's conditional puts, the
+// first that fails is reported. If an earlier request was not evaluated, the coordinator must send the parts apart.
 Status ErrorOfWhole(const Status& status, std::span<const CommitPart> rest) {
   KvError error = FromStatus(status);
   if (!error.request_index || *error.request_index >= rest[0].from.size()) return ToStatus(error);
+  const bool is_put = std::holds_alternative<ConditionalPutRequest>(rest[0].batch.requests[*error.request_index]);
   const size_t failed = rest[0].from[*error.request_index];
   error.request_index = uint32_t(failed);
   const auto precedes = [&](const CommitPart& part) { return part.from.front() < failed; };
   const bool may_hide_earlier =
-      GetError<ConditionFailedError>(status) && std::ranges::any_of(rest.subspan(1), precedes);
+      is_put && GetError<ConditionFailedError>(status) && std::ranges::any_of(rest.subspan(1), precedes);
   return may_hide_earlier ? NotTogether() : ToStatus(error);
 }
 
