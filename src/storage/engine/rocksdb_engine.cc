@@ -34,10 +34,10 @@
 #include "storage/engine/lsm_counters.h"
 #include "storage/engine/lsm_upkeep.h"
 #include "storage/engine/memtable.h"
-#include "storage/engine/prefix_seeker.h"
+#include "storage/engine/point/prefix_seeker.h"
+#include "storage/engine/point/seeker_pool.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/rocksdb_store.h"
-#include "storage/engine/seeker_pool.h"
 #include "storage/engine/staged_files.h"
 #include "storage/engine/suffix_properties.h"
 

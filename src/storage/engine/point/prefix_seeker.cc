@@ -1,4 +1,4 @@
-#include "storage/engine/prefix_seeker.h"
+#include "storage/engine/point/prefix_seeker.h"
 
 #include "orrery/base/assert.h"
 

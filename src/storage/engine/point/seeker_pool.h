@@ -8,7 +8,7 @@
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/engine/write_batch.h"
 #include "rocksdb/cache.h"
-#include "storage/engine/prefix_seeker.h"
+#include "storage/engine/point/prefix_seeker.h"
 
 namespace orrery::storage {
 
