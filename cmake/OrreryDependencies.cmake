@@ -1,12 +1,11 @@
-# Third-party packages, all from Debian 12 (./dev setup installs them). Where each is used is decided by the
-# library that links it; see docs/design/dependencies.md.
+# Third-party packages, from Debian 12 (./dev setup installs them) except for RocksDB. Where each is used is decided by
+# the library that links it; see docs/design/dependencies.md.
 
 set(Protobuf_USE_STATIC_LIBS ON)
 find_package(Threads REQUIRED)
 find_package(Protobuf REQUIRED MODULE)  # gRPC's config needs it found first
 find_package(gRPC REQUIRED CONFIG)
 find_package(absl REQUIRED CONFIG)
-find_package(RocksDB REQUIRED CONFIG)
 find_package(spdlog REQUIRED CONFIG)
 find_package(fmt REQUIRED CONFIG)
 find_package(OpenSSL REQUIRED)
@@ -43,15 +42,18 @@ foreach(library ${imported})
   endif()
 endforeach()
 
-# Debian's RocksDB has assertions, which only the builds with sanitizers keep (docs/design/dependencies.md).
-if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  get_target_property(packaged RocksDB::rocksdb IMPORTED_LOCATION_NONE)
-  add_custom_command(OUTPUT librocksdb.a COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/rocksdb.sh librocksdb.a ${packaged}
-    DEPENDS tools/dev/rocksdb.sh ${packaged} USES_TERMINAL)
-  add_custom_target(rocksdb DEPENDS librocksdb.a)
-  add_dependencies(RocksDB::rocksdb rocksdb)
-  set_target_properties(RocksDB::rocksdb PROPERTIES IMPORTED_LOCATION_NONE ${CMAKE_BINARY_DIR}/librocksdb.a)
-endif()
+# RocksDB is compiled from source (docs/design/dependencies.md). ./dev check needs its headers before any build.
+set(rocksdb_script ${CMAKE_SOURCE_DIR}/tools/dev/rocksdb.sh)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${rocksdb_script})
+execute_process(COMMAND ${rocksdb_script} headers ${CMAKE_BINARY_DIR}/rocksdb_headers COMMAND_ERROR_IS_FATAL ANY)
+add_custom_command(OUTPUT librocksdb.a COMMAND ${rocksdb_script} library librocksdb.a DEPENDS ${rocksdb_script}
+  USES_TERMINAL)
+add_custom_target(rocksdb DEPENDS librocksdb.a)
+find_library(LZ4_LIBRARY lz4 REQUIRED)
+add_library(RocksDB::rocksdb STATIC IMPORTED)
+add_dependencies(RocksDB::rocksdb rocksdb)
+set_target_properties(RocksDB::rocksdb PROPERTIES IMPORTED_LOCATION ${CMAKE_BINARY_DIR}/librocksdb.a
+  INTERFACE_INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/rocksdb_headers INTERFACE_LINK_LIBRARIES ${LZ4_LIBRARY})
 
 # The allocator of dbserver: a tenth less CPU a transaction than glibc's (docs/design/dependencies.md). The sanitizers bring their own.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")

@@ -156,7 +156,7 @@ def package(run):
     run.command(["openssl", "dgst", "-sha256", "-prverify", key, "-signature", f"{deb}.sha256.sig", f"{deb}.sha256"])
     check(run.command(["sha256sum", "-c", f"{deb}.sha256"], cwd=run.folder).count(": OK") == 2, "the checksums")
     materials = (run.folder / "orrery.deb.cdx.json").read_text(encoding="utf-8")
-    check("/librocksdb-dev@" in materials and "/react@" in materials and "/vite@" not in materials, "the SBOM")
+    check("/rocksdb@" in materials and "/react@" in materials and "/vite@" not in materials, "the SBOM")
     tree = run.folder / "tree"
     run.command(["dpkg-deb", "--raw-extract", deb, tree], 60)
     check(not (tree / "etc" / "orrery" / "dbserver.conf").exists(), "an upgrade would replace the settings")

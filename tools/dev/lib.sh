@@ -9,8 +9,8 @@ die() {
 
 # The Debian 12 packages for building and running a cluster, and psql for connecting to it.
 PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates dpkg-dev
-  libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev librocksdb-dev libgflags-dev
-  libsnappy-dev zlib1g-dev libbz2-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
+  libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev
+  zlib1g-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
   libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libstemmer-dev
   libxml2-dev postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)

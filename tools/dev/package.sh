@@ -50,6 +50,7 @@ owners+=" $("$ROOT/tools/dev/linked_packages.sh")"
 for owner in $owners; do
   gzip -9nc "/usr/share/doc/$owner/copyright" >"$documents/libraries/$owner.gz"
 done
+"$ROOT/tools/dev/rocksdb.sh" licenses | gzip -9n >"$documents/libraries/rocksdb.gz"
 install -m 644 "$packaging/debian/copyright" "$documents/copyright"
 "$ROOT/tools/dev/sbom.py" "$version" $owners >"$documents/sbom.cdx.json"
 rm -f "$documents/LICENSE"

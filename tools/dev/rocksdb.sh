@@ -1,32 +1,47 @@
 #!/usr/bin/env bash
-# rocksdb.sh ARCHIVE PACKAGED: writes RocksDB without assertions to ARCHIVE. It is compiled once for all checkouts from
-# the source package of the installed librocksdb-dev. If apt cannot get that, ARCHIVE is a copy of PACKAGED.
+# usage: rocksdb.sh version | headers DIRECTORY | library FILE | licenses
+# Provides RocksDB from Debian 13's source package, which is downloaded and compiled once for all checkouts.
 set -euo pipefail
-case ${1:---help} in -h | --help) sed -n '2,3s/^# //p' "${BASH_SOURCE[0]}"; exit 0 ;; esac
-archive=$(realpath -m "$1") packaged=$2
-version=$(dpkg-query -W -f='${source:Version}' librocksdb-dev)
+version=9.10.0
+checksum=fdccab16133c9d927a183c2648bcea8d956fb41eb1df2aacaa73eb0b95e43724
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/orrery/rocksdb
+tarball=$cache/rocksdb_$version.orig.tar.gz
+path=pool/main/r/rocksdb/${tarball##*/}
 
-# The features of Debian's build. Frame pointers serve stack traces and perf.
-options=(-std=c++17 -O2 -DNDEBUG -w -pthread -fno-omit-frame-pointer -I. -Iinclude
-  -DOS_LINUX -DSNAPPY -DZLIB -DBZIP2 -DLZ4 -DZSTD
+# Stores use no other compression than LZ4. Frame pointers serve stack traces and perf.
+options=(-std=c++17 -O2 -DNDEBUG -w -pthread -fno-omit-frame-pointer -I. -Iinclude -DOS_LINUX -DLZ4
   -DROCKSDB_{PLATFORM_POSIX,LIB_IO_POSIX,USE_RTTI,PTHREAD_ADAPTIVE_MUTEX,MALLOC_USABLE_SIZE}
   -DROCKSDB_{FALLOCATE,RANGESYNC,SCHED_GETCPU,AUXV_GETAUXVAL}_PRESENT)
 unused='^(db/c[.]|db/repair|port/win/|tools/|table/sst_file_dumper|test_util/transaction'
 unused+='|utilities/(backup|blob_db|cache_dump|checkpoint|fault_injection|persistent_cache|simulator_cache|ttl))'
 groups=6
 
-# The system's sources need no deb-src entries: apt gets a private list with those of its Debian mirrors.
-get_source() {
-  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=-
-    -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD/lists" -o "APT::Sandbox::User=$(id -un)")
-  mkdir -p lists/partial
-  # shellcheck disable=SC2016  # apt expands these
-  apt-get indextargets --format 'deb-src $(REPO_URI) $(RELEASE) main' 'Origin: Debian' 'Component: main' |
-    sort -u >sources.list
-  "${apt[@]}" update && "${apt[@]}" source "rocksdb=$version" >/dev/null
+# RocksDB 7.8, to which a node returns when an upgrade is rolled back, refuses a store in which the sequence numbers of
+# two files of level 0 are nested. Merging ingested files within level 0 can cause that, so this edit prevents it.
+edit='/^bool LevelCompactionBuilder::Pick.*IntraL0Compaction() {$/a\
+for (auto* file : vstorage_->LevelFiles(0)) if (file->fd.smallest_seqno == file->fd.largest_seqno) return false;'
+
+is_intact() { sha256sum --check --status <<<"$checksum  $1" 2>/dev/null; }
+
+# apt's helper applies the system's proxy settings, and needs no package lists.
+download() {
+  local mirror
+  is_intact "$tarball" && return 0
+  # shellcheck disable=SC2016  # apt expands this
+  for mirror in $(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' | sort -u); do
+    rm -f "$tarball"
+    /usr/lib/apt/apt-helper -qq -o "APT::Sandbox::User=$(id -un)" download-file "$mirror$path" "$tarball" \
+      "SHA256:$checksum" >&2 && return 0
+  done
+  echo "error: could not get the source of RocksDB $version from the Debian 12 mirrors in apt's sources." \
+    "Download $path (SHA-256 $checksum) from any Debian mirror to $cache, and build again." >&2
+  exit 1
 }
 
 compile() {
+  local picker=db/compaction/compaction_picker_level.cc
+  sed -i "$edit" $picker
+  [ "$(grep -c '^for (auto\* file' $picker)" = 2 ] || { echo "error: could not edit $picker" >&2; exit 1; }
   sed -e 's/@GIT_MOD@/0/' -e 's/@[A-Z_]*@//g' util/build_version.cc.in >util/build_version.cc
   sed -n '/^LIB_SOURCES =/,/^$/p' src.mk | grep -oE '[^[:space:]]+[.]cc' | grep -vE "$unused" |
     grep -vx util/crc32c.cc | sed 's/.*/#include "&"/' >sources
@@ -37,24 +52,39 @@ compile() {
   ar qcs librocksdb.a ./*.o
 }
 
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/orrery/rocksdb
-cached=$cache/$version-$(sha256sum <<<"${options[*]} $unused" | cut -c 1-12).a
-mkdir -p "$cache"
-exec {lock}>"$cache/lock"
-flock "$lock"
-if [ ! -f "$cached" ]; then
-  source=$(mktemp -d "$cache/source.XXXXXX")
-  trap 'rm -rf "$source"' EXIT
-  cd "$source"
-  if get_source; then
+write_library() {
+  local cached
+  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edit" | cut -c 1-12).a
+  if [ ! -f "$cached" ]; then
+    source=$(mktemp -d "$cache/source.XXXXXX")
+    trap 'rm -rf "$source"' EXIT
     echo "Compiling RocksDB $version, once. This takes a few minutes." >&2
-    cd rocksdb-*/
-    compile
-    mv librocksdb.a "$cached"
-  else
-    echo "warning: the source of RocksDB $version is not available. Using Debian's slower library with assertions;" \
-      "remove $archive to try again." >&2
-    cached=$packaged
+    tar -xf "$tarball" -C "$source" --strip-components=1 --no-same-owner
+    (cd "$source" && compile)
+    mv "$source/librocksdb.a" "$cached"
   fi
-fi
-cp "$cached" "$archive"
+  cp "$cached" "$1"
+}
+
+write_headers() {
+  rm -rf "$1/rocksdb"
+  mkdir -p "$1"
+  tar -xf "$tarball" -C "$1" --strip-components=2 --no-same-owner --touch "rocksdb-$version/include/rocksdb"
+  echo "$checksum" >"$1/checksum"
+}
+
+case ${1:-}/$# in
+  version/1) echo "$version"; exit 0 ;;
+  headers/2) ! grep -qsx "$checksum" "$2/checksum" || exit 0 ;;
+  library/2 | licenses/1) ;;
+  *) sed -n '2,3s/^# //p' "${BASH_SOURCE[0]}"; [[ ${1:-} =~ ^(-h|--help)$ ]]; exit ;;
+esac
+mkdir -p "$cache"
+exec {lock}>"$cache/$version.lock"
+flock "$lock"
+download
+case $1 in
+  headers) write_headers "$2" ;;
+  library) write_library "$2" ;;
+  licenses) tar -xOf "$tarball" "rocksdb-$version"/{AUTHORS,LICENSE.Apache,LICENSE.leveldb} ;;
+esac

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Prints a CycloneDX bill of materials: the given Debian packages, and the npm packages that the console contains."""
+"""Prints a CycloneDX bill of materials: the given Debian packages, RocksDB, and the console's npm packages."""
 
 import argparse
 import json
@@ -21,6 +21,11 @@ def debian_components(packages: list[str]) -> Iterator[Component]:
                "purl": f"pkg:deb/debian/{urllib.parse.quote(name)}@{urllib.parse.quote(version)}?{qualifiers}"}
 
 
+def rocksdb_component() -> Component:
+    version = subprocess.check_output([ROOT / "tools/dev/rocksdb.sh", "version"], text=True).strip()
+    return {"type": "library", "name": "rocksdb", "version": version, "purl": f"pkg:github/facebook/rocksdb@v{version}"}
+
+
 def npm_components() -> Iterator[Component]:
     lock = json.loads((ROOT / "console/package-lock.json").read_text(encoding="utf-8"))
     for path, package in lock["packages"].items():
@@ -35,9 +40,10 @@ def main() -> None:
     parser.add_argument("version", help="of OrreryDB")
     parser.add_argument("packages", nargs="+", help="installed Debian packages")
     options = parser.parse_args()
+    components = [*debian_components(options.packages), rocksdb_component(), *npm_components()]
     print(json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
                       "metadata": {"component": {"type": "application", "name": "orrery", "version": options.version}},
-                      "components": [*debian_components(options.packages), *npm_components()]}, indent=2))
+                      "components": components}, indent=2))
 
 
 if __name__ == "__main__":

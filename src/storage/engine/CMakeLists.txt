@@ -1,4 +1,3 @@
-find_library(LZ4_LIBRARY lz4 REQUIRED)
 orrery_library(storage_engine DEPS base runtime LIBS RocksDB::rocksdb ${LZ4_LIBRARY})
 target_link_libraries(orrery_storage_engine PRIVATE absl::flat_hash_map absl::flat_hash_set absl::inlined_vector)
 

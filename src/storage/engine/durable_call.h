@@ -1,5 +1,5 @@
 // DurableCall: tells a writer that its batch is on the disk before RocksDB has made it visible
-// (WriteBatch::CallWhenDurable). RocksDB 7 has no such call. But the leader of a group of writers syncs the log before
+// (WriteBatch::CallWhenDurable). RocksDB has no such call. But the leader of a group of writers syncs the log before
 // it turns to the memtables, and these are ours: when a thread inserts an entry, its own batch is durable. A writer
 // that another one leads hears nothing.
 //

@@ -143,90 +143,41 @@ class StoreListener final : public rocksdb::EventListener {
   const std::shared_ptr<SeekerPool> seekers_;
 };
 
-// RocksDB 7.8 forgets an error that a walk meets as it enters the next table of a level, and goes on as if the level ended
-// there: rows would be missing without a word. It does so where it minds deletions of ranges. So each time a table is
-// entered, another iterator, which does not, takes the same step.
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb::Snapshot* snapshot,
                 IteratorOptions options, std::optional<SuffixBounds> suffixes = std::nullopt)
-      : db_(db),
-        family_(family),
-        options_(std::move(options)),
-        suffixes_(std::move(suffixes)),
-        lower_(options_.lower),
-        upper_(options_.upper) {
-    read_.snapshot = snapshot;
-    read_.total_order_seek = true;
-    read_.fill_cache = !options_.once;
-    if (!options_.lower.empty()) read_.iterate_lower_bound = &lower_;
-    if (!options_.upper.empty()) read_.iterate_upper_bound = &upper_;
-    iterator_ = NewIterator(entered_);
+      : options_(std::move(options)), suffixes_(std::move(suffixes)), lower_(options_.lower), upper_(options_.upper) {
+    rocksdb::ReadOptions read;
+    read.snapshot = snapshot;
+    read.total_order_seek = true;
+    read.fill_cache = !options_.once;
+    read.auto_readahead_size = false;  // the option is meant for iterators that only move forward
+    if (!options_.lower.empty()) read.iterate_lower_bound = &lower_;
+    if (!options_.upper.empty()) read.iterate_upper_bound = &upper_;
+    if (suffixes_) read.table_filter = [this](const auto& table) { return MayConcern(table, *suffixes_); };
+    iterator_.reset(db.NewIterator(read, family));
   }
-  void Seek(std::string_view target) override {
-    forgotten_ = rocksdb::Status();
-    iterator_->Seek(ToSlice(target));
-  }
+  void Seek(std::string_view target) override { iterator_->Seek(ToSlice(target)); }
   void SeekForPrev(std::string_view target) override {
     if (!options_.upper.empty() && target >= options_.upper) return SeekToLast();
-    forgotten_ = rocksdb::Status();
     iterator_->SeekForPrev(ToSlice(target));
   }
-  void SeekToFirst() override {
-    forgotten_ = rocksdb::Status();
-    iterator_->SeekToFirst();
-  }
-  void SeekToLast() override {
-    forgotten_ = rocksdb::Status();
-    iterator_->SeekToLast();
-  }
-  void Next() override { Step(&rocksdb::Iterator::Next); }
-  void Prev() override { Step(&rocksdb::Iterator::Prev); }
-  bool Valid() const override { return forgotten_.ok() && iterator_->Valid(); }
+  void SeekToFirst() override { iterator_->SeekToFirst(); }
+  void SeekToLast() override { iterator_->SeekToLast(); }
+  void Next() override { iterator_->Next(); }
+  void Prev() override { iterator_->Prev(); }
+  bool Valid() const override { return iterator_->Valid(); }
   std::string_view key() const override { return ToView(iterator_->key()); }
   std::string_view value() const override { return ToView(iterator_->value()); }
-  Status status() const override {
-    return FromRocks(forgotten_.ok() ? iterator_->status() : forgotten_, "reading the store");
-  }
+  Status status() const override { return FromRocks(iterator_->status(), "reading the store"); }
 
  private:
-  // `entered` counts the tables that it begins to read.
-  std::unique_ptr<rocksdb::Iterator> NewIterator(uint64_t& entered) {
-    read_.table_filter = [this, &entered](const rocksdb::TableProperties& table) {
-      if (suffixes_ && !MayConcern(table, *suffixes_)) return false;
-      ++entered;
-      return true;
-    };
-    return std::unique_ptr<rocksdb::Iterator>(db_.NewIterator(read_, family_));
-  }
-
-  void Step(void (rocksdb::Iterator::*step)()) {
-    from_.assign(ToView(iterator_->key()));
-    const uint64_t before = entered_;
-    (iterator_.get()->*step)();
-    if (entered_ == before || !iterator_->status().ok()) return;
-    uint64_t entered = 0;
-    read_.ignore_range_deletions = true;
-    const std::unique_ptr<rocksdb::Iterator> other = NewIterator(entered);
-    other->Seek(from_);
-    const uint64_t begun = entered;
-    // What lies between has been deleted, and is not much: it is the end of one table.
-    const auto is_there = [&] { return iterator_->Valid() && other->key() == iterator_->key(); };
-    while (other->Valid() && entered == begun && !is_there()) (other.get()->*step)();
-    forgotten_ = other->status();
-  }
-
-  rocksdb::DB& db_;
-  rocksdb::ColumnFamilyHandle* const family_;
   const IteratorOptions options_;
   const std::optional<SuffixBounds> suffixes_;
   const rocksdb::Slice lower_;  // point into options_; RocksDB keeps pointers to these
   const rocksdb::Slice upper_;
-  rocksdb::ReadOptions read_;
-  uint64_t entered_ = 0;
   std::unique_ptr<rocksdb::Iterator> iterator_;
-  std::string from_;            // where the last step began
-  rocksdb::Status forgotten_;  // by iterator_
 };
 
 class NoEntries final : public Iterator {
@@ -667,7 +618,10 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     if (s.IsInvalidArgument() && options.open_mode == StoreOptions::OpenMode::kMustExist) {
       return NotFoundError(what + ": " + s.ToString());
     }
-    if (s.IsIOError() && s.ToString().find("lock") != std::string::npos) {
+    // The rest of the message has the store's path, which may contain any word.
+    const std::string_view message = s.getState() != nullptr ? s.getState() : "";
+    if (s.IsIOError() && (message.starts_with("While lock file") || message.starts_with("lock hold by") ||
+                          message.ends_with("lock is already held."))) {
       return FailedPreconditionError(what + ": in use by another process: " + s.ToString());
     }
     return FromRocks(s, what);

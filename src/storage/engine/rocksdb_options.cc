@@ -124,7 +124,7 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
   table.pin_top_level_index_and_filter = true;
-  table.format_version = 5;
+  table.format_version = 5;  // the only one that bulk/ and earlier releases read
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   if (cf == ColumnFamily::kMvcc || cf == ColumnFamily::kLock) {
     family.prefix_extractor = MakeKeyPrefixTransform();

@@ -1,4 +1,4 @@
-// The settings of RocksDB 7.8.3 that correctness depends on (correctness.md 7b) and those that bound memory.
+// The settings of RocksDB that correctness depends on (correctness.md 7b) and those that bound memory.
 // One place sets them, a unit test reads them back from an open store.
 #pragma once
 

@@ -83,6 +83,7 @@ class FaultyDirectLogFile final : public rocksdb::FSWritableFile {
     return pages_->Close(options, debug);
   }
   bool use_direct_io() const override { return true; }
+  uint64_t GetFileSize(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override { return 0; }
 
  private:
   static constexpr size_t kPageBytes = 4096;

@@ -114,8 +114,10 @@ TableFileWriter::TableFileWriter(std::unique_ptr<rocksdb::FSWritableFile> file,
                                  const rocksdb::ColumnFamilyOptions& family, Options options)
     : file_(std::move(file)), prefixes_(family.prefix_extractor), options_(std::move(options)) {
   ORRERY_ASSERT(prefixes_ != nullptr, "only versions and locks are ingested");
+  rocksdb::TablePropertiesCollectorFactory::Context context;
+  context.column_family_id = options_.family_id;
   for (const auto& factory : family.table_properties_collector_factories)
-    collectors_.emplace_back(factory->CreateTablePropertiesCollector({.column_family_id = options_.family_id}));
+    collectors_.emplace_back(factory->CreateTablePropertiesCollector(context));
 }
 
 void TableFileWriter::Add(std::string_view key, std::string_view value) {

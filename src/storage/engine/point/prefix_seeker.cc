@@ -10,6 +10,7 @@ PrefixSeeker::PrefixSeeker(rocksdb::DB& db, ColumnFamily cf, rocksdb::ColumnFami
   rocksdb::ReadOptions read;
   read.fill_cache = fills_cache;
   read.snapshot = snapshot;
+  read.auto_readahead_size = false;  // a seek reads one entry
   read.prefix_same_as_start = has_filter_;
   read.total_order_seek = !has_filter_;
   // RocksDB compares prefixes only once it has found a live entry. Without a bound, a seek that finds none would pass

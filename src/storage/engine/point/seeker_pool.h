@@ -7,7 +7,7 @@
 
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/engine/write_batch.h"
-#include "rocksdb/cache.h"
+#include "rocksdb/advanced_cache.h"
 #include "storage/engine/point/prefix_seeker.h"
 
 namespace orrery::storage {
