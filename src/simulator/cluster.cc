@@ -144,7 +144,7 @@ void SimCluster::Bootstrap(Node& node, NodeId id, storage::Engine& engine) {
 void SimCluster::Main(const Context& context, NodeId id) {
   Node& node = nodes_[id];
   node.stopped_itself = false;
-  storage::MemEngine engine(node.image);
+  SimStore engine(node.image, sim_);
   SimEngine cached(engine, options_.version_cache_bytes, options_.version_cache_bytes / 4);
   Bootstrap(node, id, engine);
   const auto identity = storage::ReadStoreIdentity(engine);

@@ -62,6 +62,14 @@ class WalkOverFiles final : public storage::Iterator {
 
 }  // namespace
 
+Status SimStore::Write(const storage::WriteBatch& batch, storage::SyncMode sync) {
+  constexpr Duration kPreemptionMax = 6ms;
+  RETURN_IF_ERROR(MemEngine::Write(batch, sync));
+  if (sim_.probes().Buggify("engine: a task is preempted inside a write", 900))
+    sim_.Preempt(Duration(sim_.random().Below(kPreemptionMax.count())));
+  return OkStatus();
+}
+
 std::unique_ptr<storage::Iterator> SimEngine::NewIteratorOver(storage::IteratorOptions options,
                                                               const storage::SuffixBounds& suffixes) const {
   return std::make_unique<WalkOverFiles>(NewIterator(storage::ColumnFamily::kMvcc, std::move(options)), suffixes);

@@ -21,6 +21,8 @@ FaultPlan PlanFaults(uint64_t seed) {
   plan.clock_leaps = Rng(seed, "clock leaps").Percent(8);
   plan.merges = plan.splits && Rng(seed, "merges").Percent(50);
   plan.moves = Rng(seed, "moves").Percent(10);
+  plan.late_calls = Rng(seed, "late calls").Percent(35);
+  plan.starvation = Rng(seed, "starvation").Percent(15);
   return plan;
 }
 
@@ -43,6 +45,7 @@ struct FaultName {
 constexpr std::string_view kLyingDisk = "lying-disk";
 constexpr std::string_view kOldCopy = "old-copy";
 constexpr std::string_view kOtherNode = "other-node";
+constexpr std::string_view kOneLink = "link";
 constexpr std::string_view kTwin = "twin";
 constexpr std::string_view kBadBlocks = "bad-blocks";
 constexpr FaultName kFaultNames[] = {
@@ -52,6 +55,9 @@ constexpr FaultName kFaultNames[] = {
     {"one-way", &FaultPlan::one_way},
     {"weather", &FaultPlan::weather},
     {"slow-link", &FaultPlan::slow_links},
+    {"late", &FaultPlan::late_calls},
+    {kOneLink, &FaultPlan::one_link},
+    {"starve", &FaultPlan::starvation},
     {"clock", &FaultPlan::clocks},
     {"clock-broken", &FaultPlan::clocks_broken},
     {"clock-leap", &FaultPlan::clock_leaps},
@@ -91,8 +97,8 @@ std::optional<FaultPlan> ParseFaults(std::string_view text) {
   if (text == "none") return plan;
   if (text == "all") {
     for (const auto& [name, member] : kFaultNames) {
-      plan.*member =
-          name != kLyingDisk && name != kOldCopy && name != kTwin && name != kBadBlocks && name != kOtherNode;
+      plan.*member = name != kLyingDisk && name != kOldCopy && name != kTwin && name != kBadBlocks &&
+                     name != kOtherNode && name != kOneLink;
     }
     return plan;
   }
@@ -133,6 +139,8 @@ class Nemesis {
     add(wires && plan.slow_links, &Nemesis::SlowLink);
     add(plan.clocks || plan.clocks_broken, &Nemesis::Clock);
     add(plan.clock_leaps, &Nemesis::LeapOfClocks);
+    add(wires && plan.one_link, &Nemesis::CutOneLink);
+    add(plan.starvation, &Nemesis::Starve);
     add(plan.stops, &Nemesis::Stop);
     add(plan.pauses, &Nemesis::Pause);
     add(plan.bad_blocks, &Nemesis::DamageBlock);
@@ -140,7 +148,12 @@ class Nemesis {
   }
 
   Status Run(MonoTime end) {
-    if (plan_.weather) SetWeather();
+    SimLinkOptions link = plan_.weather ? ChooseWeather() : SimLinkOptions();
+    if (plan_.late_calls) {
+      link.late = uint32_t(5 + rng_.Below(rng_.Percent(30) ? 200 : 50));
+      cluster_.report().Count("networks with late calls");
+    }
+    sim_.SetDefaultLink(link);
     if (plan_.old_copy) ComeBackOld();
     if (plan_.twin) RunTwice();
     while (sim_.now() < end) {
@@ -342,6 +355,22 @@ class Nemesis {
     for (const NodeId node : cluster_.nodes()) Bring(node);
   }
 
+  void CutOneLink() {
+    if (Alone()) return;
+    cluster_.report().Count("single links cut");
+    const NodeId victim = Victim();
+    rng_.Percent(70) ? sim_.Partition(victim, Other(victim)) : sim_.CutLink(victim, Other(victim));
+    MendAfter(rng_.Between(2s, 16s));
+    (void)Sleep(2s).ok();  // until the link is in use again
+  }
+  void Starve() {
+    const NodeId victim = Victim();
+    if (!cluster_.IsUp(victim)) return;
+    cluster_.report().Count("starved nodes");
+    const Duration duration = rng_.Between(200ms, 3s);
+    sim_.StarveNode(victim, duration, rng_.Between(1ms, rng_.Percent(70) ? 10ms : 60ms));
+    if (rng_.Percent(50)) (void)Sleep(duration).ok();
+  }
   void OneWay() {
     if (Alone()) return;
     cluster_.report().Count("one-way cuts");
@@ -397,14 +426,14 @@ class Nemesis {
     (void)Sleep(duration).ok();
     sim_.HealAll();
   }
-  void SetWeather() {
+  SimLinkOptions ChooseWeather() {
     SimLinkOptions link;
     if (rng_.Percent(70)) link.loss = uint32_t(10 + rng_.Below(rng_.Percent(30) ? 290 : 90));
     if (rng_.Percent(60)) link.duplication = uint32_t(10 + rng_.Below(190));
     if (rng_.Percent(70)) link.reorder = uint32_t(10 + rng_.Below(290));
     if (rng_.Percent(40)) link.delay_max = rng_.Between(2ms, 60ms);
     if (link.loss + link.duplication + link.reorder > 0) cluster_.report().Count("unreliable networks");
-    sim_.SetDefaultLink(link);
+    return link;
   }
 
   const Context& context_;

@@ -22,6 +22,9 @@ struct FaultPlan {
   bool one_way = false;     // cuts in one direction
   bool weather = false;     // loss, duplication, reordering, delay everywhere
   bool slow_links = false;
+  bool late_calls = false;     // SimLinkOptions::late
+  bool one_link = false;       // a single link is cut for a long time; chosen only by name
+  bool starvation = false;     // one node at a time has too few CPUs
   bool clocks = false;         // jumps and drift within the bound
   bool clocks_broken = false;  // beyond the bound: isolation must hold, real time need not (I13)
   bool clock_leaps = false;    // all clocks are far ahead for a while, and then right again

@@ -239,7 +239,9 @@ void Loop::Yield() {
 }
 
 void Loop::MaybePreempt() {
-  if (current_ && random_.Chance(options_.preemption_permille)) Yield();
+  if (!current_ || !random_.Chance(options_.preemption_permille)) return;
+  if (current_->owner != starvation_.owner || now_ >= starvation_.until) return Yield();
+  Pause(Duration(random_.Below(uint64_t(starvation_.delay_max.count()))), "a CPU");
 }
 
 void Loop::Pause(Duration duration, std::string_view reason) {

@@ -105,6 +105,13 @@ class Loop {
   // all others: a process that is stopped. Not of the current task. Thaw ends it early.
   void Freeze(uint64_t owner, MonoTime until);
   void Thaw(uint64_t owner);
+  struct Starvation {
+    uint64_t owner = 0;
+    MonoTime until;
+    Duration delay_max{0};
+  };
+  // Preemptions of the owner's tasks take time. One owner at a time is starved.
+  void Starve(const Starvation& starvation) { starvation_ = starvation; }
   // Waits a virtual while, whatever happens.
   void Pause(Duration duration, std::string_view reason);
 
@@ -148,6 +155,7 @@ class Loop {
   uint64_t step_count_ = 0;
   std::vector<std::string> trace_;
   Status failure_;
+  Starvation starvation_;
   SimTask* current_ = nullptr;
   uint64_t last_task_id_ = 0;
   uint64_t last_timer_ = 0;

@@ -124,6 +124,13 @@ void Simulator::PauseNode(NodeId node, Duration duration) {
   impl_->world.loop.Freeze(impl_->Node(node).running->id(), now() + duration);
 }
 
+void Simulator::StarveNode(NodeId node, Duration duration, Duration delay_max) {
+  ORRERY_ASSERT(IsRunning(node), "StarveNode: the node is running");
+  impl_->world.loop.Starve({impl_->Node(node).running->id(), now() + duration, delay_max});
+}
+
+void Simulator::Preempt(Duration duration) { impl_->world.loop.Pause(duration, "a CPU"); }
+
 bool Simulator::IsRunning(NodeId node) const {
   const auto it = impl_->world.nodes.find(node);
   return it != impl_->world.nodes.end() && it->second.running;

@@ -209,7 +209,10 @@ StatusOr<std::string> Exchange::Call(const Context& context, Incarnation& from, 
   call->caller = &from;
   calls_.emplace(call->id, call);
   loop.Trace("call", call->id, uint64_t(method));
-  loop.At(loop.now() + world_.weather.Delay(from.node(), NodeAt(address)),
+  Duration delay = world_.weather.Delay(from.node(), NodeAt(address));
+  const uint32_t late = world_.weather.Link(from.node(), NodeAt(address)).late;
+  if (late > 0 && !from.fenced() && loop.random().Chance(late)) delay += MakeLate(call);
+  loop.At(loop.now() + delay,
           [this, call, expected, address, bytes = std::move(bytes)] { Arrive(call, expected, address, bytes); });
   const std::string reason =
       "the answer of " + address + " to call " + std::to_string(call->id) + " of method " + std::to_string(int(method));
@@ -226,9 +229,20 @@ StatusOr<std::string> Exchange::Call(const Context& context, Incarnation& from, 
   return std::move(call->response);
 }
 
+// Acts as a proxy between the nodes that holds the request, closes the caller's connection, or both. Returns the delay.
+Duration Exchange::MakeLate(const std::shared_ptr<SimCall>& call) {
+  SeededRandom& random = world_.loop.random();
+  call->is_late = true;
+  if (random.Chance(250)) return world_.weather.Between(0ms, 800ms);
+  const Duration broken_after = world_.weather.Between(0ms, random.Chance(500) ? 1ms : 200ms);
+  FinishLater(call, broken_after, AmbiguousError("connection lost before the answer"));
+  if (random.Chance(250)) return 0ms;
+  return world_.weather.Between(0ms, random.Chance(500) ? 100ms : 3s);
+}
+
 void Exchange::Arrive(const std::shared_ptr<SimCall>& call, NodeId expected, const std::string& address,
                       const std::string& bytes) {
-  if (call->ended || call->caller->fenced()) return;
+  if (!call->is_late && (call->ended || call->caller->fenced())) return;
   const Place& place = places_[address];
   const NodeId sender = call->caller->node();
   if (place.node && world_.weather.Cut(sender, place.node)) {
@@ -278,7 +292,7 @@ void Exchange::FinishLater(const std::shared_ptr<SimCall>& call, Duration delay,
 }
 
 void Exchange::CancelHandler(const std::shared_ptr<SimCall>& call) {
-  if (!call->callee || !call->handler_scope || call->callee->fenced()) return;
+  if (call->is_late || !call->callee || !call->handler_scope || call->callee->fenced()) return;
   if (world_.weather.Cut(call->caller->node(), call->callee->node())) return;
   // On a task of the callee: what listens to the cancellation may take mutexes.
   call->callee->SpawnRaw("cancel call " + std::to_string(call->id), 0, [call] { call->handler_scope->Cancel(); }, [] {});

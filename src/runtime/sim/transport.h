@@ -1,6 +1,7 @@
 // The simulated transport: every message becomes bytes, takes its time, and may be lost, doubled or overtaken,
 // as the weather between the two nodes has it. Calls are delivered at most once, like on a stream; when their
-// wire breaks, they end as Unavailable or Ambiguous, with the meaning the contract gives these.
+// wire breaks, they end as Unavailable or Ambiguous, with the meaning the contract gives these. A late call
+// arrives even after its caller has given up, repeated it or crashed, and its handler is not cancelled.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +28,7 @@ struct SimCall {
   Incarnation* callee = nullptr;  // once delivered
   WaitQueue answered;
   bool ended = false;
+  bool is_late = false;
   Status status;
   std::string response;
   std::shared_ptr<CancelScope> handler_scope;
@@ -97,6 +99,7 @@ class Exchange {
     NodeId node;             // whose wire leads there
     Incarnation* listening;  // null: nobody now
   };
+  Duration MakeLate(const std::shared_ptr<SimCall>& call);
   void Arrive(const std::shared_ptr<SimCall>& call, NodeId expected, const std::string& address,
               const std::string& bytes);
   void Finish(const std::shared_ptr<SimCall>& call, Status status, std::string response);

@@ -34,6 +34,7 @@ struct SimLinkOptions {
   uint32_t loss = 0;         // one-way messages that vanish
   uint32_t duplication = 0;  // one-way messages that arrive twice
   uint32_t reorder = 0;      // one-way messages that are held back up to 20 times delay_max
+  uint32_t late = 0;         // calls that are delayed by seconds, or break before their request or response arrives
   bool cut = false;          // nothing passes; streams and calls stall, then break
 };
 
@@ -99,6 +100,11 @@ class Simulator {
   // Its tasks stand still for a while, as those of a process that is stopped: clocks go on, messages pile up. A crash
   // or a stop ends it. Precondition: the node is running.
   void PauseNode(NodeId node, Duration duration);
+  // For a while, its tasks wait up to `delay_max` whenever they are preempted, as on a machine with too few CPUs.
+  // Precondition: the node is running.
+  void StarveNode(NodeId node, Duration duration, Duration delay_max);
+  // Suspends the calling task of any node, even if it holds mutexes, as an operating system can.
+  void Preempt(Duration duration);
   bool IsRunning(NodeId node) const;
   // The incarnation's runtime. Precondition: it runs.
   Runtime& NodeRuntime(NodeId node);

@@ -34,7 +34,7 @@ struct CrashPolicy {
   uint64_t seed = 0;
 };
 
-class MemEngine final : public Engine {
+class MemEngine : public Engine {
  public:
   MemEngine();
   // Opens what a crash left.
