@@ -90,6 +90,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kScriptInSteps, "script-in-steps"},
     {PlantedBug::kRepeatsPops, "repeats-pops"},
     {PlantedBug::kSqlLeavesKeys, "sql-leaves-keys"},
+    {PlantedBug::kReadsPassResolution, "reads-pass-resolution"},
 };
 
 }  // namespace

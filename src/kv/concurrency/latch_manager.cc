@@ -20,6 +20,7 @@ bool LatchesConflict(const LatchSpan& a, const LatchSpan& b) {
   if (a.access == Access::kWrite && b.access == Access::kWrite) return true;
   const LatchSpan& read = a.access == Access::kRead ? a : b;
   const LatchSpan& write = a.access == Access::kRead ? b : a;
+  if (write.use == WriteUse::kResolve) return true;
   // A write above the read cannot change what it sees.
   return read.ts.IsZero() || write.ts.IsZero() || write.ts <= read.ts;
 }

@@ -24,8 +24,9 @@ enum class KeyLatches : uint8_t { kEach, kOne };
 class SpecBuilder {
  public:
   SpecBuilder(AdmissionSpec& spec, RequestStorage& storage, const BatchRequest& batch, Timestamp ts,
-              const RangeDescriptor& descriptor, EndTxnLatches end_latches, Timestamp writes_from)
+              const RangeDescriptor& descriptor, EndTxnLatches end_latches, Timestamp writes_from, PlantedBug planted)
       : spec_(spec), storage_(storage), header_(batch.header), descriptor_(descriptor), end_latches_(end_latches),
+        resolution_(planted == PlantedBug::kReadsPassResolution ? WriteUse::kAny : WriteUse::kResolve),
         key_latches_(batch.requests.size() >= kKeysOfOneLatchMin ? KeyLatches::kOne : KeyLatches::kEach) {
     if (key_latches_ == KeyLatches::kEach) spec_.latches.reserve(batch.requests.size() + 1);
     spec_.locks.reserve(batch.requests.size());
@@ -79,7 +80,7 @@ class SpecBuilder {
     AddResolved(r.locks, r.txn.min_ts);
   }
   void Add(const QueryIntentRequest& r) { Latch(storage_.Keep(r.key), Access::kRead, read_ts_); }
-  void Add(const ResolveIntentRequest& r) { Latch(storage_.Keep(r.span), Access::kWrite, r.txn.min_ts); }
+  void Add(const ResolveIntentRequest& r) { Latch(storage_.Keep(r.span), Access::kWrite, r.txn.min_ts, resolution_); }
   void Add(const RefreshRequest& r) { Latch(storage_.Keep(r.span), Access::kRead, read_ts_); }
   void Add(const GcRequest& r) {
     for (const auto& key : r.keys) Latch(storage_.Keep(key.key), Access::kWrite, {});
@@ -124,10 +125,11 @@ class SpecBuilder {
     if (isolated == Isolated::kByOthers && (spec_.latches.size() > 1 || !written_.empty())) return;
     Latch(storage_.Keep(txn.anchor_key), Access::kRead, kIsolatedFromSplitsOnly);
   }
-  // Intents stand at or above the beginning of their transaction: readers below are not disturbed.
+  // `min_ts` only holds the closed timestamp back. It is no lower bound of the intents.
   void AddResolved(const std::vector<Span>& spans, Timestamp min_ts) {
     for (const Span& span : spans) {
-      if (const auto here = eval::Clip(span, descriptor_)) Latch(storage_.Keep(*here), Access::kWrite, min_ts);
+      if (const auto here = eval::Clip(span, descriptor_))
+        Latch(storage_.Keep(*here), Access::kWrite, min_ts, resolution_);
     }
   }
   SpanRef WholeRange() {
@@ -140,6 +142,7 @@ class SpecBuilder {
   const BatchHeader& header_;
   const RangeDescriptor& descriptor_;
   const EndTxnLatches end_latches_;
+  const WriteUse resolution_;
   const KeyLatches key_latches_;
   struct Written {
     std::string_view index;
@@ -155,9 +158,10 @@ class SpecBuilder {
 };
 
 AdmissionSpec SpecOf(RequestStorage& storage, const BatchRequest& batch, Timestamp ts,
-                     const RangeDescriptor& descriptor, EndTxnLatches end_latches, Timestamp writes_from) {
+                     const RangeDescriptor& descriptor, EndTxnLatches end_latches, Timestamp writes_from,
+                     PlantedBug planted) {
   AdmissionSpec spec;
-  SpecBuilder builder(spec, storage, batch, ts, descriptor, end_latches, writes_from);
+  SpecBuilder builder(spec, storage, batch, ts, descriptor, end_latches, writes_from, planted);
   for (const auto& request : batch.requests) {
     std::visit([&](const auto& r) { builder.Add(r); }, request);
   }
@@ -192,15 +196,15 @@ std::string_view RequestStorage::Copy(std::string_view bytes, std::string_view m
 }
 
 PendingRequest::PendingRequest(const BatchRequest& batch, Timestamp ts, const RangeDescriptor& descriptor,
-                               EndTxnLatches end_latches, Timestamp writes_from)
-    : RequestStorage(batch), Admission(SpecOf(*this, batch, ts, descriptor, end_latches, writes_from)),
+                               EndTxnLatches end_latches, Timestamp writes_from, PlantedBug planted)
+    : RequestStorage(batch), Admission(SpecOf(*this, batch, ts, descriptor, end_latches, writes_from, planted)),
       lock_timeout(int64_t(std::min<uint64_t>(batch.header.lock_timeout_ns, INT64_MAX))),
       to_look_at(WantsSeenRow(batch) ? &batch : nullptr) {}
 
 std::shared_ptr<PendingRequest> NewPendingRequest(const BatchRequest& batch, Timestamp ts,
                                                   const RangeDescriptor& descriptor, EndTxnLatches end_latches,
-                                                  Timestamp writes_from) {
-  return std::make_shared<PendingRequest>(batch, ts, descriptor, end_latches, writes_from);
+                                                  Timestamp writes_from, PlantedBug planted) {
+  return std::make_shared<PendingRequest>(batch, ts, descriptor, end_latches, writes_from, planted);
 }
 
 }  // namespace orrery::kv

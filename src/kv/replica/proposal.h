@@ -50,7 +50,7 @@ class PendingRequest final : public RequestStorage, public Admission, public std
  public:
   // As NewPendingRequest, which makes them: others hold it by shared pointers.
   PendingRequest(const BatchRequest& batch, Timestamp ts, const RangeDescriptor& descriptor, EndTxnLatches end_latches,
-                 Timestamp writes_from);
+                 Timestamp writes_from, PlantedBug planted);
   ~PendingRequest() = default;
 
   bool woken = false;
@@ -99,7 +99,7 @@ class ToWake {
 std::shared_ptr<PendingRequest> NewPendingRequest(const BatchRequest& batch, Timestamp ts,
                                                   const RangeDescriptor& descriptor,
                                                   EndTxnLatches end_latches = EndTxnLatches::kOwn,
-                                                  Timestamp writes_from = {});
+                                                  Timestamp writes_from = {}, PlantedBug planted = PlantedBug::kNone);
 
 // Wakes the proposer when the outcome is known. Thread-safe.
 class Waiter {

@@ -397,7 +397,8 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
   const auto before = descriptor();
   if (!before) return ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt});
   const Timestamp writes_from = CommitsLater(batch, attempt) ? host_.clock().Now() : Timestamp();
-  attempt.request = NewPendingRequest(batch, attempt.base_ts, *before, attempt.end_latches, writes_from);
+  attempt.request =
+      NewPendingRequest(batch, attempt.base_ts, *before, attempt.end_latches, writes_from, host_.limits().planted);
   attempt.request->seen_pending = attempt.seen_pending;
   attempt.request->waits_for_latches_only = attempt.part != nullptr;
   Status status = Admit(context, *attempt.request, nullptr);

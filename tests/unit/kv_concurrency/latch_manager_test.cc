@@ -28,6 +28,7 @@ bool NaiveConflict(const LatchSpan& a, const LatchSpan& b) {
   const bool overlap = std::string(a.span.start) < end(b.span) && std::string(b.span.start) < end(a.span);
   if (!overlap || (a.access == Access::kRead && b.access == Access::kRead)) return false;
   if (a.access == b.access || a.ts.IsZero() || b.ts.IsZero()) return true;
+  if (a.use == WriteUse::kResolve || b.use == WriteUse::kResolve) return true;
   const Timestamp read = a.access == Access::kRead ? a.ts : b.ts;
   const Timestamp write = a.access == Access::kRead ? b.ts : a.ts;
   return write <= read;
@@ -93,6 +94,7 @@ TEST(LatchPropertyTest, AgreesWithNaive) {
           }
           latch.access = random() % 2 ? Access::kWrite : Access::kRead;
           latch.ts = {int64_t(random() % 4), 0};
+          if (latch.access == Access::kWrite && random() % 4 == 0) latch.use = WriteUse::kResolve;
           spec.latches.push_back(latch);
         }
         l.request = std::make_unique<TestRequest>(spec);

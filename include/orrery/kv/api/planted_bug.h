@@ -114,6 +114,8 @@ enum class PlantedBug : uint8_t {
   // Reports.
   kStaleColumnFile,  // a scan uses a column file without the changes since its timestamp
   kBucketReadTwice,  // a shuffle counts the rows of a repeated span twice
+  // Late, slow and repeated requests.
+  kReadsPassResolution,  // T45: a read below a transaction's first lock does not wait for its resolution
 };
 
 struct PlantedBugName {

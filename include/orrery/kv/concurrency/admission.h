@@ -41,6 +41,8 @@ enum class Access : uint8_t { kRead, kWrite };
 enum class WriteUse : uint8_t {
   kAny,
   kLock,  // the keys are locked, and keep what they have
+  // Intents are moved or removed. They may stand at any timestamp, so this conflicts with every read (T45).
+  kResolve,
 };
 
 // What a request isolates while it is evaluated (and, for writes, until its command is applied).
