@@ -5,6 +5,7 @@
 #include "kv/replica/active_request.h"
 #include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
+#include "kv/replica/eval/batch_traits.h"
 #include "kv/replica/eval/written_keys.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
@@ -26,17 +27,6 @@ constexpr int kAttemptsMax = 1000;
 // How long a push waits here before its sender hears how things stand.
 constexpr Duration kPushWaitMax = 500ms;
 
-bool HasWrites(const BatchRequest& batch) { return std::any_of(batch.requests.begin(), batch.requests.end(), IsWrite); }
-
-// Who asks about staged writes reads at their timestamp, or later.
-Timestamp LatestStaging(const BatchRequest& batch) {
-  Timestamp latest;
-  for (const Request& request : batch.requests) {
-    if (const auto* query = std::get_if<QueryIntentRequest>(&request)) latest.Forward(query->txn.write_ts);
-  }
-  return latest;
-}
-
 // In the timestamp cache: up to where the transaction's staging has been given up on this range. What it still has on
 // the way, locks too, comes above that (T14). Below all keys of users.
 std::string StagingMark(std::string_view txn_id) { return std::string("\x01").append(txn_id); }
@@ -49,20 +39,6 @@ void MaybeLosePatience(const runtime::Context& context, eval::Evaluation& e) {
   if (probes.Buggify("replica: a push recovers a living transaction", 250)) e.left_staged = pushee;
 }
 
-// Whether the batch may read at a later timestamp than it says without being sent again: it has read nothing so
-// far, all it reads it locks, and its latches keep everybody else out whatever the timestamp. A SERIALIZABLE
-// commit proves what was read at the timestamp it says.
-bool MayReadLater(const BatchRequest& batch) {
-  if (!batch.header.txn || !batch.header.can_forward_read) return false;
-  const bool serializable = batch.header.txn->meta.isolation == eval::kSerializableLevel;
-  return std::all_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
-    if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock != LockStrength::kNone;
-    if (const auto* scan = std::get_if<ScanRequest>(&request)) return scan->lock != LockStrength::kNone;
-    if (const auto* end = std::get_if<EndTxnRequest>(&request)) return !serializable && !end->split;
-    return WrittenKey(request).has_value();
-  });
-}
-
 // A statement's first scan that has stood behind commits: others were made durable with these, and it would meet their
 // versions as too new, look below them in the store, and give out rows that have changed (T24).
 bool WantsToReadLater(const BatchRequest& batch, const PendingRequest& request) {
@@ -71,13 +47,6 @@ bool WantsToReadLater(const BatchRequest& batch, const PendingRequest& request) 
            const auto* scan = std::get_if<ScanRequest>(&one);
            return scan && scan->lock == LockStrength::kNone;
          });
-}
-
-// The end of a transaction reads no versions, however long ago it has begun.
-bool ReadsVersions(const BatchRequest& batch) {
-  return !std::all_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
-    return std::holds_alternative<EndTxnRequest>(request) || std::holds_alternative<HeartbeatTxnRequest>(request);
-  });
 }
 
 // Storage's typed errors become kv's.
@@ -308,12 +277,7 @@ Status Replica::CheckMayLock(const BatchRequest& batch) const {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
   if (txn.min_ts.wall_ns > own_lease_.start_ns()) return OkStatus();  // nearly always
-  const bool locks = std::any_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
-    const auto* get = std::get_if<GetRequest>(&request);
-    const auto* scan = std::get_if<ScanRequest>(&request);
-    return (get && get->lock != LockStrength::kNone) || (scan && scan->lock != LockStrength::kNone) || WrittenKey(request);
-  });
-  if (!locks) return OkStatus();
+  if (!TakesLocks(batch)) return OkStatus();
   {
     MutexLock lock(mutex_);
     if (!descriptor_ || !descriptor_->ContainsKey(txn.anchor_key)) return OkStatus();
