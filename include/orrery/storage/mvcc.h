@@ -129,6 +129,9 @@ struct MvccWriteOptions {
   bool records_departures = false;
   std::span<const Departure> departures = {};
   bool abbreviates_locks = false;  // whether a write of many keys may use WriteBatch::PutSimilarLock
+  // Whether a write over the transaction's own intent moves the earlier values up to its timestamp. If the write is
+  // then rolled back without a response, they would commit below reads that have passed the intent meanwhile (T47).
+  bool moves_own_intent = true;
 };
 
 struct MvccWriteResult {

@@ -91,6 +91,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kRepeatsPops, "repeats-pops"},
     {PlantedBug::kSqlLeavesKeys, "sql-leaves-keys"},
     {PlantedBug::kReadsPassResolution, "reads-pass-resolution"},
+    {PlantedBug::kCommitsLateWrites, "commits-late-writes"},
 };
 
 }  // namespace

@@ -31,6 +31,17 @@ TxnRecord Imagined(const TxnMeta& txn, const RecordMark& mark) {
   return record;
 }
 
+// T47. A committed record is erased only when all its intents are resolved. Any intent that is found afterwards was
+// written by a late request, so no sequence number counts.
+TxnRecord Erased(const TxnMeta& txn, const RecordMark& mark) {
+  TxnRecord record = Imagined(txn, mark);
+  record.status = mark.outcome;
+  if (mark.outcome != TxnStatus::kCommitted) return record;
+  record.meta.write_ts = mark.commit_ts;
+  record.ignored = {{0, UINT32_MAX}};
+  return record;
+}
+
 // Why a transaction without a record cannot go on; nothing if it can.
 std::optional<KvError> WhyNoRecord(const TxnMeta& txn, const RecordMark& mark) {
   if (mark.outcome == TxnStatus::kAborted) return Retry(RetryReason::kAbortedByPusher, txn, txn.write_ts);
@@ -178,9 +189,7 @@ RecoverResult RecoverTxn(const std::optional<TxnRecord>& record, const RecordMar
                          const RecoverTxnRequest& request, LocksLeft locks_left) {
   RecoverResult result;
   if (!record) {  // it was final when it was erased
-    result.txn = Imagined(request.txn, mark);
-    result.txn.status = mark.outcome;
-    if (mark.outcome == TxnStatus::kCommitted) result.txn.meta.write_ts = mark.commit_ts;
+    result.txn = Erased(request.txn, mark);
     return result;
   }
   result.txn = *record;
@@ -209,9 +218,7 @@ HeartbeatResult HeartbeatTxn(const std::optional<TxnRecord>& record, const Recor
                              const Transaction& txn, Timestamp now) {
   HeartbeatResult result;
   if (!record && mark.outcome == TxnStatus::kCommitted) {
-    result.record = Imagined(txn.meta, mark);
-    result.record.status = TxnStatus::kCommitted;
-    result.record.meta.write_ts = mark.commit_ts;
+    result.record = Erased(txn.meta, mark);
     return result;
   }
   if (!record) {
@@ -258,8 +265,7 @@ PushResult PushTxn(const std::optional<TxnRecord>& record, const RecordMark& mar
   result.pushee = record ? *record : Imagined(request.pushee, mark);
   if (!record) {
     if (IsFinal(mark.outcome)) {
-      result.pushee.status = mark.outcome;
-      if (mark.outcome == TxnStatus::kCommitted) result.pushee.meta.write_ts = mark.commit_ts;
+      result.pushee = Erased(request.pushee, mark);
       return result;
     }
     // A committed record is erased only once its last lock is gone, and its transaction itself asks by

@@ -115,10 +115,7 @@ class Resolver {
   Status Commit(const HeldLock& lock) {
     const TxnMeta& held = lock.record->txn;
     const bool current_counts = !IsIgnored(held.sequence, update_.ignored);
-    if (current_counts && held.write_ts > update_.ts) {
-      return InternalError("T17: intent on " + Printable(lock.user_key) + " at " + held.write_ts.ToString() +
-                           " is above its commit timestamp " + update_.ts.ToString());
-    }
+    if (current_counts && held.write_ts > update_.ts) return RemoveLateCopy(lock);
     if (current_counts && held.write_ts == update_.ts) {
       RemoveLock(lock);  // the common case: the provisional version becomes the committed one as it is
       return OkStatus();
@@ -142,6 +139,20 @@ class Resolver {
     ReplaceProvisional(lock, version);
     RemoveLock(lock);
     return OkStatus();
+  }
+
+  // T47. A copy of a write that arrives after the resolution stands above the committed version. If the key has only
+  // older versions, the intent is no copy, and removing it would lose a committed write.
+  Status RemoveLateCopy(const HeldLock& lock) {
+    const Timestamp written = lock.record->txn.write_ts;
+    const std::string target = VersionKey(lock.user_key, written.Prev());
+    std::string key;
+    std::string bytes;
+    ASSIGN_OR_RETURN(const bool found, versions_->SeekInPrefix(ColumnFamily::kMvcc, target,
+                                                               target.size() - kVersionSuffixBytes, key, bytes));
+    if (!found || key <= VersionKey(lock.user_key, update_.ts)) return Remove(lock);
+    return InternalError("T17: intent on " + Printable(lock.user_key) + " at " + written.ToString() +
+                         " is above its commit timestamp " + update_.ts.ToString());
   }
 
   Status Push(const HeldLock& lock) {

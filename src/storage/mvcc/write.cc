@@ -132,7 +132,8 @@ class KeyWriter {
     std::vector<SequencedValue> history;
     if (held.epoch == txn.epoch) history = NextHistory();
     if (options_.records_departures && !history.empty()) RETURN_IF_ERROR(InheritDepartures(history.back(), value));
-    const Timestamp ts = std::max(txn.write_ts, held.write_ts);
+    const bool moves = options_.moves_own_intent || history.empty();
+    const Timestamp ts = moves ? std::max(txn.write_ts, held.write_ts) : held.write_ts;
     if (ts != held.write_ts) batch_.Delete(ColumnFamily::kMvcc, newest_key_);
     stats_.RemoveVersion(VersionBytes(newest_bytes_.size()));
     stats_.RemoveLock(LockStrength::kIntent, intent_bytes_);

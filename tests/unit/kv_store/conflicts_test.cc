@@ -222,6 +222,8 @@ TEST(Conflicts, SkipLockedAsksWhoIsAtWork) {
   const Status status = cluster.Run([&](const Context& context) -> Status {
     const std::vector<std::string> keys = {"\x10k1", "\x10k2", "\x10k3", "\x10k4"};
     for (const std::string& key : keys) RETURN_IF_ERROR(cluster.Put(context, key, "old"));
+    CLUSTER_CHECK(!cluster.Send(context, {{}, {AdminSplitRequest{"\x11"}}}).error);
+    RETURN_IF_ERROR(cluster.Put(context, "\x10z", "0"));
     const auto locked = [&](const std::string& key, LockDurability durability) {
       const GetRequest lock{key, LockStrength::kExclusive, durability};
       return cluster.Send(context, InTxn(cluster.NewTxn(key, 0), {lock}));
@@ -232,7 +234,9 @@ TEST(Conflicts, SkipLockedAsksWhoIsAtWork) {
     auto done = cluster.Send(context, InTxn(cluster.NewTxn("\x10z", 0), puts));
     CLUSTER_CHECK(!in_memory.error && !on_disk.error && !done.error);
     done.txn->meta.sequence += 5;
-    const auto ended = cluster.Send(context, InTxn(*done.txn, {EndTxnRequest{.lock_spans = {{"\x10z", ""}}}}));
+    // The span on another range keeps the record.
+    const EndTxnRequest end{.lock_spans = {{"\x10z", ""}, {"\x11z", ""}}};
+    const auto ended = cluster.Send(context, InTxn(*done.txn, {end}));
     CLUSTER_CHECK(!ended.error);  // and nobody has resolved the intent on k3
 
     const MonoTime begin = context.runtime().clock().MonoNow();

@@ -116,6 +116,7 @@ enum class PlantedBug : uint8_t {
   kBucketReadTwice,  // a shuffle counts the rows of a repeated span twice
   // Late, slow and repeated requests.
   kReadsPassResolution,  // T45: a read below a transaction's first lock does not wait for its resolution
+  kCommitsLateWrites,  // T47: a late write is accepted, and counts if its transaction has committed
 };
 
 struct PlantedBugName {

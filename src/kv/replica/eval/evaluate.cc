@@ -35,6 +35,8 @@ storage::MvccWriteOptions Evaluation::WriteOptions(LockStrength intent,
   options.records_departures = view.records_departures;
   options.departures = departures;
   options.abbreviates_locks = view.abbreviates_locks;
+  // T14: recovery prevents a staged write by moving it.
+  options.moves_own_intent = header.txn && header.txn->status == TxnStatus::kStaging;
   options.strength = intent;
   options.txn = txn;
   if (header.txn) options.ignored = &header.txn->ignored;
