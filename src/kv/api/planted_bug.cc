@@ -92,6 +92,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kSqlLeavesKeys, "sql-leaves-keys"},
     {PlantedBug::kReadsPassResolution, "reads-pass-resolution"},
     {PlantedBug::kCommitsLateWrites, "commits-late-writes"},
+    {PlantedBug::kAcceptsLateWrites, "accepts-late-writes"},
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
 #include "kv/replica/eval/batch_traits.h"
+#include "kv/replica/eval/late_requests.h"
 #include "kv/replica/eval/written_keys.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
@@ -375,6 +376,13 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       if (descriptor_ != before && descriptor_->end > before->end) {
         status = ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
       }
+      const bool is_planted = Planted(PlantedBug::kAcceptsLateWrites) || Planted(PlantedBug::kCommitsLateWrites);
+      if (status.ok() && !attempt.part && !is_planted) {
+        const RequestFence& fence = concurrency_.fence();
+        const bool has_queued = attempt.request->waited == PendingRequest::Waited::kForLocks;
+        status = CheckNotLate(fence, has_queued ? Timestamp() : fence.horizon(), lease_, batch);
+        if (GetError<TxnRetryError>(status)) ORRERY_PROBE(context.runtime(), "replica: a late request is refused");
+      }
       lent = status.ok() && attempt.writes && MustRecall(*attempt.request, host_.mono_clock().MonoNow());
       if (status.ok() && !lent) ChooseTimestamps(batch, attempt);
     }
@@ -610,6 +618,7 @@ void Replica::ApplyLocalEffects(const eval::LocalEffects& effects, const TxnMeta
       reads_.MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
     }
   }
+  if (!effects.resolved.empty()) SetFences(concurrency_.fence(), effects.resolved, host_.clock().Peek());
   for (const auto& resolved : effects.resolved) {
     if (!resolved.given_back.empty()) {
       concurrency_.OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);

@@ -31,6 +31,7 @@ class ReplicaCaches {
     const runtime::MutexLock lock(replica_.mutex_);
     replica_.reads_.ForgetMarksUpTo(ts);
     replica_.recent_commits_.Trim(ts);
+    replica_.concurrency_.fence().ForgetUpTo(ts);
     replica_.concurrency_.ReleaseCache();
   }
 

@@ -141,6 +141,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
   concurrency_.OnLeaseAcquired(current_lease_.start);
+  concurrency_.fence().BeginLease(lease.start);
   recovery_.lease.store(lease.sequence.value(), std::memory_order_release);
   recovery_.served_until =
       current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise());

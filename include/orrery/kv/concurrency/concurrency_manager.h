@@ -35,10 +35,11 @@
 
 #include "orrery/base/time.h"
 #include "orrery/kv/api/batch.h"
+#include "orrery/kv/concurrency/admission.h"
 #include "orrery/kv/concurrency/granted_locks.h"
 #include "orrery/kv/concurrency/latch_manager.h"
 #include "orrery/kv/concurrency/lock_table.h"
-#include "orrery/kv/concurrency/admission.h"
+#include "orrery/kv/concurrency/request_fence.h"
 
 namespace orrery::kv {
 
@@ -128,11 +129,13 @@ class ConcurrencyManager {
   // Locks at or above the split key leave with the right side; their waiters are woken.
   void OnSplit(std::string_view split_key, Woken& woken);
 
+  RequestFence& fence() { return fence_; }
+
   void ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const { locks_.Report(reports, reports_max); }
   // Every lock and queue, for transcripts; one line a fact, ordered by key.
   std::string DebugString() const;
   size_t lock_count() const { return locks_.size(); }
-  size_t cached_bytes() const { return locks_.known_bytes(); }
+  size_t cached_bytes() const { return locks_.known_bytes() + fence_.bytes(); }
   void ReleaseCache() {
     if (idle()) locks_.ForgetKnown();
   }
@@ -147,6 +150,7 @@ class ConcurrencyManager {
   LatchManager latches_;
   LockTable locks_;
   GrantedLocks granted_;
+  RequestFence fence_;
 };
 
 }  // namespace orrery::kv

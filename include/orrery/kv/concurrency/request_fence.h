@@ -1,0 +1,44 @@
+// RequestFence recognises requests that their transaction has left behind (T47): those that arrive after it has ended,
+// or after it has given back the locks of their statement. Pure; the replica's mutex guards it.
+//
+// Invariant: a request that was sent before a fence was set for it is never admitted afterwards. A fence is forgotten
+// only by raising the horizon to the time when it was set, and a request from before the horizon has to be sent again.
+// Only a sender that still waits does that. Fences therefore need not pass through splits, lease changes or restarts.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+#include "orrery/base/time.h"
+#include "orrery/kv/concurrency/txn_key.h"
+
+namespace orrery::kv {
+
+class RequestFence {
+ public:
+  static constexpr uint32_t kAllSequences = UINT32_MAX;
+
+  // Refuses the transaction's requests up to this sequence number from now on.
+  void Set(std::string_view txn_id, uint32_t sequence, Timestamp now);
+  // Forgets all fences. Those of earlier leaseholders were set before `start`.
+  void BeginLease(Timestamp start);
+  // Frees memory. Fences that were set after `ts` stay.
+  void ForgetUpTo(Timestamp ts);
+
+  bool Refuses(const storage::TxnMeta& txn) const;
+  Timestamp horizon() const { return horizon_; }
+  size_t bytes() const;
+
+ private:
+  struct Page {
+    ByTxn<uint32_t> sequences;
+    Timestamp last_set;
+  };
+  void DropOlderPage();
+
+  std::array<Page, 2> pages_;  // the first is being filled
+  Timestamp horizon_;
+};
+
+}  // namespace orrery::kv

@@ -1,0 +1,47 @@
+#include "orrery/kv/concurrency/request_fence.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace orrery::kv {
+namespace {
+
+constexpr Duration kFenceLifetime = 10s;
+
+}  // namespace
+
+void RequestFence::Set(std::string_view txn_id, uint32_t sequence, Timestamp now) {
+  uint32_t& fenced = pages_[0].sequences[txn_id];
+  fenced = std::max(fenced, sequence);
+  pages_[0].last_set.Forward(now);
+  // Pages turn by time and not by size, or a busy range would keep rejecting the requests of a distant node.
+  if (Duration(now.wall_ns - pages_[1].last_set.wall_ns) > kFenceLifetime) DropOlderPage();
+}
+
+void RequestFence::BeginLease(Timestamp start) {
+  ForgetUpTo(Timestamp::Max());
+  horizon_.Forward(start);
+}
+
+void RequestFence::ForgetUpTo(Timestamp ts) {
+  for (size_t i = 0; i < pages_.size() && pages_[1].last_set <= ts; ++i) DropOlderPage();
+}
+
+void RequestFence::DropOlderPage() {
+  horizon_.Forward(pages_[1].last_set);
+  pages_[1] = std::exchange(pages_[0], {});
+}
+
+bool RequestFence::Refuses(const storage::TxnMeta& txn) const {
+  return std::ranges::any_of(pages_, [&](const Page& page) {
+    if (page.sequences.empty()) return false;
+    const auto found = page.sequences.find(txn.id);
+    return found != page.sequences.end() && txn.sequence <= found->second;
+  });
+}
+
+size_t RequestFence::bytes() const {
+  return 2 * (pages_[0].sequences.size() + pages_[1].sequences.size()) * sizeof(ByTxn<uint32_t>::value_type);
+}
+
+}  // namespace orrery::kv
