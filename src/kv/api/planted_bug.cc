@@ -93,6 +93,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kReadsPassResolution, "reads-pass-resolution"},
     {PlantedBug::kCommitsLateWrites, "commits-late-writes"},
     {PlantedBug::kAcceptsLateWrites, "accepts-late-writes"},
+    {PlantedBug::kPreparesUnconfirmed, "prepares-unconfirmed"},
 };
 
 }  // namespace

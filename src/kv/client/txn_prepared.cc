@@ -34,7 +34,9 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
     return Status(Code::kFailedPrecondition, "55000", "transactions are prepared once every node runs this release");
   }
   if (isolation_ == IsolationLevel::kReadCommitted) statement_has_read_ = false;  // as for a commit
-  if (buffer_.has_unsent()) RETURN_IF_ERROR(Flush(context));
+  // T23: no gateway will claim or confirm a lock that stays in memory.
+  const bool has_unconfirmed = buffer_.has_unconfirmed() && !Planted(PlantedBug::kPreparesUnconfirmed);
+  if (buffer_.has_unsent() || has_unconfirmed) RETURN_IF_ERROR(Flush(context));
   if (!left_locks_) return FailedPreconditionError("a transaction without locks cannot be prepared");
   if (env_.clock.Now() >= deadline_)  // what the commit relied on is held by locks now, but may have changed before
     return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);

@@ -118,6 +118,7 @@ enum class PlantedBug : uint8_t {
   kReadsPassResolution,  // T45: a read below a transaction's first lock does not wait for its resolution
   kCommitsLateWrites,  // T47: a late write is accepted, and counts if its transaction has committed
   kAcceptsLateWrites,  // T47: a range grants locks to a request that its transaction has left behind
+  kPreparesUnconfirmed,  // T23: a prepared transaction leaves the locks of its foreign keys in memory
 };
 
 struct PlantedBugName {
