@@ -94,6 +94,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kCommitsLateWrites, "commits-late-writes"},
     {PlantedBug::kAcceptsLateWrites, "accepts-late-writes"},
     {PlantedBug::kPreparesUnconfirmed, "prepares-unconfirmed"},
+    {PlantedBug::kGivesUpOnLoss, "gives-up-on-loss"},
 };
 
 }  // namespace

@@ -11,20 +11,25 @@
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kClaimsTimeout = 2s;
+constexpr Duration kClaimsTimeout = 4s;
 // Two gossip intervals. A lost leaseholder has been silent for this long by the time its successor is elected.
 constexpr Duration kGatewaySilenceMax = 1s;
 constexpr Duration kClaimsPoll = 20ms;
-constexpr int kClaimsAttemptsMax = 3;
+// A call may be stuck on a broken link while another would succeed. The limit grows, because the gateway may be slow.
+constexpr Duration kFirstAttemptTimeout = 500ms;
 
+// Repeats the call until the context ends, or the node has turned out to be down.
 StatusOr<ClaimsResponse> RequestClaims(const runtime::Context& context, const PeerSilence& peer,
                                        const ClaimsRequest& request) {
-  for (int attempt = 1;; ++attempt) {
+  constexpr int kRefusalsMax = 3;
+  int refusals = 0;
+  for (Duration timeout = kFirstAttemptTimeout;; timeout += kFirstAttemptTimeout) {
     ClaimsResponse response;
-    const Status status =
-        runtime::CallMessage(context.runtime().transport(), context, peer.node, kClaimsMethod, request, response);
+    const Status status = runtime::CallMessage(context.runtime().transport(), context.WithTimeout(timeout), peer.node,
+                                               kClaimsMethod, request, response);
     if (status.ok()) return response;
-    if (attempt == kClaimsAttemptsMax || peer.silence >= kGatewaySilenceMax) return status;
+    const bool is_lost = status.code() == Code::kAmbiguous || status.code() == Code::kDeadlineExceeded;
+    if ((!is_lost && ++refusals == kRefusalsMax) || peer.silence >= kGatewaySilenceMax) return status;
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kClaimsPoll));
   }
 }

@@ -11,9 +11,9 @@ namespace {
 
 // A node that hands its lease over still answers what it was asked before.
 constexpr int kLooksMax = 2;
-// What cannot be repeated without knowing its outcome is worth more patience, as long as the node is heard of: under load
-// a large write takes longer than the lease takes to move.
-constexpr int kLooksOfUnsafeMax = 24;
+// A node that is alive gets more time. Under load a large write takes longer than the lease takes to move, and its
+// repetition would be slower still.
+constexpr int kLooksOfLiveNodeMax = 24;
 constexpr Duration kHeardOf = 1s;
 constexpr Duration kSilenceOfUnsafeMax = 2500ms;
 
@@ -77,7 +77,7 @@ void RemoteCalls::Review(const std::function<Duration(NodeId)>& silence) {
       const Duration silent = it == silent_for.end() ? Duration(0) : it->second;
       const bool is_safe = call->repeat_ == Repeat::kSafe;
       const bool gone = silent > (is_safe ? kSilenceMax : kSilenceOfUnsafeMax);
-      const int looks_max = is_safe || silent > kHeardOf ? kLooksMax : kLooksOfUnsafeMax;
+      const int looks_max = silent > kHeardOf ? kLooksMax : kLooksOfLiveNodeMax;
       const bool elsewhere = call->looks_ >= 0 && ++call->looks_ > looks_max;
       if (gone || elsewhere) ended.push_back(call->cancellable_);
     }

@@ -16,7 +16,6 @@ namespace orrery::kv {
 namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
-constexpr int kLostResponsesMax = 3;
 
 LockStrength LockOf(const Request& request) {
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock;
@@ -380,6 +379,7 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
   const Timestamp limit = txn().uncertainty_limit;
   Status status;
   const bool commits = pieces == DistSender::Pieces::kOne;
+  std::optional<MonoTime> first_loss;
   for (int resends = 0, losses = 0;; ++resends) {
     if (commits) {
       BeginCommit();
@@ -393,16 +393,22 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
     response = env_.sender.Route(context, request_, pieces);
     TakeTxn(response);
     if (!response.error) {
-      if (commits || ClaimLocks(response) || resends >= kResendsMax) break;
+      if (commits || ClaimLocks(response) || resends - losses >= kResendsMax) break;
       continue;
     }
     status = ToStatus(*response.error);
     const auto* retry = GetError<TxnRetryError>(status);
-    if (resends >= kResendsMax) break;
+    if (resends - losses >= kResendsMax) break;
     if (retry && retry->reason == RetryReason::kUncertainty && HasReadBefore(request_.requests)) {
       txn().uncertainty_limit = txn().read_ts;
     } else if (!commits && status.code() == Code::kAmbiguous) {
-      if (++losses > kLostResponsesMax || !context.Check().ok()) break;
+      const DistSenderOptions& routing = env_.options.routing;
+      const MonoTime now = context.runtime().clock().MonoNow();
+      if (!first_loss) first_loss = now;
+      if (now - *first_loss >= routing.give_up_after || Planted(PlantedBug::kGivesUpOnLoss)) break;
+      const Duration pause = std::min(++losses * routing.backoff_min, routing.backoff_max);
+      if (!context.runtime().scheduler().SleepFor(context, pause).ok()) break;
+      ORRERY_PROBE(context.runtime(), "client: a write is repeated after a lost response");
     } else if (Status s = Recover(context, status); !s.ok()) {
       status = std::move(s);
       break;

@@ -26,7 +26,7 @@ TEST_F(RemoteCallsTest, ACallEndsAWhileAfterItsRangeHasBeenServedElsewhere) {
   const RemoteCalls::Call other(calls_, context_, NodeId(2), RangeId(8), Repeat::kSafe);
   Review(100);
   calls_.TellLease(RangeId(7), NodeId(3));
-  Review(2);
+  Review(24);
   EXPECT_FALSE(stale.context().cancelled());
   Review(1);
   EXPECT_TRUE(stale.context().cancelled());
@@ -52,7 +52,7 @@ TEST_F(RemoteCallsTest, ALeaseThatComesBackIsWaitedFor) {
   calls_.TellLease(RangeId(7), NodeId(3));
   Review(2);
   calls_.TellLease(RangeId(7), NodeId(2));
-  Review(10);
+  Review(100);
   EXPECT_FALSE(call.context().cancelled());
 }
 

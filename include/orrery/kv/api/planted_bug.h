@@ -119,6 +119,7 @@ enum class PlantedBug : uint8_t {
   kCommitsLateWrites,  // T47: a late write is accepted, and counts if its transaction has committed
   kAcceptsLateWrites,  // T47: a range grants locks to a request that its transaction has left behind
   kPreparesUnconfirmed,  // T23: a prepared transaction leaves the locks of its foreign keys in memory
+  kGivesUpOnLoss,  // T41: a statement fails when the response to a write is lost during a split
 };
 
 struct PlantedBugName {
