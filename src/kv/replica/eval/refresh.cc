@@ -4,6 +4,11 @@
 namespace orrery::kv::eval {
 
 StatusOr<Response> Evaluate(Evaluation& e, const RefreshRequest& request) {
+  if (request.from <= e.view.gc_threshold) {  // T25: a deletion since then may have left no version
+    return ToStatus(KvError{TxnRetryError{RetryReason::kSerializable, e.txn ? e.txn->id : "", e.read_ts,
+                                          "The versions that the transaction has read were collected."},
+                            std::nullopt});
+  }
   const Status status = storage::MvccRefresh(e.reader, request.span.start, request.span.end, request.from,
                                              e.read_ts, e.txn);
   if (const auto* failed = status.payload<storage::RefreshFailedError>()) {
