@@ -51,10 +51,12 @@ void HistoryKeeper::SetRoom(sql::Room room) {
   wake_.NotifyAll();
 }
 
-void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql::SessionFactory& sessions) {
+void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql::SessionFactory& sessions,
+                                        const kv::KvClient& client) {
   constexpr Duration kAgeMax = std::chrono::hours(24);
   const Duration interval = std::min(usual_, kHistoryMin) / 6;
   bool is_protected = false;
+  Duration oldest_before{0};
   const std::string owner = "transactions of node " + ToString(node);
   const auto has_room = [this] {
     const runtime::MutexLock lock(mutex_);
@@ -67,6 +69,10 @@ void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql
       const Duration age = std::chrono::microseconds(sql::FromUnixUs(now / 1000) - session.transaction_started);
       if (session.transaction_started != 0 && age < kAgeMax) oldest = std::max(oldest, age);
     }
+    if (const auto snapshot = client.OldestSnapshotAfter({now - kAgeMax.count(), 0}))
+      oldest = std::max(oldest, Duration(now - snapshot->wall_ns));
+    // A protection lasts one round longer, in which a node that has imported the snapshot takes it over.
+    oldest = std::max(std::exchange(oldest_before, oldest) + interval, oldest);
     // A failure is made up for in time, and a protection that is no longer renewed lapses.
     if (oldest > 2 * interval && has_room()) {
       const Timestamp since{now - (oldest + interval).count(), 0};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/kv/api/descriptor.h"
+#include "orrery/kv/client/kv_client.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/history.h"
 #include "orrery/sql/session/client_session.h"
@@ -23,7 +24,8 @@ class HistoryKeeper {
   // Until the context ends.
   void Run(const runtime::Context& context);
   // Likewise. Protects the snapshots of the node's long transactions, for up to a day and while its disk has room.
-  void ProtectTransactions(const runtime::Context& context, NodeId node, sql::SessionFactory& sessions);
+  void ProtectTransactions(const runtime::Context& context, NodeId node, sql::SessionFactory& sessions,
+                           const kv::KvClient& client);
 
  private:
   StatusOr<Retention::Tables> ReadTables(const runtime::Context& context);

@@ -600,7 +600,7 @@ void NodeImpl::StartSessions(runtime::TaskGroup& group, const sql::SqlServices& 
                                                 .statistics_tick = options_.statistics_tick});
   jobs_->Start();
   group.Spawn(Named("long transactions"), [this](const runtime::Context& c) {
-    history_->ProtectTransactions(c, self_.node, *sessions_);
+    history_->ProtectTransactions(c, self_.node, *sessions_, *client_);
     return OkStatus();
   });
   group.Spawn(Named("sql sessions"), [this](const runtime::Context& c) {

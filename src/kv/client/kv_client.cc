@@ -37,6 +37,7 @@ class KvClientImpl : public KvClient, public Database {
   void Stop() override { background_.Stop(); }
   Database& database() override { return *this; }
   DistSender& sender() override { return sender_; }
+  std::optional<Timestamp> OldestSnapshotAfter(Timestamp ts) const override { return snapshots_.OldestAfter(ts); }
 
   ClaimsByNode CollectClaims(const runtime::Context& context, const ClaimsRequest& request) override {
     ClaimsByNode claims = peers_ ? SurveyClaims(context, peers_, request) : ClaimsByNode();
@@ -58,7 +59,7 @@ class KvClientImpl : public KvClient, public Database {
   }
 
   std::unique_ptr<Txn> Begin(const TxnOptions& options) override {
-    if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options_.cold.get(), options);
+    if (!options.read_at.IsZero()) return NewPastTxn(sender_, clock_, options_.cold.get(), snapshots_, options);
     return std::make_unique<TxnCoordinator>(
         CoordinatorEnv{options_, sender_, clock_, *random_, background_, version_, clocks_, bool(peers_)}, options);
   }
@@ -188,6 +189,7 @@ class KvClientImpl : public KvClient, public Database {
   Background background_;
   const PeerList peers_;
   ClockSurvey clocks_;
+  OpenSnapshots snapshots_;
 };
 
 }  // namespace

@@ -12,14 +12,20 @@ namespace {
 
 class PastTxn final : public Txn {
  public:
-  PastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options)
+  PastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, OpenSnapshots& snapshots, const TxnOptions& options)
       : sender_(sender),
         clock_(clock),
         cold_(cold),
         isolation_(options.isolation),
         read_at_(options.read_at),
         read_from_(options.read_from),
-        wait_(options.priority < 0 ? WaitPolicy::kReadCommitted : WaitPolicy::kBlock) {}
+        wait_(options.priority < 0 ? WaitPolicy::kReadCommitted : WaitPolicy::kBlock),
+        snapshots_(options.owner != 0 ? &snapshots : nullptr) {
+    if (snapshots_ != nullptr) snapshots_->Add(read_at_);
+  }
+  ~PastTxn() override {
+    if (snapshots_ != nullptr) snapshots_->Remove(read_at_);
+  }
 
   Status Run(const runtime::Context& context, Batch& batch) override {
     batch.responses.clear();
@@ -106,14 +112,16 @@ class PastTxn final : public Txn {
   const Timestamp read_at_;
   const ReadFrom read_from_;
   const WaitPolicy wait_;  // with a negative priority it pushes no writer, and may miss unresolved commits
+  OpenSnapshots* const snapshots_;
   Timestamp deadline_ = Timestamp::Max();
   bool finished_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options) {
-  return std::make_unique<PastTxn>(sender, clock, cold, options);
+std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, OpenSnapshots& snapshots,
+                                const TxnOptions& options) {
+  return std::make_unique<PastTxn>(sender, clock, cold, snapshots, options);
 }
 
 }  // namespace orrery::kv

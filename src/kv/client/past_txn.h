@@ -5,13 +5,15 @@
 
 #include <memory>
 
+#include "kv/client/open_snapshots.h"
 #include "orrery/kv/client/cold_rows.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/dist_sender.h"
 
 namespace orrery::kv {
 
-// Both must outlive it.
-std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, const TxnOptions& options);
+// The collaborators must outlive it. It is listed in `snapshots` if it has an owner.
+std::unique_ptr<Txn> NewPastTxn(DistSender& sender, HybridClock& clock, ColdRows* cold, OpenSnapshots& snapshots,
+                                const TxnOptions& options);
 
 }  // namespace orrery::kv

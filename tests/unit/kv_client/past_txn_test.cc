@@ -38,6 +38,24 @@ TEST_F(PastTxnTest, WritesAndLocksNothing) {
   EXPECT_EQ(Committed("b"), "1");
 }
 
+TEST_F(PastTxnTest, ASessionsSnapshotIsListedWhileItIsOpen) {
+  const Timestamp first = After({{"b", "1"}});
+  const Timestamp second = After({{"b", "2"}});
+  const auto open = [&](Timestamp ts) {
+    TxnOptions options{.read_at = ts};
+    options.owner = 7;
+    return db_->Begin(options);
+  };
+  auto older = open(first);
+  auto newer = open(second);
+  EXPECT_EQ(client_->OldestSnapshotAfter({}), first);
+  EXPECT_EQ(client_->OldestSnapshotAfter(first), second);
+  older.reset();
+  EXPECT_EQ(client_->OldestSnapshotAfter({}), second);
+  newer.reset();
+  EXPECT_EQ(client_->OldestSnapshotAfter({}), std::nullopt);
+}
+
 TEST_F(PastTxnTest, TheFutureIsRefused) {
   const auto txn = AsOf({clock_.Now().wall_ns + 1'000'000'000, 0});
   EXPECT_NE(Get(*txn, "b").find("future"), std::string::npos);

@@ -70,6 +70,8 @@ class KvClient {
 
   virtual Database& database() = 0;
   virtual DistSender& sender() = 0;  // also what a store's own requests go through
+  // The earliest TxnOptions::read_at after `ts` among the open transactions that have an owner.
+  virtual std::optional<Timestamp> OldestSnapshotAfter(Timestamp ts) const = 0;
 
   // For StoreDeps::collect_claims.
   virtual ClaimsByNode CollectClaims(const runtime::Context& context, const ClaimsRequest& request) = 0;

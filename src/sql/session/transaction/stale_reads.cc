@@ -68,7 +68,9 @@ std::unique_ptr<kv::Txn> BeginPastTxn(SessionState& state, const SessionTransact
   state.stale_reads.last_read = transaction.read_at;
   state.stale_reads.last_age = Duration(database.Now().wall_ns - transaction.read_at.wall_ns);
   state.stale_reads.needs_label = transaction.is_cut_off();
-  return database.Begin(PastTxnOptions(transaction, transaction.read_at));
+  kv::TxnOptions options = PastTxnOptions(transaction, transaction.read_at);
+  options.owner = uint32_t(state.slot->pid());
+  return database.Begin(options);
 }
 
 void LabelStaleRead(SessionState& state) {
