@@ -58,6 +58,9 @@ void NodeImpl::LogRepair(RangeId range, const kv::PlacementAction& action) {
                                                           : "it had too few replicas"},
                                 {"added", action.add.value_or(none).node},
                                 {"removed", action.remove.value_or(none).node}});
+  if (!action.second) return;
+  LogRepair(range,
+            action.add ? kv::PlacementAction{.add = action.second} : kv::PlacementAction{.remove = action.second});
 }
 
 StatusOr<kv::RangeAdminResponse> NodeImpl::AdministerRanges(const runtime::Context& context,

@@ -32,6 +32,39 @@ PlacementAction ReplaceLost(const RangeLayout& layout, NodeId self, const Placem
   return {};
 }
 
+// From one voter, the way through two loses nothing: neither number survives a failure.
+PlacementAction Grow(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, RangeDescriptor range) {
+  const auto add_next = [&] {
+    const RangeLayout layout(rule, nodes, range);
+    const PlacementNode* const target = layout.FindTarget();
+    return target != nullptr ? layout.Add(*target) : PlacementAction();
+  };
+  PlacementAction action = add_next();
+  if (!action.add || range.VoterCount() % 2 == 0 || range.VoterCount() == 1) return action;
+  range.replicas.push_back(*action.add);
+  const PlacementAction next = add_next();
+  action.second = next.add;
+  return next.add ? action : next;
+}
+
+// Empty if the remaining voters that respond would be no majority.
+PlacementAction Shrink(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, NodeId self,
+                       const PlacementQuestion& question) {
+  RangeDescriptor range = question.descriptor;
+  std::vector<NodeId> active = question.active_voters;
+  const auto remove_next = [&] {
+    const ReplicaDescriptor surplus = RangeLayout(rule, nodes, range).FindSurplusVoter(self);
+    std::erase(range.replicas, surplus);
+    std::erase(active, surplus.node);
+    return surplus;
+  };
+  PlacementAction action{.remove = remove_next()};
+  if (range.VoterCount() % 2 == 0 && range.VoterCount() > 2) action.second = remove_next();
+  // The queue moves the lease first if `remove` is the leaseholder.
+  if (action.second && action.second->node == self) std::swap(action.remove, action.second);
+  return active.size() * 2 > range.VoterCount() ? action : PlacementAction();
+}
+
 // Whether so many voters can be placed so that they survive the loss of any failure domain.
 bool CanSurviveDomain(std::vector<PlacementNode> nodes, size_t voters) {
   for (PlacementNode& node : nodes) {  // an outage must not change the answer
@@ -65,14 +98,11 @@ PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const 
     // R10: two voters survive less than one, so the way to three begins when there are three nodes for it.
     const bool worth_it =
         voters % 2 == 0 || size_t(std::ranges::count_if(nodes, &PlacementNode::accepts)) >= voters + 2;
-    if (const PlacementNode* target = layout.FindTarget(); target && worth_it) return layout.Add(*target);
+    if (worth_it) action = Grow(assumed, nodes, range);
+  } else if (rule && voters > layout.VotersWanted()) {
+    action = Shrink(assumed, nodes, self, question);
   }
-  if (!rule) return {};
-  if (voters > layout.VotersWanted()) {
-    const ReplicaDescriptor& surplus = layout.FindSurplusVoter(self);
-    const size_t remaining = question.active_voters.size() - std::ranges::count(question.active_voters, surplus.node);
-    if (remaining * 2 > voters - 1) return {.remove = surplus};
-  }
+  if (!rule || !action.empty()) return action;
   // Both of these wait until all voters respond: the first would risk the majority, and the second could take its node.
   if (question.active_voters.size() == voters) {
     action = layout.ImproveVoters(self);
@@ -140,10 +170,9 @@ size_t MembershipPlacement::VotersWanted() const {
 void MembershipPlacement::LearnFrom(const PlacementQuestion& question) {
   const MonoTime until = clock_.MonoNow() + options_.doubt;
   for (const NodeId node : question.damaged) doubted_until_[node] = until;
-  const auto added = added_.find(question.descriptor.range);
-  if (added == added_.end()) return;
-  if (!question.descriptor.FindNode(added->second)) doubted_until_[added->second] = until;
-  added_.erase(added);
+  for (auto [added, end] = added_.equal_range(question.descriptor.range); added != end; added = added_.erase(added)) {
+    if (!question.descriptor.FindNode(added->second)) doubted_until_[added->second] = until;
+  }
 }
 
 PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
@@ -161,7 +190,8 @@ PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
   PlacementAction action = DecidePlacement(rule, nodes, membership_.self(), question);
   if (action.remove && action.remove->node == membership_.self()) return action;  // only the lease moves
   runtime::MutexLock lock(mutex_);
-  if (action.add) added_[question.descriptor.range] = action.add->node;
+  if (action.add) added_.emplace(range.range, action.add->node);
+  if (action.add && action.second) added_.emplace(range.range, action.second->node);
   return action;
 }
 

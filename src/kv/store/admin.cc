@@ -302,11 +302,10 @@ Status RangeChanger::WaitForCaughtUp(const runtime::Context& context, const Repl
 
 namespace {
 
-ReplicaDescriptor* FindMutable(RangeDescriptor& descriptor, ReplicaId id) {
+void SetType(RangeDescriptor& descriptor, NodeId node, ReplicaType from, ReplicaType to) {
   for (auto& replica : descriptor.replicas) {
-    if (replica.replica == id) return &replica;
+    if (replica.node == node && replica.type == from) replica.type = to;
   }
-  return nullptr;
 }
 
 class CountedWhile {
@@ -320,60 +319,50 @@ class CountedWhile {
   std::atomic<uint64_t>& count_;
 };
 
-RangeDescriptor Successor(const RangeDescriptor& descriptor) {
-  RangeDescriptor next = descriptor;
-  next.generation = descriptor.generation.Next();
-  return next;
-}
-
 }  // namespace
 
-// R10: learner, RaftSnapshot, promotion; a replacement swaps in one joint change; B9: demotion before removal.
+// R10: learner, RaftSnapshot, promotion; all voters change in one joint change; B9: demotion before removal.
+// After a failure, the queue removes the learners that are left over.
 Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
-                                         const AdminChangeReplicasRequest& request) {
+                                         const AdminChangeReplicasRequest& request,
+                                         std::optional<ReplicaDescriptor> second) {
   const CountedWhile counted(changes_under_way_);
   RangeDescriptor now = *replica->descriptor();
   if (request.expected_generation && request.expected_generation != now.generation) {
     return AbortedError("the range was changed meanwhile");
   }
-  std::optional<ReplicaDescriptor> victim;
-  if (request.remove) {
-    const auto* found = now.FindNode(request.remove->node);
+  std::vector<ReplicaDescriptor> added, removed;
+  if (request.add) added.push_back(*request.add);
+  if (request.remove) removed.push_back(*request.remove);
+  if (second) (request.add ? added : removed).push_back(*second);
+  for (const ReplicaDescriptor& victim : removed) {
+    const auto* found = now.FindNode(victim.node);
     if (!found) return InvalidArgumentError("the range has no replica on the node to remove");
     if (found->replica == replica->id()) return FailedPreconditionError("move the lease before the replica");
-    victim = *found;
   }
-  ReplicaId learner;
-  if (request.add) {
-    if (now.FindNode(request.add->node)) return InvalidArgumentError("R11: the node has a replica of the range");
-    RangeDescriptor next = Successor(now);
-    learner = next.next_replica;
-    const ReplicaType type =
-        request.add->type == ReplicaType::kNonVoter ? ReplicaType::kNonVoter : ReplicaType::kLearner;
-    next.replicas.push_back({request.add->node, request.add->store, learner, type});
-    next.next_replica = learner.Next();
-    RETURN_IF_ERROR(ChangeDescriptor(context, replica, now, next));
-    now = next;
-    Status status = WaitForCaughtUp(context, replica, learner);
-    if (type == ReplicaType::kNonVoter) return status;
-    if (status.ok()) {
-      next = Successor(now);
-      FindMutable(next, learner)->type = ReplicaType::kVoter;
-      if (victim) FindMutable(next, victim->replica)->type = ReplicaType::kLearner;
-      status = ChangeDescriptor(context, replica, now, next);
-      if (status.ok()) now = next;
-    }
-    if (!status.ok()) return status;  // the queue removes a learner that is left over
-  } else if (victim && victim->type == ReplicaType::kVoter) {
-    RangeDescriptor next = Successor(now);
-    FindMutable(next, victim->replica)->type = ReplicaType::kLearner;
-    RETURN_IF_ERROR(ChangeDescriptor(context, replica, now, next));
-    now = next;
+  RangeDescriptor next = now;
+  const auto apply = [&] {
+    if (next == now) return OkStatus();
+    next.generation = now.generation.Next();
+    return ChangeDescriptor(context, replica, std::exchange(now, next), next);
+  };
+  for (const ReplicaDescriptor& one : added) {
+    if (now.FindNode(one.node)) return InvalidArgumentError("R11: the node has a replica of the range");
+    const ReplicaId learner = std::exchange(next.next_replica, next.next_replica.Next());
+    const ReplicaType type = one.type == ReplicaType::kNonVoter ? ReplicaType::kNonVoter : ReplicaType::kLearner;
+    next.replicas.push_back({one.node, one.store, learner, type});
+    RETURN_IF_ERROR(apply());
+    RETURN_IF_ERROR(WaitForCaughtUp(context, replica, learner));
+    if (type == ReplicaType::kNonVoter) return OkStatus();
   }
-  if (!victim) return OkStatus();
-  RangeDescriptor next = Successor(now);
-  std::erase_if(next.replicas, [&](const auto& r) { return r.replica == victim->replica; });
-  return ChangeDescriptor(context, replica, now, next);
+  for (const ReplicaDescriptor& one : added) SetType(next, one.node, ReplicaType::kLearner, ReplicaType::kVoter);
+  for (const ReplicaDescriptor& one : removed) SetType(next, one.node, ReplicaType::kVoter, ReplicaType::kLearner);
+  RETURN_IF_ERROR(apply());
+  for (const ReplicaDescriptor& victim : removed) {
+    std::erase_if(next.replicas, [&](const auto& r) { return r.node == victim.node; });
+    RETURN_IF_ERROR(apply());
+  }
+  return OkStatus();
 }
 
 }  // namespace orrery::kv

@@ -173,12 +173,14 @@ Status ReplicateQueue::Repair(const runtime::Context& context, const ReplicaPtr&
   RangeChanger& changer = store().changer();
   if (change.lease_to) return changer.AdminTransferLease(context, replica, change.lease_to, LeaseMove::kPutOff);
   if (!change.remove || change.remove->node != options().node) {
-    RETURN_IF_ERROR(changer.AdminChangeReplicas(context, replica, {change.add, change.remove, generation}));
+    RETURN_IF_ERROR(
+        changer.AdminChangeReplicas(context, replica, {change.add, change.remove, generation}, change.second));
     if (deps().on_repair) deps().on_repair(replica->range(), change);
     return OkStatus();
   }
   const auto descriptor = replica->descriptor();
   for (const NodeId node : Describe(*replica, *descriptor).active_voters) {  // the lease first (R10)
+    if (change.second && node == change.second->node) continue;
     if (node != options().node) return changer.AdminTransferLease(context, replica, node, LeaseMove::kRequired);
   }
   return OkStatus();

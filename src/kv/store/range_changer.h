@@ -37,8 +37,9 @@ class RangeChanger : public StorePart {
   Status AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key,
                     Boundary boundary);
   Status AdminTransferLease(const runtime::Context& context, const ReplicaPtr& replica, NodeId target, LeaseMove move);
+  // `second`: as in PlacementAction.
   Status AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
-                             const AdminChangeReplicasRequest& request);
+                             const AdminChangeReplicasRequest& request, std::optional<ReplicaDescriptor> second = {});
 
   // RangeCommand::Kind::kMerge. Begins and ends the change of the right range itself.
   Status Merge(const runtime::Context& context, const ReplicaPtr& left, const RangeCommand& command);

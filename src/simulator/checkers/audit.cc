@@ -24,6 +24,8 @@ const std::string kDamageRule = "B58 damaged replicas are replaced, and nobody m
 
 const std::string kGrownRule = "R10 a cluster that has grown keeps three voters of every range on three nodes";
 
+const std::string kEvenRule = "R10 a range grows from three voters without passing an even number";
+
 constexpr size_t kGrownVoters = 3;
 
 kv::Span Everything() { return {std::string(kv::kMinKey), std::string(kv::kMaxKey)}; }
@@ -45,6 +47,13 @@ void Watcher::CheckStore(NodeId node, const std::vector<kv::RangeStatus>& ranges
   std::vector<const kv::RangeDescriptor*> sorted;
   for (const auto& range : ranges) {
     sorted.push_back(&range.descriptor);
+    // Shrinking is not checked: a corrupt replica may have to go before it can be replaced.
+    auto& counts = voter_counts_[range.descriptor.range];
+    const auto now = counts.emplace(range.descriptor.generation, range.descriptor.VoterCount()).first;
+    if (now != counts.begin() && std::prev(now)->first.Next() == now->first && now->second == kGrownVoters + 1 &&
+        std::prev(now)->second == kGrownVoters) {
+      cluster_.report().Violate(kEvenRule, "range " + ToString(range.descriptor.range));
+    }
     for (const auto& replica : range.descriptor.replicas) {
       const auto [it, fresh] = replica_stores_.try_emplace({range.descriptor.range, replica.replica}, replica.store);
       if (it->second == replica.store) continue;

@@ -28,6 +28,7 @@ class Watcher {
 
   SimCluster& cluster_;
   std::map<std::pair<RangeId, ReplicaId>, StoreId> replica_stores_;
+  std::map<RangeId, std::map<RangeGeneration, size_t>> voter_counts_;
   std::map<NodeId, std::pair<uint64_t, RaftTerm>> terms_;
 };
 

@@ -35,12 +35,17 @@ std::string Settle(std::string_view zones, const PlacementRule& rule, uint64_t s
     const PlacementAction action = DecidePlacement(rule, nodes, leaseholder, question);
     if (action.empty()) break;
     if (action.remove && action.remove->node == leaseholder) {
+      if (action.second) std::erase(question.active_voters, action.second->node);
       leaseholder = question.active_voters[question.active_voters[0] == leaseholder];
       continue;
     }
     if (action.lease_to) leaseholder = action.lease_to;
     if (action.remove) std::erase(range.replicas, *action.remove);
     if (action.add) range.replicas.push_back(*action.add);
+    if (action.second && action.add) range.replicas.push_back(*action.second);
+    if (action.second && action.remove) std::erase(range.replicas, *action.second);
+    const size_t before = question.active_voters.size();
+    if (before >= 3 && before % 2 == 1 && range.VoterCount() % 2 == 0) return "passes through an even number";
   }
   std::string text = rule.lease_region.empty() ? "" : std::string{zones[leaseholder.value() - 1], ':'};
   std::ranges::sort(range.replicas, {}, [](const ReplicaDescriptor& r) { return std::pair(r.type, r.node); });

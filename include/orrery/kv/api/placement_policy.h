@@ -23,6 +23,9 @@ struct PlacementAction {
   std::optional<ReplicaDescriptor> remove;  // as in the descriptor
   NodeId lease_to = {};
   bool is_for_rule = false;  // the range is sound, but violates its placement rule
+  // R10: another voter that is added with `add`, or removed with `remove`, in one joint change. With an even number
+  // of voters in between, one zone could hold half of them.
+  std::optional<ReplicaDescriptor> second = {};
   bool empty() const { return !add && !remove && !lease_to; }
 };
 

@@ -77,7 +77,7 @@ class MembershipPlacement : public PlacementPolicy {
   const PlacementOptions options_;
   mutable runtime::Mutex mutex_{"placement"};
   std::shared_ptr<const RuleMap> rules_ ABSL_GUARDED_BY(mutex_);
-  std::map<RangeId, NodeId> added_ ABSL_GUARDED_BY(mutex_);  // where its last new replica was to be, until it is
+  std::multimap<RangeId, NodeId> added_ ABSL_GUARDED_BY(mutex_);  // where its last new replica was to be, until it is
   std::map<NodeId, MonoTime> doubted_until_ ABSL_GUARDED_BY(mutex_);
 };
 
