@@ -20,7 +20,7 @@ class Alarm {
  public:
   Alarm() { ORRERY_ASSERT(timer_.valid() && bell_.valid(), "the system gives a timerfd and an eventfd"); }
 
-  // In the place of the time that was set before, be it past. `at`: of CLOCK_MONOTONIC, or infinite.
+  // In the place of the time that was set before, be it past. `at`: of CLOCK_BOOTTIME, or infinite.
   void Set(MonoTime at) {
     constexpr int64_t kSecondNs = 1'000'000'000;
     itimerspec when{};  // zero is never
@@ -41,7 +41,7 @@ class Alarm {
   }
 
  private:
-  const OwnedFd timer_{::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK)};
+  const OwnedFd timer_{::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)};
   const OwnedFd bell_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
 };
 

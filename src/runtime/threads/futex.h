@@ -15,17 +15,19 @@
 
 namespace orrery::runtime::internal {
 
-// Sleeps while *address == expected, until woken or until `deadline` of CLOCK_MONOTONIC. May return for no
+// Sleeps while *address == expected, until woken or until `deadline` of CLOCK_BOOTTIME. May return for no
 // reason. True if it timed out.
 inline bool FutexWait(std::atomic<uint32_t>* address, uint32_t expected, MonoTime deadline) {
-  timespec at{};
+  timespec left{};
   const bool finite = deadline != MonoTime::Infinite();
-  if (finite) {
-    const int64_t ns = deadline.ns < 0 ? 0 : deadline.ns;
-    at = {.tv_sec = time_t(ns / 1'000'000'000), .tv_nsec = long(ns % 1'000'000'000)};
+  if (finite) {  // a futex has no deadlines on that clock
+    timespec now{};
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    const int64_t now_ns = int64_t(now.tv_sec) * 1'000'000'000 + now.tv_nsec;
+    const int64_t ns = deadline.ns < now_ns ? 0 : deadline.ns - now_ns;
+    left = {.tv_sec = time_t(ns / 1'000'000'000), .tv_nsec = long(ns % 1'000'000'000)};
   }
-  const long rc = syscall(SYS_futex, address, FUTEX_WAIT_BITSET_PRIVATE, expected, finite ? &at : nullptr, nullptr,
-                          FUTEX_BITSET_MATCH_ANY);
+  const long rc = syscall(SYS_futex, address, FUTEX_WAIT_PRIVATE, expected, finite ? &left : nullptr, nullptr, 0);
   return rc != 0 && ThreadErrno() == ETIMEDOUT;
 }
 

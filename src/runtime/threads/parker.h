@@ -14,7 +14,7 @@ namespace orrery::runtime::internal {
 
 class Parker {
  public:
-  // Waits for a token and takes it. False if `deadline` (of CLOCK_MONOTONIC) came first.
+  // Waits for a token and takes it. False if `deadline` (of CLOCK_BOOTTIME) came first.
   bool ParkUntil(MonoTime deadline) {
     uint32_t seen = kToken;
     if (state_.compare_exchange_strong(seen, kEmpty, std::memory_order_acquire)) return true;

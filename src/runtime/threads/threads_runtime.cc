@@ -45,7 +45,8 @@ class SystemClock final : public Clock {
     close(file);
     offset_ns_ = static_cast<const std::atomic<int64_t>*>(mapped);  // as long as the process lives
   }
-  MonoTime MonoNow() const override { return {ReadClockNs(CLOCK_MONOTONIC)}; }
+  // CLOCK_MONOTONIC stands still while the machine is suspended, which would prolong leases (T27).
+  MonoTime MonoNow() const override { return {ReadClockNs(CLOCK_BOOTTIME)}; }
   int64_t WallNowNs() const override {
     return ReadClockNs(CLOCK_REALTIME) + (offset_ns_ ? offset_ns_->load(std::memory_order_relaxed) : 0);
   }
