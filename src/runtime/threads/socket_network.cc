@@ -113,9 +113,10 @@ StatusOr<std::unique_ptr<ByteStream>> SocketNetwork::Connect(const Context& cont
 }
 
 StatusOr<std::unique_ptr<SocketStream>> ConnectSocket(const Context& context, std::string_view text,
-                                                      std::shared_ptr<const CertificateFolder> certificates) {
+                                                      std::shared_ptr<const CertificateFolder> certificates,
+                                                      NameCache* names) {
   RETURN_IF_ERROR(context.Check());
-  ASSIGN_OR_RETURN(SocketAddress address, ParseSocketAddress(text));
+  ASSIGN_OR_RETURN(SocketAddress address, names ? names->Resolve(context, text) : NameCache().Resolve(context, text));
   OwnedFd fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return ErrnoError(internal::ThreadErrno(), "opening a socket for", text);
   // SO_SNDTIMEO bounds a blocking connect on Linux (socket(7)), so the deadline holds.

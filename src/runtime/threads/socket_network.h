@@ -2,13 +2,16 @@
 #pragma once
 
 #include "orrery/runtime/transport.h"
+#include "runtime/threads/name_cache.h"
 #include "runtime/threads/socket_stream.h"
 
 namespace orrery::runtime {
 
-// As Network::Connect. Its streams, and those of a SocketNetwork's listeners, are SocketStreams.
+// As Network::Connect. Its streams, and those of a SocketNetwork's listeners, are SocketStreams. Without `names`, a host
+// name is resolved again.
 StatusOr<std::unique_ptr<SocketStream>> ConnectSocket(const Context& context, std::string_view address,
-                                                      std::shared_ptr<const CertificateFolder> certificates = nullptr);
+                                                      std::shared_ptr<const CertificateFolder> certificates = nullptr,
+                                                      NameCache* names = nullptr);
 
 class SocketNetwork final : public Network {
  public:

@@ -134,6 +134,7 @@ class GrpcTransport final : public Transport,
   std::optional<TaskGroup> acceptor_;                        // as server_
   std::unique_ptr<StreamServer> call_server_;                // as server_: of the call lanes
   std::optional<Context::Cancellable> call_server_scope_;    // as server_
+  NameCache names_;
   std::atomic<size_t> calls_running_{0};
   std::atomic<size_t> rpcs_running_{0};
   std::atomic<size_t> peer_tasks_{0};
@@ -316,12 +317,14 @@ void GrpcTransport::SetAddress(NodeId node, std::string_view address) {
 
 LaneOrigin GrpcTransport::Origin(NodeId to) {
   // Who asks an address does not say which node he is.
-  return {.identity = [this, known = bool(to)] {
-            NodeIdentity identity = Identity();
-            if (!known) identity.node = NodeId();
-            return identity;
-          },
-          .certificates = certificates_};
+  return {.identity =
+              [this, known = bool(to)] {
+                NodeIdentity identity = Identity();
+                if (!known) identity.node = NodeId();
+                return identity;
+              },
+          .certificates = certificates_,
+          .names = &names_};
 }
 
 void GrpcTransport::SpawnLaneTask(std::function<void(const Context&)> run) {
@@ -392,6 +395,7 @@ std::shared_ptr<grpc::Channel> GrpcTransport::ChannelTo(const std::string& addre
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 1'000);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 1'500);
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1'000);  // a peer may return under a new address
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   channel = grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
   return channel;

@@ -61,7 +61,7 @@ void SetOption(const SocketStream& stream, int level, int option, int value) {
 // With TLS, if there are certificates. While a cluster turns to TLS a peer may have none yet: it hangs up, as it does on
 // all that it does not know.
 StatusOr<std::unique_ptr<SocketStream>> ConnectToNode(const Context& context, const LaneOrigin& self, std::string_view address) {
-  ASSIGN_OR_RETURN(auto stream, ConnectSocket(context, address, self.certificates));
+  ASSIGN_OR_RETURN(auto stream, ConnectSocket(context, address, self.certificates, self.names));
   if (!self.certificates) return stream;
   const Status shaken = stream->Shake(context, TlsEnd::kClient, "");
   if (shaken.ok() && stream->tls()->peer_is_node()) return stream;
@@ -71,7 +71,7 @@ StatusOr<std::unique_ptr<SocketStream>> ConnectToNode(const Context& context, co
     return stranger;
   }
   if (!self.certificates->plaintext_too() || shaken.code() == Code::kPermissionDenied) return shaken;
-  return ConnectSocket(context, address, self.certificates);
+  return ConnectSocket(context, address, self.certificates, self.names);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 namespace orrery::runtime {
 
 class CertificateFolder;
+class NameCache;
 
 struct NodeIdentity {
   NodeId node;             // none: not known yet
@@ -25,6 +26,7 @@ inline bool ForeignTo(const NodeIdentity& self, const std::string& cluster_id) {
 struct LaneOrigin {
   std::function<NodeIdentity()> identity;                 // asked at each connection
   std::shared_ptr<const CertificateFolder> certificates;  // null: no TLS
+  NameCache* names = nullptr;
 };
 
 }  // namespace orrery::runtime

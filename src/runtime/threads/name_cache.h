@@ -1,0 +1,38 @@
+// NameCache resolves the addresses of peers in the background. A caller waits for the name server only if a name has
+// never been resolved, and then no longer than its context allows. Thread-safe.
+//
+// The last address of a name stays in use while lookups fail. That is safe, because a connection begins with a check of
+// the peer's identity.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "orrery/runtime/context.h"
+#include "orrery/runtime/sync.h"
+#include "runtime/threads/socket_address.h"
+
+namespace orrery::runtime {
+
+class NameCache {
+ public:
+  using Lookup = std::function<StatusOr<SocketAddress>(std::string_view address)>;
+
+  // `lookup` may block, and may still be running after the cache is destroyed.
+  explicit NameCache(Lookup lookup = ParseSocketAddress) : lookup_(std::move(lookup)) {}
+
+  // Also starts a lookup unless one is running, so that a later call finds a peer that has moved.
+  StatusOr<SocketAddress> Resolve(const Context& context, std::string_view address);
+
+ private:
+  struct Name;
+  std::shared_ptr<Name> Find(std::string_view address);
+
+  const Lookup lookup_;
+  Mutex mutex_{"name_cache"};
+  std::map<std::string, std::shared_ptr<Name>> names_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace orrery::runtime
