@@ -30,6 +30,10 @@ void RegisterCapacityMetrics(auto& metrics, const kv::Store& store) {
       &StoreMetrics::admission_wait_us, 1e-6);
   add("orrery_kv_backlog_ratio", "Backlog of flushes and compactions; above 1, writes are slowed.",
       &StoreMetrics::backlog_percent, 0.01);
+  add("orrery_kv_log_pressure_ratio", "Time that large writes wait for the disk; from 1 on, writes are slowed.",
+      &StoreMetrics::log_pressure_percent, 0.01);
+  add("orrery_kv_admission_limit_bytes", "Bytes a second that may be written to the slowest store; 0: no limit.",
+      &StoreMetrics::write_rate_limit);
 }
 
 }  // namespace

@@ -167,12 +167,18 @@ void WriteAdmission::Tick() {
   self.pressure = own;
   self.heard = now;
   bool is_limited = false;
+  double rate_limit = 0;
   for (auto& [node, target] : targets_) {
     if (now - target.heard > kBacklogLasts) target.pressure = {};
     target.rate.Update({now, target.pressure, used_, std::exchange(target.has_queued, false)});
     target.pressure.log = 0;
-    is_limited |= target.rate.is_limited();
+    if (!target.rate.is_limited()) continue;
+    const double rate = target.rate.bytes_per_second();
+    rate_limit = std::exchange(is_limited, true) ? std::min(rate_limit, rate) : rate;
   }
+  rate_limit_ = uint64_t(rate_limit);
+  // A limit outlasts the slow write that caused it, and so must the figure that explains it.
+  log_pressure_ = self.rate.is_limited() ? std::max(log_pressure_.load(), own.log) : own.log;
   is_limited_ = is_limited;
   store().counters().is_disk_saturated = self.rate.is_limited() && self.rate.bytes_per_second() < kSaturatedBelow;
   if (deps().on_overload) deps().on_overload(is_limited);
@@ -183,6 +189,8 @@ void WriteAdmission::AddMetrics(StoreMetrics& metrics) const {
   metrics.writes_refused = refused_;
   metrics.admission_wait_us = waited_us_;
   metrics.backlog_percent = own_pressure().backlog;
+  metrics.log_pressure_percent = log_pressure_;
+  metrics.write_rate_limit = rate_limit_;
 }
 
 }  // namespace orrery::kv

@@ -72,7 +72,8 @@ class WriteAdmission : public StorePart {
   const std::string user_data_ = UserDataStart();
   std::atomic<StorePressure> own_pressure_{};
   std::atomic<bool> is_limited_{false};  // any target
-  std::atomic<uint64_t> admitted_bytes_{0}, queued_{0}, refused_{0}, waited_us_{0};
+  std::atomic<uint64_t> admitted_bytes_{0}, queued_{0}, refused_{0}, waited_us_{0}, rate_limit_{0};
+  std::atomic<uint32_t> log_pressure_{0};
   runtime::Mutex mutex_{"store.admission"};
   std::map<NodeId, Target> targets_ ABSL_GUARDED_BY(mutex_);
   double used_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -183,6 +183,8 @@ struct StoreMetrics {
   uint64_t writes_refused = 0;
   uint64_t admission_wait_us = 0;
   uint64_t backlog_percent = 0;
+  uint64_t log_pressure_percent = 0;
+  uint64_t write_rate_limit = 0;  // bytes a second, of the slowest store that this one writes to; 0: none
 };
 
 // Of the ranges that this node is the one to count: each is counted by one node of the cluster.

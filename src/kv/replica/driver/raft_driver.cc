@@ -98,6 +98,7 @@ CycleWork RaftDriver::AwaitWork(const runtime::Context& context) {
 
 void RaftDriver::RunWorker(const runtime::Context& context, WriteWatch& watch) {
   const RaftCycle::Deps deps{context, engine_, log_, watch, hooks_};
+  watch.BeginWorker();
   while (true) {
     const CycleWork work = AwaitWork(context);
     if (work.ranges.empty()) return;

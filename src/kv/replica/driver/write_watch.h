@@ -11,6 +11,7 @@
 
 #include "orrery/base/status.h"
 #include "orrery/runtime/clock.h"
+#include "orrery/runtime/cpu_waits.h"
 
 namespace orrery::kv {
 
@@ -18,6 +19,7 @@ class WriteWatch {
  public:
   explicit WriteWatch(runtime::Clock& clock) : clock_(clock) {}
 
+  void BeginWorker() { cpu_waits_.WatchThisThread(); }
   void BeginCycle() { cycle_write_ns_ = 0; }
 
   template <class Write>
@@ -39,7 +41,7 @@ class WriteWatch {
 
   // The longest synced write since the last call, including one in progress.
   Duration TakeLongestSync() { return TakeLongest(sync_); }
-  // The same for all large writes of a cycle, less the time that an idle disk would need.
+  // The same for all large writes of a cycle, less waits for a CPU and the time that an idle disk would need.
   Duration TakeLongestLargeWrite() { return TakeLongest(large_); }
 
  private:
@@ -50,7 +52,7 @@ class WriteWatch {
   static constexpr Duration kLatencyPeriod = 1500ms;
 
   struct Times {
-    std::atomic<int64_t> began_ns{0};  // monotonic; 0: none is in progress
+    std::atomic<int64_t> began_ns{0};  // by NowOf; 0: none is in progress
     std::atomic<int64_t> longest_ns{0};
   };
 
@@ -58,23 +60,29 @@ class WriteWatch {
   Status TimeIfLarge(size_t bytes, int64_t latency_ns, const Write& write) {
     if (bytes < kLargeWriteBytes) return write();
     const int64_t allowance = latency_ns + std::min(int64_t(bytes) * kAllowanceNsPerByte, kAllowanceNsMax);
-    large_.began_ns = clock_.MonoNow().ns + allowance - cycle_write_ns_;
+    large_.began_ns = NowOf(large_) + allowance - cycle_write_ns_;
     Status status = write();
     cycle_write_ns_ = End(large_);
     return status;
   }
+  // The clock of large writes stands still while the worker waits for a CPU, which says nothing about the disk.
+  int64_t NowOf(const Times& times) const {
+    const int64_t now = clock_.MonoNow().ns;
+    return &times == &large_ ? now - cpu_waits_.Total().count() : now;
+  }
   int64_t End(Times& times) {
-    const int64_t took = clock_.MonoNow().ns - times.began_ns;
+    const int64_t took = NowOf(times) - times.began_ns;
     if (took > times.longest_ns) times.longest_ns = took;
     times.began_ns = 0;
     return took;
   }
   Duration TakeLongest(Times& times) {
     const int64_t began = times.began_ns;
-    return Duration(std::max(times.longest_ns.exchange(0), began == 0 ? 0 : clock_.MonoNow().ns - began));
+    return Duration(std::max(times.longest_ns.exchange(0), began == 0 ? 0 : NowOf(times) - began));
   }
 
   runtime::Clock& clock_;
+  runtime::CpuWaits cpu_waits_;
   Times sync_;
   Times large_;
   int64_t cycle_write_ns_ = 0;
