@@ -1,4 +1,5 @@
 // What operators watch of the node itself: uptime, memory, disk, clock. docs/guide/metrics.md lists all metrics.
+#include "orrery/runtime/relay.h"
 #include "server/node.h"
 
 namespace orrery::server {
@@ -57,6 +58,8 @@ void NodeImpl::RegisterNodeMetrics() {
   usage("orrery_node_disk_free_bytes", "Free space on the store's disk.", &monitoring::NodeUsage::disk_free_bytes);
   usage("orrery_node_disk_used_bytes", "Used space on the store's disk, including other files.",
         &monitoring::NodeUsage::disk_used_bytes);
+  metrics_.AddCallbackGauge("orrery_node_relayed_peers", "Nodes that this one reaches only through a third.",
+                            [this] { return double(runtime::RelayedPeers(runtime_.transport()).size()); });
   metrics_.AddCallbackFamily("orrery_node_peer_silent", "1 while the other node does not respond.", FamilyKind::kGauge,
                              [this] {
                                std::vector<Sample> peers;

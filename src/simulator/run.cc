@@ -111,6 +111,9 @@ class Run {
     }
     cluster.clocks_may_fail = faults.clocks || faults.clocks_broken || faults.clock_leaps;
     cluster.clients_per_node = 1 + rng.Below(4);
+    // Without relays, Raft itself meets the partitions in which some node reaches both sides.
+    cluster.simulator.relays = options.planted != kv::PlantedBug::kNeverRelays &&
+                               (faults.one_link || Rng(options.seed, "relays").Percent(60));
     cluster.simulator.backend = options.backend;
     cluster.simulator.record_trace = options.record_trace;
     cluster.simulator.time_max = std::chrono::minutes(10);

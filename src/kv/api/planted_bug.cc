@@ -95,6 +95,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kAcceptsLateWrites, "accepts-late-writes"},
     {PlantedBug::kPreparesUnconfirmed, "prepares-unconfirmed"},
     {PlantedBug::kGivesUpOnLoss, "gives-up-on-loss"},
+    {PlantedBug::kNeverRelays, "never-relays"},
 };
 
 }  // namespace

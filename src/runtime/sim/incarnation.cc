@@ -4,6 +4,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/runtime/relay.h"
 #include "runtime/object_location.h"
 #include "runtime/sim/object_store.h"
 #include "runtime/sim/world.h"
@@ -198,6 +199,7 @@ Incarnation::Incarnation(World& world, uint64_t id, NodeId node, Disk& disk, Wal
       scheduler_(std::make_unique<TaskScheduler>(*this)),
       files_(std::make_unique<NodeFiles>(*this, disk)),
       transport_(std::make_unique<SimTransport>(*this)),
+      relaying_(world.loop.options().relays ? NewRelayingTransport(*transport_, *clock_) : nullptr),
       network_(std::make_unique<SimNetwork>(*this)),
       root_(Context(*this).WithCancel()) {}
 
@@ -206,7 +208,7 @@ Incarnation::~Incarnation() = default;
 Clock& Incarnation::clock() { return *clock_; }
 Scheduler& Incarnation::scheduler() { return *scheduler_; }
 FileSystem& Incarnation::file_system() { return *files_; }
-Transport& Incarnation::transport() { return *transport_; }
+Transport& Incarnation::transport() { return relaying_ ? *relaying_ : *transport_; }
 Network& Incarnation::network() { return *network_; }
 ProbeRegistry& Incarnation::probes() { return world_.probes; }
 Loop& Incarnation::loop() { return world_.loop; }

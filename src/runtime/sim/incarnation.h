@@ -69,6 +69,7 @@ class Incarnation final : public Runtime {
   std::unique_ptr<TaskScheduler> scheduler_;
   std::unique_ptr<NodeFiles> files_;
   std::unique_ptr<SimTransport> transport_;
+  std::unique_ptr<Transport> relaying_;
   std::unique_ptr<SimNetwork> network_;
   Context::Cancellable root_;
 };

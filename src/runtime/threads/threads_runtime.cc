@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/relay.h"
 #include "orrery/runtime/store_keys.h"
 #include "runtime/object_location.h"
 #include "runtime/seeded_random.h"
@@ -91,6 +92,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
         compression_(options.compression),
         transport_(NewGrpcTransport(*this, options)) {
     if (compression_) transport_ = compression_->Wrap(std::move(transport_));
+    relaying_ = NewRelayingTransport(*transport_, clock_);
     ORRERY_ASSERT(ProcessMode() == Mode::kThreads, "ThreadsRuntime: not in a simulation's process");
   }
   ~ThreadsRuntimeImpl() override { transport_->Stop(); }
@@ -99,7 +101,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   Random& random() override { return random_; }
   Scheduler& scheduler() override { return scheduler_; }
   FileSystem& file_system() override { return encrypting_ ? *encrypting_ : file_system_; }
-  Transport& transport() override { return *transport_; }
+  Transport& transport() override { return *relaying_; }
   Network& network() override { return network_; }
   ProbeRegistry& probes() override { return probes_; }
 
@@ -130,6 +132,7 @@ class ThreadsRuntimeImpl final : public ThreadsRuntime {
   S3CredentialCache s3_credentials_;
   ThreadsScheduler scheduler_;
   const std::shared_ptr<WireCompression> compression_;
+  std::unique_ptr<Transport> relaying_;
   std::unique_ptr<Transport> transport_;  // last: its tasks end before the scheduler
 };
 

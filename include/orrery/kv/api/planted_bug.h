@@ -116,10 +116,11 @@ enum class PlantedBug : uint8_t {
   kBucketReadTwice,  // a shuffle counts the rows of a repeated span twice
   // Late, slow and repeated requests.
   kReadsPassResolution,  // T45: a read below a transaction's first lock does not wait for its resolution
-  kCommitsLateWrites,  // T47: a late write is accepted, and counts if its transaction has committed
-  kAcceptsLateWrites,  // T47: a range grants locks to a request that its transaction has left behind
+  kCommitsLateWrites,    // T47: a late write is accepted, and counts if its transaction has committed
+  kAcceptsLateWrites,    // T47: a range grants locks to a request that its transaction has left behind
   kPreparesUnconfirmed,  // T23: a prepared transaction leaves the locks of its foreign keys in memory
-  kGivesUpOnLoss,  // T41: a statement fails when the response to a write is lost during a split
+  kGivesUpOnLoss,        // T41: a statement fails when the response to a write is lost during a split
+  kNeverRelays,          // R16: no request goes around a broken link
 };
 
 struct PlantedBugName {

@@ -63,6 +63,7 @@ struct SimulatorOptions {
   SimObjectStoreWeather object_stores;
   bool record_trace = false;             // keep every event as text, for finding the first difference
   bool buggify = true;
+  bool relays = false;  // transports go around broken links, as in production (relay.h)
 };
 
 // What a node does with its life: builds itself upon context.runtime(), serves until the context is cancelled,
