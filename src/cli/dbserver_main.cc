@@ -2,15 +2,22 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
 #include "cli/allocator.h"
 #include "cli/commands.h"
 #include "cli/version.h"
+#include "orrery/base/knobs.h"
 #include "simulator/command.h"
 
 int main(int argc, char** argv) {
   orrery::cli::KeepLargeBlocks();
+  const char* const knobs = std::getenv("DBSERVER_TEST_KNOBS");
+  if (const orrery::Status set = orrery::SetKnobs(knobs ? knobs : ""); !set.ok()) {
+    std::fprintf(stderr, "dbserver: DBSERVER_TEST_KNOBS: %s\n", std::string(set.message()).c_str());
+    return 2;
+  }
   CLI::App app(
       "OrreryDB: a distributed SQL database that speaks PostgreSQL.\n"
       "Without a command: starts a single node with its data in ./orrery-data.");

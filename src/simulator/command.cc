@@ -11,6 +11,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "orrery/base/knobs.h"
 #include "simulator/fault_effects.h"
 #include "simulator/run.h"
 #include "simulator/workload_choice.h"
@@ -35,6 +36,7 @@ struct SimSettings : WorkloadChoice {
   std::string format = "text";
   std::string nemesis = "seed";
   std::string plant;
+  std::string knobs = "seed";
   bool stop_at_failure = false;
   double duration_s = 8;
   uint64_t progress_every = 20;
@@ -64,6 +66,7 @@ std::string ReplayCommand(const SimSettings& s, uint64_t seed) {
   if (s.duration_s != SimSettings().duration_s)
     command += " --duration=" + nlohmann::json(s.duration_s).dump();
   if (s.nemesis != SimSettings().nemesis) command += " --nemesis=" + s.nemesis;
+  if (s.knobs != SimSettings().knobs) command += " --knobs=" + s.knobs;
   if (!s.plant.empty()) command += " --plant=" + s.plant;
   if (s.stack != SimSettings().stack) command += " --stack=" + s.stack;
   if (s.backend != SimSettings().backend) command += " --backend=" + s.backend;
@@ -87,6 +90,10 @@ void ArmCrashNotice(const SimSettings& s, uint64_t seed) {
 
 std::optional<FaultPlan> FaultsOf(const SimSettings& s, uint64_t seed) {
   return s.nemesis == kOperation ? PlanFaultsOfOperation(seed) : ParseFaults(s.nemesis);
+}
+
+std::string KnobsOf(const SimSettings& s, uint64_t seed) {
+  return s.knobs == "seed" ? ChooseKnobs(seed) : s.knobs == "none" ? "" : s.knobs;
 }
 
 RunResult RunSeed(const SimSettings& s, RunOptions options, uint64_t seed) {
@@ -121,6 +128,7 @@ void PrintJson(const SimSettings& s, uint64_t seed, const RunResult& result) {
                                        {"grow", s.grow},
                                        {"passed", !result.failed()},
                                        {"faults", result.faults.ToString()},
+                                       {"knobs", KnobsOf(s, seed)},
                                        {"trace_hash", HashText(result.trace_hash)},
                                        {"steps", result.step_count},
                                        {"virtual_ms", result.virtual_time.count() / 1'000'000},
@@ -141,6 +149,7 @@ void PrintText(const SimSettings& s, uint64_t seed, const RunResult& result, boo
                 result.faults.ToString().c_str());
   }
   if (verbose) {
+    std::printf("  knobs: %s\n", KnobsOf(s, seed).c_str());
     for (const auto& [name, count] : result.report.counts()) {
       std::printf("  %-44s %llu\n", name.c_str(), static_cast<unsigned long long>(count));
     }
@@ -226,6 +235,7 @@ int RunAll(const SimSettings& s) {
   FaultEffects effects(s.nemesis, s.nodes);
   const auto lacks_effect = [&] { return totals.failed.empty() && !effects.Missing().empty(); };
   for (uint64_t seed = first; seed <= last || (seed - last <= kFurtherSeedsMax && lacks_effect()); ++seed) {
+    if (const Status set = SetKnobs(KnobsOf(s, seed)); !set.ok()) return RejectInput(set);
     RunResult result = RunSeed(s, options, seed);
     if (!result.schema_error.ok()) return RejectInput(result.schema_error);
     if (s.repeat_every != 0 && (seed - first) % s.repeat_every == 0 && !result.failed()) {
@@ -293,6 +303,8 @@ void AddSimCommand(CLI::App& app, void (*set_exit_code)(int)) {
   sim->add_option("--nemesis", s->nemesis,
                   "Faults: seed (two to four kinds, chosen by the seed), operation (these, and an old copy, a twin or bad "
                   "blocks, with clocks that are corrected), none, all, or of " + FaultNames())
+      ->capture_default_str();
+  sim->add_option("--knobs", s->knobs, "Thresholds that are moved to an extreme: seed, none, or NAME=low,NAME=high,…")
       ->capture_default_str();
   std::vector<std::string> bugs;
   for (const auto& planted : kv::PlantedBugNames()) bugs.emplace_back(planted.name);

@@ -7,14 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv {
 
 void RecentWrites::Add(RangeId range, const storage::WriteBatch& effects, Timestamp newest) {
-  constexpr size_t kOperationsMax = 2000;  // the rows of a load are adjacent, and cheap to scan
   if (!is_recording_.load(std::memory_order_relaxed)) return;
-  if (effects.op_count() > kOperationsMax) return Forget(range);
+  if (effects.op_count() > Knob("store.recent_write_operations_max")) return Forget(range);
   const runtime::MutexLock lock(mutex_);
   List& list = lists_.try_emplace(range, List{newest, {}}).first->second;
   auto written = written_;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "orrery/storage/mvcc/live_rows.h"
@@ -15,7 +16,6 @@ namespace {
 
 constexpr size_t kWatchBytesMin = 2048;
 constexpr size_t kWatchBytesPerRow = 10;  // tracks about a tenth of the keys
-constexpr size_t kDifferenceBytesMax = size_t{4} << 20;
 
 using KeyPrefixes = std::vector<std::string>;
 
@@ -208,7 +208,7 @@ class WatchedImage final : public SpanImage {
       if (value.ok()) {
         const std::optional<storage::MvccValue>& row = *value;
         out.Append(key, row ? '+' + row->value : "");
-        if (out.bytes() > kDifferenceBytesMax) return std::optional<KvBlock>();
+        if (out.bytes() > Knob("store.image_difference_bytes_max")) return std::optional<KvBlock>();
         continue;
       }
       const auto* const conflict = value.status().payload<storage::LockConflictError>();

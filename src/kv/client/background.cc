@@ -4,15 +4,13 @@
 #include <utility>
 
 #include "kv/client/remote_calls.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
 
-constexpr size_t kTransactionsPerRound = 64;  // whose locks are resolved with one batch a range
 constexpr Duration kCleanUpTimeout = 10s;
-constexpr Duration kCommitTimeout = 1s;  // of records that say STAGING; others find out after that
-constexpr int kBorrowers = 2;  // tasks: one leaseholder that does not answer holds up one of them
-constexpr Duration kEndTimeout = 500ms;  // of a client that waits for its rollback
+constexpr int kBorrowers = 2;          // tasks: one leaseholder that does not answer holds up one of them
 constexpr Duration kSpanTimeout = 2s;  // more for each span: a load's block is tens of thousands of locks
 
 }  // namespace
@@ -166,7 +164,7 @@ bool Background::TryEnqueue(CleanUp& work) {
 
 void Background::Enqueue(const runtime::Context& context, CleanUp work) {
   if (work.status == TxnStatus::kAborted) {
-    const Ended ended = EndAborted(context.Detached().WithTimeout(kEndTimeout), work);
+    const Ended ended = EndAborted(context.Detached().WithTimeout(KnobTime("client.rollback_wait")), work);
     if (ended == Ended::kWithAllLocks) return;
     work.is_ended = ended == Ended::kYes;
   }
@@ -186,7 +184,7 @@ Status Background::RunCleaner(const runtime::Context& context) {
       runtime::MutexLock lock(mutex_);
       RETURN_IF_ERROR(WaitUntil(context, mutex_, not_empty_, [&] { return !running_ || !queue_.empty(); }));
       if (!running_) return OkStatus();
-      while (!queue_.empty() && work.size() < kTransactionsPerRound) {
+      while (!queue_.empty() && work.size() < Knob("client.cleanups_per_round")) {
         work.push_back(std::move(queue_.front()));
         queue_.pop_front();
       }
@@ -202,7 +200,7 @@ Status Background::RunCommitter(const runtime::Context& context) {
       runtime::MutexLock lock(mutex_);
       RETURN_IF_ERROR(WaitUntil(context, mutex_, staged_not_empty_, [&] { return !running_ || !staged_.empty(); }));
       if (!running_) return OkStatus();
-      while (!staged_.empty() && work.size() < kTransactionsPerRound) {
+      while (!staged_.empty() && work.size() < Knob("client.cleanups_per_round")) {
         work.push_back(std::move(staged_.front()));
         staged_.pop_front();
       }
@@ -225,7 +223,7 @@ BatchResponse Background::TellRecords(const runtime::Context& context, std::span
   for (const TxnMeta& txn : resolved) {
     batch.requests.emplace_back(RecoverTxnRequest{.txn = txn, .proof = Proof::kResolved, .locks = {}});
   }
-  return sender_.Route(context.WithTimeout(kCommitTimeout), batch, DistSender::Pieces::kMany);
+  return sender_.Route(context.WithTimeout(KnobTime("client.staged_record_timeout")), batch, DistSender::Pieces::kMany);
 }
 
 // The proof was had when the client was answered (T15). Returns what is left to do.
@@ -289,7 +287,7 @@ void Background::Clean(const runtime::Context& context, std::vector<CleanUp> wor
   if (response.error) return;
   runtime::MutexLock lock(mutex_);
   for (CleanUp& done : work) {
-    if (done.leaves_record && resolved_.size() < kTransactionsPerRound * 4)
+    if (done.leaves_record && resolved_.size() < Knob("client.cleanups_per_round") * 4)
       resolved_.push_back(std::move(done.txn.meta));
   }
 }

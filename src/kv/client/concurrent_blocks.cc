@@ -7,6 +7,7 @@
 #include "kv/client/cold_reads.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -16,8 +17,6 @@ namespace orrery::kv {
 using runtime::MutexLock;
 
 namespace {
-
-constexpr size_t kDividedChangesMin = 4096;  // take much longer than a consensus round
 
 KvBlock TakeFirstPair(KvBlock& block) {
   KvBlock first;
@@ -192,7 +191,7 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes,
   ORRERY_ASSERT(!changes.empty(), "a block has changes");
   ORRERY_ASSERT(options.in_flight_max > 0, "a pipeline holds a block");
   // The first write has the coordinator to itself, so it is kept short.
-  if (!HasSentWrites() && changes.count() >= kDividedChangesMin)
+  if (!HasSentWrites() && changes.count() >= Knob("client.divided_changes_min"))
     RETURN_IF_ERROR(Start(context, TakeFirstPair(changes), options));
   auto block = std::make_unique<Started>(context);
   Batch& batch = block->batch;

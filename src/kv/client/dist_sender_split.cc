@@ -5,6 +5,7 @@
 #include "absl/container/btree_map.h"
 #include "kv/client/dist_sender_internal.h"
 #include "kv/client/routing.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/get_limit.h"
 
 namespace orrery::kv {
@@ -182,10 +183,9 @@ Status DistSender::SendPieces(const runtime::Context& context, std::vector<Piece
     return OkStatus();
   }
   // Each range's consensus round takes its time: side by side. The caller's task takes the first.
-  constexpr size_t kTasksMax = 64;
-  std::atomic<size_t> next{kTasksMax};
+  std::atomic<size_t> next{Knob("client.tasks_of_batch_max")};
   runtime::TaskGroup group(context, "kv batch");
-  for (size_t first = 1; first < std::min(kTasksMax, pieces.size()); ++first) {
+  for (size_t first = 1; first < std::min(Knob("client.tasks_of_batch_max"), pieces.size()); ++first) {
     group.Spawn({.name = "kv piece"}, [&, first](const runtime::Context& c) -> Status {
       for (size_t i = first; i < pieces.size(); i = next++) send(c, pieces[i], effort.maybe_executed);
       return OkStatus();

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/key_span.h"
 
@@ -16,8 +17,7 @@ namespace orrery::kv {
 template <class Add>
 class KeyRuns {
  public:
-  static constexpr size_t kKeysMin = 1024;  // of a batch
-  KeyRuns(size_t key_count, Add add) : joins_(key_count >= kKeysMin), add_(std::move(add)) {}
+  KeyRuns(size_t key_count, Add add) : joins_(key_count >= Knob("client.joined_lock_keys_min")), add_(std::move(add)) {}
   void Note(const KeySpan& span) {
     if (!joins_ || !span.end.empty()) return add_(span.start, span.end);
     if (!first_.empty() && span.start > last_ && IndexOfKey(span.start) == IndexOfKey(first_)) {

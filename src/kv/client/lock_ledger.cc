@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/seen_rows.h"
 
@@ -10,7 +11,6 @@ namespace {
 
 // Half of this exceeds the largest write buffer, so older locks have been replaced by intents.
 constexpr size_t kLedgerBytesMax = size_t{12} << 20;
-constexpr size_t kReportedSpansMax = 64;
 
 size_t LedgerBytesOf(const ClaimedLock& lock) { return sizeof lock + lock.key.size(); }
 
@@ -60,7 +60,8 @@ void LockLedger::RollBackTo(uint32_t savepoint) {
 }
 
 std::vector<ClaimedLock> LockLedger::Report(const Span& span) {
-  if (reported_.size() == kReportedSpansMax) reported_ = {Span{std::string(kMinKey), std::string(kMaxKey)}};
+  if (reported_.size() == Knob("client.reported_spans_max"))
+    reported_ = {Span{std::string(kMinKey), std::string(kMaxKey)}};
   reported_.push_back(span);
   std::vector<ClaimedLock> inside;
   std::ranges::copy_if(locks_, std::back_inserter(inside),

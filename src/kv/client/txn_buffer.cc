@@ -3,13 +3,11 @@
 
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/seen_rows.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr size_t kBufferedAtOnceMax = 32;  // keys of a batch that have yet to be locked; with more it is sent as it is
-constexpr size_t kBufferedInRoutinesMax = 512;
 
 struct Written {
   std::string_view key;
@@ -134,7 +132,7 @@ bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
 bool TxnCoordinator::FitsBuffer(const Batch& batch) const {
   const auto entries = size_t(std::count_if(batch.requests.begin(), batch.requests.end(), IsEntry));
   const size_t keys = batch.requests.size() - entries;
-  if (keys > kBufferedInRoutinesMax) return false;
+  if (keys > Knob("client.buffered_batch_keys_max")) return false;
   size_t new_keys = 0;
   size_t bytes = 0;
   for (const Request& request : batch.requests) {
@@ -148,7 +146,7 @@ bool TxnCoordinator::FitsBuffer(const Batch& batch) const {
       return false;
     }
   }
-  return (buffer_.is_reused() || new_keys <= kBufferedAtOnceMax) && buffer_.HasRoom(new_keys, bytes);
+  return (buffer_.is_reused() || new_keys <= Knob("client.buffered_new_keys_max")) && buffer_.HasRoom(new_keys, bytes);
 }
 
 // The condition of a conditional put is judged now, under a lock that holds until the commit.

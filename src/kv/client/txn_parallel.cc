@@ -4,13 +4,13 @@
 
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/recovery.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
 namespace {
 
-constexpr size_t kStagedMax = 256;  // writes that a record names; more go first, as intents
 constexpr int kOutcomeLooksMax = 4;
 
 // The node dies at this moment, as far as the transaction is concerned (N23): its locks are left to others.
@@ -31,9 +31,9 @@ bool TxnCoordinator::MayStage(const std::vector<Request>& requests) const {
   if (!env_.options.parallel_commits || (env_.version && !env_.version->IsActive(Feature::kParallelCommits)))
     return false;
   if (env_.options.is_overloaded != nullptr && *env_.options.is_overloaded) return false;
-  return requests.size() <= kStagedMax && std::none_of(requests.begin(), requests.end(), [](const Request& request) {
-           return std::holds_alternative<InsertManyRequest>(request);
-         });
+  return requests.size() <= Knob("client.staged_writes_max") &&
+         std::none_of(requests.begin(), requests.end(),
+                      [](const Request& request) { return std::holds_alternative<InsertManyRequest>(request); });
 }
 
 // Names all that is written or locked: the record's range knows which of that it has itself.

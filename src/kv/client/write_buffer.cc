@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
@@ -27,9 +28,8 @@ void WriteBuffer::Grow() {
 }
 
 void WriteBuffer::Add(Entry entry) {
-  constexpr size_t kSearchedMax = 32;
   entries_.push_back(std::move(entry));
-  if (positions_.empty() && entries_.size() <= kSearchedMax) return;
+  if (positions_.empty() && entries_.size() <= Knob("client.unindexed_writes_max")) return;
   for (size_t i = positions_.size(); i < entries_.size(); ++i)
     positions_.emplace_hint(positions_.end(), entries_[i].key, i);
 }

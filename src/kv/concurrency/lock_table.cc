@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/keys.h"
 
 namespace orrery::kv {
@@ -215,9 +216,8 @@ LockTable::ScanResult LockTable::Scan(Admission& request, Woken& woken) {
   request.waits_at_ = nullptr;
   if (keys_.empty()) return result;
   // A large batch mostly lies between two locked keys, which one search shows.
-  constexpr size_t kLargeBatch = 1024;
   const auto& locks = request.spec_.locks;
-  if (locks.size() >= kLargeBatch) {
+  if (locks.size() >= Knob("locks.gap_check_keys_min")) {
     const std::string_view first = locks.front().span.start;
     const auto next = keys_.lower_bound(first);
     const auto is_in_gap = [&](const LockSpan& lock) {

@@ -3,19 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/knobs.h"
+
 namespace orrery::kv {
-namespace {
-
-constexpr Duration kFenceLifetime = 10s;
-
-}  // namespace
 
 void RequestFence::Set(std::string_view txn_id, uint32_t sequence, Timestamp now) {
   uint32_t& fenced = pages_[0].sequences[txn_id];
   fenced = std::max(fenced, sequence);
   pages_[0].last_set.Forward(now);
   // Pages turn by time and not by size, or a busy range would keep rejecting the requests of a distant node.
-  if (Duration(now.wall_ns - pages_[1].last_set.wall_ns) > kFenceLifetime) DropOlderPage();
+  if (Duration(now.wall_ns - pages_[1].last_set.wall_ns) > KnobTime("locks.fence_lifetime")) DropOlderPage();
 }
 
 void RequestFence::BeginLease(Timestamp start) {

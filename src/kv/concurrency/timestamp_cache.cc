@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/knobs.h"
+
 namespace orrery::kv {
 namespace {
 
@@ -13,8 +15,6 @@ void DropPage(Table (&pages)[2], Timestamp (&max)[2], Timestamp& low_water) {
   pages[0] = Table();
   max[1] = std::exchange(max[0], Timestamp());
 }
-
-constexpr size_t kBeginningLengthsMax = 8;
 
 // Whether the span is all keys that begin with `span.start`.
 bool IsBeginning(SpanRef span) {
@@ -40,7 +40,7 @@ void TimestampCache::AddRead(SpanRef span, Timestamp ts, std::string_view txn_id
 
 bool TimestampCache::KeepsBeginnings(size_t bytes) {
   if (std::find(beginning_lengths_.begin(), beginning_lengths_.end(), bytes) != beginning_lengths_.end()) return true;
-  if (beginning_lengths_.size() == kBeginningLengthsMax) return false;
+  if (beginning_lengths_.size() == Knob("locks.read_prefix_lengths_max")) return false;
   beginning_lengths_.push_back(bytes);
   return true;
 }

@@ -4,18 +4,13 @@
 #include <utility>
 
 #include "kv/replica/command_effects.h"
+#include "orrery/base/knobs.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/storage/load.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv {
-namespace {
-
-// Changes of fewer rows are written as everything else is: each load makes files of its own.
-constexpr size_t kChangedRowsMin = 1024;
-
-}  // namespace
 
 bool HoldsRows(std::string_view version_key) {
   constexpr uint64_t kRowsIndex = 1;  // docs/formats/rows.md
@@ -30,12 +25,12 @@ bool HoldsRows(std::string_view version_key) {
 
 Status PrepareLoad(ReplicaHost& host, storage::WriteBatch& effects, size_t new_rows, Proposal& proposal) {
   if (!host.limits().IsLargeLoad(effects.expanded_bytes())) return OkStatus();
-  if (new_rows == 0 && effects.op_count() < kChangedRowsMin) return OkStatus();
+  if (new_rows == 0 && effects.op_count() < Knob("raft.ingested_changes_min")) return OkStatus();
   auto load = storage::TakeLoad(effects);
   if (!load) return OkStatus();
   Status status;
   const bool all_new = load->row_count == new_rows;
-  if (all_new || load->row_count >= kChangedRowsMin) {
+  if (all_new || load->row_count >= Knob("raft.ingested_changes_min")) {
     proposal.command.new_rows = all_new && HoldsRows(load->first_key) ? LoadedVersions::kHot : LoadedVersions::kCold;
   }
   if (proposal.command.new_rows != LoadedVersions::kNone && !host.counters().is_disk_saturated) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/change_block.h"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/seen_rows.h"
@@ -16,18 +17,20 @@ constexpr Timestamp kIsolatedFromSplitsOnly{0, 1};
 // Latch keys of transaction records are this and the transaction's id: below all user keys, which begin with at least 0x02.
 constexpr std::string_view kRecordLatches = "\x01";
 
-// A load's batch takes one latch an index from its first key there to its last, which costs others a wait where they are among
-// them, and spares it thousands of entries to make, compare and take out.
-constexpr size_t kKeysOfOneLatchMin = 1024;
 enum class KeyLatches : uint8_t { kEach, kOne };
 
 class SpecBuilder {
  public:
   SpecBuilder(AdmissionSpec& spec, RequestStorage& storage, const BatchRequest& batch, Timestamp ts,
               const RangeDescriptor& descriptor, EndTxnLatches end_latches, Timestamp writes_from, PlantedBug planted)
-      : spec_(spec), storage_(storage), header_(batch.header), descriptor_(descriptor), end_latches_(end_latches),
+      : spec_(spec),
+        storage_(storage),
+        header_(batch.header),
+        descriptor_(descriptor),
+        end_latches_(end_latches),
         resolution_(planted == PlantedBug::kReadsPassResolution ? WriteUse::kAny : WriteUse::kResolve),
-        key_latches_(batch.requests.size() >= kKeysOfOneLatchMin ? KeyLatches::kOne : KeyLatches::kEach) {
+        key_latches_(batch.requests.size() >= Knob("locks.keys_of_one_latch_min") ? KeyLatches::kOne
+                                                                                  : KeyLatches::kEach) {
     if (key_latches_ == KeyLatches::kEach) spec_.latches.reserve(batch.requests.size() + 1);
     spec_.locks.reserve(batch.requests.size());
     spec_.wait = header_.wait;
@@ -197,7 +200,8 @@ std::string_view RequestStorage::Copy(std::string_view bytes, std::string_view m
 
 PendingRequest::PendingRequest(const BatchRequest& batch, Timestamp ts, const RangeDescriptor& descriptor,
                                EndTxnLatches end_latches, Timestamp writes_from, PlantedBug planted)
-    : RequestStorage(batch), Admission(SpecOf(*this, batch, ts, descriptor, end_latches, writes_from, planted)),
+    : RequestStorage(batch),
+      Admission(SpecOf(*this, batch, ts, descriptor, end_latches, writes_from, planted)),
       lock_timeout(int64_t(std::min<uint64_t>(batch.header.lock_timeout_ns, INT64_MAX))),
       to_look_at(WantsSeenRow(batch) ? &batch : nullptr) {}
 

@@ -1,13 +1,13 @@
 #include "kv/replica/raft_log.h"
 
 #include "kv/replica/local_keys.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
 
 using storage::ColumnFamily;
 
-constexpr size_t kCacheBytesMax = 4 << 20;
 constexpr size_t kLargeBytesMin = 256 << 10;  // few and far between, so that a mean would say nothing of them
 
 }  // namespace
@@ -116,7 +116,7 @@ void RaftLog::ForgetCache() {
 void RaftLog::TrimCache() {
   const size_t others = budget_.bytes.load(std::memory_order_relaxed) - charged_bytes_;
   const auto is_surplus = [&] {
-    if (cache_bytes_ > kCacheBytesMax && cache_.size() > 1) return true;
+    if (cache_bytes_ > Knob("raft.log_cache_bytes_max") && cache_.size() > 1) return true;
     return others + cache_bytes_ > budget_.bytes_max && !cache_.empty() && cache_.front().index <= applied_.index;
   };
   for (; is_surplus(); cache_.pop_front()) cache_bytes_ -= raft::EntryBytes(cache_.front());

@@ -11,6 +11,7 @@
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/recovery.h"
 #include "orrery/kv/api/seen_rows.h"
@@ -25,8 +26,6 @@ namespace {
 
 // Evaluations of one batch before it is given back: each repeats only after something changed.
 constexpr int kAttemptsMax = 1000;
-// How long a push waits here before its sender hears how things stand.
-constexpr Duration kPushWaitMax = 500ms;
 
 // In the timestamp cache: up to where the transaction's staging has been given up on this range. What it still has on
 // the way, locks too, comes above that (T14). Below all keys of users.
@@ -188,7 +187,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
   attempt.one_phase = eval::IsOnePhase(batch, &beside) && AreInMemoryHere(beside);
   if (attempt.one_phase) attempt.end_latches = EndTxnLatches::kAsWritten;
   attempt.arrived = host_.clock().Peek();
-  attempt.push_deadline = host_.mono_clock().MonoNow() + kPushWaitMax;
+  attempt.push_deadline = host_.mono_clock().MonoNow() + KnobTime("locks.push_wait_max");
   Timestamp floor = LatestStaging(batch);
   for (int i = 0; i < kAttemptsMax; ++i) {
     RETURN_IF_ERROR(context.Check());

@@ -4,15 +4,13 @@
 //     ─► applied here, kept by every replica ─► leadership is transferred ─► the next lease takes them over
 #include "kv/replica/care.h"
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
 using runtime::MutexLock;
 
 namespace {
-
-// What one command carries. More locks than this are a bulk change's.
-constexpr size_t kHandOverBytesMax = 1 << 20;
 
 // HeldLock::since is a field of commands from the version on that brought this feature.
 constexpr Feature kLockSequences = Feature::kZones;
@@ -94,7 +92,7 @@ void Replica::ContinueHandOver(MonoTime now) {
     MutexLock lock(mutex_);
     if (loans_.lent.over_at() > now) return;  // soon, and nothing is lent any more
     idle = concurrency_.idle();
-    if (idle) locks = ExportLocks("", kHandOverBytesMax);
+    if (idle) locks = ExportLocks("", Knob("locks.handover_bytes_max"));
   }
   if (!idle && now < leaving_->patience) return;
   // Requests that take their time, or more locks than a command carries.

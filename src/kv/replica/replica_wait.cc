@@ -5,6 +5,7 @@
 
 #include "kv/replica/replica.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
@@ -24,8 +25,6 @@ constexpr Duration kTargetPoll = 20ms;
 constexpr Duration kLastQueryTime = 1s;
 // A shorter lock timeout, which SQL cannot set, only probes for locks.
 constexpr Duration kLastQueryTimeoutMin = 1ms;
-// Fewer intents of pushed transactions are moved, which spares the readers up to that timestamp a conflict.
-constexpr size_t kPassedIntentsMin = 8;
 
 }  // namespace
 
@@ -124,9 +123,8 @@ void WidenToScan(PendingRequest& request, std::vector<ResolveIntentRequest>& res
 // A request of many keys that met one lock of a finished transaction is likely to meet that transaction again at its
 // next key: its locks are resolved over all the request's keys at once, or the batch would be sequenced anew for each.
 void WidenToRequest(const PendingRequest& request, std::vector<ResolveIntentRequest>& resolve) {
-  constexpr size_t kManyKeys = 8;
   const auto& locks = request.spec().locks;
-  if (locks.size() < kManyKeys) return;
+  if (locks.size() < Knob("locks.widened_resolution_keys_min")) return;
   std::string_view first = locks[0].span.start, last = first;
   for (const LockSpan& lock : locks) {
     first = std::min(first, lock.span.start);
@@ -207,7 +205,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
         for (const auto& resolve : outcome.resolve) {
           if (resolve.status == TxnStatus::kCommitted) request.committed_in_the_way.Forward(resolve.txn.write_ts);
         }
-        if (outcome.resolve.size() >= kPassedIntentsMin) {
+        if (outcome.resolve.size() >= Knob("locks.passed_intents_min")) {
           MutexLock lock(mutex_);
           PassPushed(request, outcome.resolve, host_.limits().planted);
         }

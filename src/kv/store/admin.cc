@@ -6,6 +6,7 @@
 #include "kv/replica/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"
 
@@ -19,9 +20,6 @@ constexpr uint8_t kSnapshotIsolation = 1;  // kv::IsolationLevel::kRepeatableRea
 constexpr int kCommitAttemptsMax = 40;
 constexpr Duration kRetryPause = 100ms;
 constexpr Duration kCatchUpTimeout = 120s;
-// A store takes so many at a time, so that splits under way together do not queue up for the counter. Numbers left over
-// when it stops are never used.
-constexpr uint64_t kRangeIdsAtOnce = 16;
 
 Status StatusOf(const BatchResponse& response) {
   return response.error ? ToStatus(*response.error) : OkStatus();
@@ -202,12 +200,13 @@ StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context)
     ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(get->value));
     BatchRequest write;
     write.header.now = deps().clock.Peek();
-    write.requests.push_back(ConditionalPutRequest{key, EncodeCounter(last + kRangeIdsAtOnce), get->value});
+    write.requests.push_back(
+        ConditionalPutRequest{key, EncodeCounter(last + Knob("store.range_ids_allocated")), get->value});
     const Status written = StatusOf(deps().sender.Send(context, write));
     if (written.ok()) {
       MutexLock lock(mutex_);
       range_ids_next_ = last + 2;
-      range_ids_end_ = last + kRangeIdsAtOnce + 1;
+      range_ids_end_ = last + Knob("store.range_ids_allocated") + 1;
       return RangeId(last + 1);
     }
     if (!GetError<ConditionFailedError>(written)) return written;

@@ -6,6 +6,7 @@
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
 
 namespace orrery::kv {
@@ -26,7 +27,6 @@ constexpr Duration kUsualStaleness = 900ms;  // with eager closing, nearly every
 constexpr Duration kFirstReadPatience = 600ms;
 constexpr Duration kServableRefresh = 20ms;
 constexpr Duration kClosingSurveyTimeout = 600ms;
-constexpr size_t kClosedPerCycle = 500;
 constexpr uint64_t kIntentsExaminedMax = 256;
 
 Timestamp EarlierBy(Timestamp ts, Duration by) { return {ts.wall_ns - by.count(), 0}; }
@@ -99,8 +99,9 @@ void ClosedTimestamps::CloseAll(const runtime::Context& context, const std::vect
   const Timestamp to = EarlierBy(deps().clock.Now(), lag);
   std::vector<ClosedRange> awake;
   std::vector<LedAtRest> quiet;
-  for (size_t first = 0; first < led.size(); first += kClosedPerCycle) {
-    const std::span portion = std::span(led).subspan(first, std::min(kClosedPerCycle, led.size() - first));
+  for (size_t first = 0; first < led.size(); first += Knob("store.ranges_closed_together")) {
+    const std::span portion =
+        std::span(led).subspan(first, std::min(Knob("store.ranges_closed_together"), led.size() - first));
     const auto close = [to](Replica& replica, CycleOutput& out) { return Replica::AtRest(replica).Close(to, out); };
     for (LedAtRest& range : store().rest_survey().EndWrites(context, {portion.begin(), portion.end()}, close)) {
       if (range.closing.quiet_term) quiet.push_back(std::move(range));

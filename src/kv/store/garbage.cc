@@ -4,12 +4,12 @@
 
 #include "kv/replica/care.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::kv {
 namespace {
 
-constexpr size_t kKeysPerRequest = 512;
 constexpr Duration kRequestTimeout = 30s;
 // A walk pays if it removes this share of what it reads.
 constexpr double kPayingShare = 0.1;
@@ -119,8 +119,9 @@ StatusOr<Timestamp> MvccGcQueue::Collect(const runtime::Context& context, Replic
   const Timestamp found_up_to = options().planted == PlantedBug::kCollectsEarly ? deps().clock.Peek() : threshold;
   ++store().counters().garbage_walks;
   for (std::string from = descriptor->start;;) {
-    ASSIGN_OR_RETURN(const auto garbage, storage::MvccFindGarbage(*deps().engine.NewSnapshot(), from, descriptor->end,
-                                                                  found_up_to, kKeysPerRequest));
+    ASSIGN_OR_RETURN(const auto garbage,
+                     storage::MvccFindGarbage(*deps().engine.NewSnapshot(), from, descriptor->end, found_up_to,
+                                              Knob("store.collected_keys_per_request")));
     for (auto next = garbage.begin(); next != garbage.end();) {
       GcRequest gc{.threshold = threshold};
       size_t bytes = 0;
@@ -141,7 +142,7 @@ StatusOr<Timestamp> MvccGcQueue::Collect(const runtime::Context& context, Replic
       if (response.error) return ToStatus(*response.error);
       store().counters().keys_collected += count;
     }
-    if (garbage.size() < kKeysPerRequest) return threshold;
+    if (garbage.size() < Knob("store.collected_keys_per_request")) return threshold;
     from = garbage.back().key + '\0';
   }
 }

@@ -4,6 +4,7 @@
 
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -16,8 +17,6 @@ using storage::ColumnFamily;
 namespace {
 
 constexpr size_t kLocksPerLook = 256;
-// A transaction whose coordinator has not cleaned up for this long is cleaned up after.
-constexpr Duration kCleanUpAge = 10s;
 // A replica that no leader has spoken to for this long asks whether it still belongs to its range.
 constexpr Duration kSilenceBeforeAsking = 5s;
 
@@ -212,7 +211,7 @@ Status CleanupQueue::MaybeCleanUp(const runtime::Context& context, const Replica
 // is finished or abandoned (T22: decided by its record alone).
 StatusOr<bool> CleanupQueue::CleanUpTransactions(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto descriptor = replica->descriptor();
-  const Timestamp old{deps().clock.Peek().wall_ns - kCleanUpAge.count(), 0};
+  const Timestamp old{deps().clock.Peek().wall_ns - KnobTime("store.cleanup_age").count(), 0};
   std::vector<TxnRecord> records;
   std::vector<storage::LockConflict> locks;
   bool nothing = true;

@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/errors.h"
 #include "simulator/workloads/prepared_work.h"
@@ -199,6 +200,9 @@ BankWorkload::Plan BankWorkload::MakePlan(ClientEnv& env) {
     if (rng.Percent(50)) plan.think = rng.Between(1ms, 200ms);
     if (rng.Percent(12)) plan.think = rng.Between(1s, 4s);  // as long as another node needs to take the range over
   }
+  // With this knob at zero no insertion is buffered, so an unreplicated lock protects only its own statement (B44).
+  if (Knob("client.buffered_new_keys_max") == 0 && plan.durability == kv::LockDurability::kUnreplicated)
+    plan.new_statement = false;
   if (rng.Percent(10)) plan.think_late = rng.Percent(10) ? rng.Between(2s, 7s) : rng.Between(10ms, 1s);
   // Accounts are written and never deleted: the lesser lock keeps other writers out as well.
   if (plan.lock == kv::LockStrength::kExclusive && rng.Percent(50)) plan.lock = kv::LockStrength::kNoKeyExclusive;

@@ -14,6 +14,7 @@
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/load.h"
 #include "storage/engine/absent_keys.h"
@@ -38,8 +39,6 @@ constexpr size_t kPlaceBytes = 40;
 // that is taken in.
 constexpr size_t kSweptByInterval = 32;
 constexpr size_t kSweptByKey = 8;
-// With more deleted intervals a shard looks at all its entries at once. Each at another number, up to twice this one.
-constexpr size_t kDeletedIntervalsMax = 64;
 
 // A user key and what is known of it, in one piece of memory: header, then prefix, suffix and value.
 struct Entry {
@@ -404,7 +403,7 @@ CachedEngine::CachedEngine(Engine& base, uint64_t bytes_max, uint64_t scan_bytes
   for (size_t i = 0; i < kShards; ++i) {
     shards_[i].bytes_max = bytes_max / kShards;
     shards_[i].groups = groups_.get();
-    shards_[i].deleted_max = kDeletedIntervalsMax + i % kDeletedIntervalsMax;
+    shards_[i].deleted_max = Knob("engine.deleted_intervals_max") + i % Knob("engine.deleted_intervals_max");
   }
 }
 

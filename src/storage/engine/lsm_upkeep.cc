@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/storage/engine/reclaim.h"
@@ -14,7 +15,6 @@ namespace orrery::storage {
 namespace {
 
 constexpr size_t kTombstoneSamplesMax = 1024;
-constexpr uint64_t kTombstoneRunMin = 8192;  // a few milliseconds for each scan
 constexpr size_t kMergedFilesMin = 4;
 
 struct TombstoneRun {
@@ -65,7 +65,7 @@ bool TombstoneRuns::CompactNext(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* fa
       samples_.erase(samples_.lower_bound(run.first), samples_.upper_bound(run.last));
       examined_to_ = run.last;
     }
-    if (run.length < kTombstoneRunMin) continue;
+    if (run.length < Knob("engine.compacted_tombstones_min")) continue;
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;
     options.allow_write_stall = true;

@@ -10,6 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/write_batch.h"
 #include "storage/engine/rocksdb_options.h"
 
@@ -27,7 +28,8 @@ struct MvccOp {
 
 class MvccOps {
  public:
-  explicit MvccOps(const WriteBatch& batch) : batch_(batch), kept_(batch.op_count() <= kKeptMax) {
+  explicit MvccOps(const WriteBatch& batch)
+      : batch_(batch), kept_(batch.op_count() <= Knob("engine.decoded_operations_max")) {
     if (!kept_) return;
     Read([&](const MvccOp& op) {
       ops_.push_back(op);
@@ -47,8 +49,6 @@ class MvccOps {
   }
 
  private:
-  static constexpr size_t kKeptMax = 1024;  // a follower applies some hundred at a time
-
   template <class F>
   void Read(F&& f) const {
     batch_.ForEach([&](const WriteBatch::Op& op) ABSL_NO_THREAD_SAFETY_ANALYSIS {

@@ -6,6 +6,7 @@
 
 #include "absl/container/btree_map.h"
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::storage {
 
@@ -183,8 +184,7 @@ void OverlayBatch::BuildIndex() const {
 }
 
 bool OverlayBatch::IsUntouched(ColumnFamily cf, std::string_view prefix) const {
-  constexpr size_t kLookedThroughMax = 16;
-  if (batch_.op_count() > kLookedThroughMax) return false;
+  if (batch_.op_count() > Knob("engine.unindexed_overlay_max")) return false;
   bool touched = false;
   batch_.ForEach([&](const WriteBatch::Op& op) {
     touched = touched || (op.cf == cf && (op.kind == WriteBatch::OpKind::kDeleteRange || op.key.starts_with(prefix)));

@@ -3,13 +3,13 @@
 #include <optional>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
 namespace {
 
 constexpr int64_t kSettledAfterNs = 10'000'000;
-constexpr int kOlderMostly = 8;  // versions of a key that are stepped over before a seek is cheaper
 
 class DeletedWalk {
  public:
@@ -65,7 +65,7 @@ class DeletedWalk {
   }
 
   static void PassOlder(Iterator& it, std::string_view prefix) {
-    for (int steps = 0; steps < kOlderMostly; ++steps) {
+    for (int steps = 0; steps < Knob<int>("mvcc.deleted_walk_steps_max"); ++steps) {
       it.Next();
       if (!it.Valid() || !it.key().starts_with(prefix)) return;
     }

@@ -3,14 +3,13 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/suffix_walks.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
 namespace {
 
-// Steps over single versions before a seek is cheaper.
-constexpr int kStepsMax = 8;
 // What a version costs beside its key and value.
 constexpr uint64_t kVersionBytes = 16;
 
@@ -115,7 +114,7 @@ class Exporter {
       user_key_ = key;
       prefix_.clear();
       AppendKeyPrefix(prefix_, key);
-      Step(kStepsMax, options_.to);
+      Step(Knob<int>("mvcc.export_steps_max"), options_.to);
       RETURN_IF_ERROR(VisitKey());
       RETURN_IF_ERROR(versions_->status());
     }
@@ -157,7 +156,7 @@ class Exporter {
   // To the next version; after some, straight to the first at or below `ts`.
   void Step(int steps, Timestamp ts) {
     ++looked_at_;
-    if (steps < kStepsMax) return versions_->Next();
+    if (steps < Knob<int>("mvcc.export_steps_max")) return versions_->Next();
     target_.assign(prefix_);
     AppendVersionSuffix(target_, ts);
     if (ts.IsZero()) target_.push_back('\0');  // behind the last

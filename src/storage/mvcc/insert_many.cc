@@ -1,14 +1,12 @@
 // A load's rows: versions of many new keys at once.
 #include <optional>
 
+#include "orrery/base/knobs.h"
 #include "storage/mvcc/internal.h"
 #include "storage/mvcc/version_writer.h"
 
 namespace orrery::storage {
 namespace {
-
-// Steps over versions between two rows before the next row is sought.
-constexpr int kStepsMax = 8;
 
 Status CheckOrder(const KvBlock& rows, std::string_view& first, std::string_view& last) {
   auto row = rows.Begin();
@@ -37,7 +35,7 @@ class Versions {
   // Whether the key with this prefix has any.
   bool HasAny(std::string_view prefix) {
     if (is_empty_) return false;
-    for (int i = 0; i < kStepsMax && it_->Valid() && it_->key() < prefix; ++i) it_->Next();
+    for (int i = 0; i < Knob<int>("mvcc.insert_steps_max") && it_->Valid() && it_->key() < prefix; ++i) it_->Next();
     if (it_->Valid() && it_->key() < prefix) it_->Seek(prefix);
     return it_->Valid() && it_->key().starts_with(prefix);
   }

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::storage {
@@ -20,8 +21,7 @@ std::optional<std::string_view> UserKeyOfPrefix(std::string_view prefix, std::st
 }  // namespace
 
 std::string_view SkipVersions(Iterator& versions, std::string_view prefix) {
-  constexpr int kStepsBeforeSeek = 8;
-  for (int steps = 0; steps < kStepsBeforeSeek; ++steps) {
+  for (int steps = 0; steps < Knob<int>("mvcc.live_row_steps_max"); ++steps) {
     versions.Next();
     if (!versions.Valid()) return {};
     if (const std::string_view key = versions.key(); !key.starts_with(prefix)) return key;

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/sorted_reader.h"
 #include "storage/mvcc/departure_list.h"
 #include "storage/mvcc/internal.h"
@@ -285,9 +286,6 @@ Status CollectLocksOfKey(const OverlayBatch& batch, const LockUpdate& update, st
   return OkStatus();
 }
 
-// So many intents that only have to go, with nobody else's locks among them, go as an interval.
-constexpr size_t kIntervalMin = 1024;
-
 // The intents that a large statement or a load has left side by side: their provisional versions are the committed ones as
 // they are, so one deletion does it. Ends before whatever is not like that; nullopt, and nothing is done, if that comes soon.
 StatusOr<std::optional<MvccResolveResult>> ResolveInterval(OverlayBatch& batch, const LockUpdate& update,
@@ -318,7 +316,7 @@ StatusOr<std::optional<MvccResolveResult>> ResolveInterval(OverlayBatch& batch, 
     ++result.resolved_count;
   }
   RETURN_IF_ERROR(it->status());
-  if (result.resolved_count < kIntervalMin) return std::optional<MvccResolveResult>();
+  if (result.resolved_count < Knob("mvcc.resolved_together_min")) return std::optional<MvccResolveResult>();
   if (it->Valid()) {
     std::string user_key;
     if (!AppendUserKey(user_key, it->key().substr(0, KeyPrefixBytes(it->key())))) return DataLossError("malformed lock key");
@@ -346,7 +344,7 @@ StatusOr<MvccResolveResult> MvccResolveLocks(OverlayBatch& batch, const LockUpda
     RETURN_IF_ERROR(CollectLocks(batch, update, locks_max, locks, result.resume));
   }
   Resolver resolver(batch, update, stats);
-  if (locks.size() >= kIntervalMin) {
+  if (locks.size() >= Knob("mvcc.resolved_together_min")) {
     resolver.ReadInOrder(locks);
     const auto goes = [&](const HeldLock& lock) {
       return !lock.follows_other && lock.record->txn.epoch <= update.epoch;

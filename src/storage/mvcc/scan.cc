@@ -3,6 +3,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/live_rows.h"
@@ -16,22 +17,6 @@ namespace {
 using internal::AppendAfterVersions;
 using internal::IntentView;
 using Kind = IntentView::Kind;
-
-// Steps over single versions before a seek is cheaper (a step costs about 0.15 µs, a seek 3 µs).
-constexpr int kStepsMax = 8;
-
-// Deleted keys in a row that a scan steps over before it looks for their end.
-constexpr int kDeletedMax = 32;
-
-// Keys that one scan of the store teaches at most: larger ones are seldom repeated, and would drive out what is.
-constexpr size_t kLearntMax = 1024;
-
-// Keys behind its limit that a scan learns too, if it has run out of what was known: the head of a queue moves on by a
-// key a scan, and each of them would else go to the store for that one.
-constexpr size_t kLearntAhead = 64;
-
-// A scan that may return more rows is part of a report or of bulk work. It would drive hot data out of the caches.
-constexpr uint64_t kCachedPageRowsMax = 8192;
 
 // Walks the keys of a span in either direction and emits what is visible. One key at a time: its locks decide
 // how to look at it, then its versions are walked from the newest that matters.
@@ -107,7 +92,7 @@ class Scanner final : private NewestEntries::Visitor {
       }
       const std::string& to = deleted ? deleted->begin : bounds_.upper;
       if (at >= to) break;
-      if (options_.rows_max > kCachedPageRowsMax && !full_) {
+      if (options_.rows_max > Knob("mvcc.cached_page_rows_max") && !full_) {
         ASSIGN_OR_RETURN(at, ScanInBulk(at, to));
         if (result_.resume) break;
         continue;
@@ -152,7 +137,7 @@ class Scanner final : private NewestEntries::Visitor {
     deleted_from_.clear();
     deleted_count_ = 0;
   }
-  bool HasPassedMany() const { return deleted_count_ >= kDeletedMax && notes_deleted_; }
+  bool HasPassedMany() const { return deleted_count_ >= Knob<int>("mvcc.deleted_run_min") && notes_deleted_; }
 
   // Goes on from `at` to where the present row of deleted keys ends, so that the next scan need not walk over them.
   Status PassDeleted(std::string& at) {
@@ -239,7 +224,9 @@ class Scanner final : private NewestEntries::Visitor {
   }
 
   Status LearnAhead() {
-    for (size_t i = 0; i < kLearntAhead && learns_ && learnt_.count() < kLearntMax && versions_->Valid(); ++i) {
+    for (size_t i = 0; i < Knob("mvcc.cached_ahead_of_scan") && learns_ &&
+                       learnt_.count() < Knob("mvcc.cached_by_scan_max") && versions_->Valid();
+         ++i) {
       std::string_view prefix;
       Timestamp ts;
       if (!SplitVersionKey(versions_->key(), prefix, ts)) return DataLossError("malformed version key");
@@ -287,7 +274,9 @@ class Scanner final : private NewestEntries::Visitor {
     std::string low, high;  // of the present stretch of keys without a row
     int count = 0;
     const auto end_stretch = [&] {
-      return std::exchange(count, 0) > kDeletedMax ? WalkDeleted(reader_, runs, low, high, ts_).status() : OkStatus();
+      return std::exchange(count, 0) > Knob<int>("mvcc.deleted_run_min")
+                 ? WalkDeleted(reader_, runs, low, high, ts_).status()
+                 : OkStatus();
     };
     while (versions_->Valid() && !full_) {
       const uint64_t rows = result_.rows.count();
@@ -298,7 +287,7 @@ class Scanner final : private NewestEntries::Visitor {
       }
       low = prefix_;
       if (count++ == 0) high = internal::BehindVersions(prefix_);
-      if (count % kStepsMax != 0) continue;
+      if (count % Knob<int>("mvcc.scan_steps_max") != 0) continue;
       const std::optional<DeletedRun> run = runs.Next(low, internal::BehindVersions(low), ts_);
       if (run && run->begin < low) versions_->SeekForPrev(run->begin);
     }
@@ -328,7 +317,8 @@ class Scanner final : private NewestEntries::Visitor {
   }
 
   void Learn(size_t prefix_bytes) {
-    if (learnt_.count() < kLearntMax) return learnt_.Append(versions_->key(), prefix_bytes, versions_->value());
+    if (learnt_.count() < Knob("mvcc.cached_by_scan_max"))
+      return learnt_.Append(versions_->key(), prefix_bytes, versions_->value());
     learns_ = false;
     learnt_.Clear();
   }
@@ -352,7 +342,7 @@ class Scanner final : private NewestEntries::Visitor {
       Emit(version.payload);
     }
     // A prefix ends with its terminator: what begins with it belongs to it.
-    for (int steps = 0; steps < kStepsMax; ++steps) {
+    for (int steps = 0; steps < Knob<int>("mvcc.scan_steps_max"); ++steps) {
       versions_->Next();
       if (!versions_->Valid() || !versions_->key().starts_with(prefix_)) return OkStatus();
     }
@@ -473,7 +463,7 @@ class Scanner final : private NewestEntries::Visitor {
         RETURN_IF_ERROR(CheckNewer(view, ts));
         limit = read_ts;
       }
-      if (ts > limit && steps >= kStepsMax) {
+      if (ts > limit && steps >= Knob<int>("mvcc.scan_steps_max")) {
         SeekVersion(limit);
       } else {
         versions_->Next();
@@ -488,7 +478,7 @@ class Scanner final : private NewestEntries::Visitor {
     Timestamp ts;
     bool found = false;
     for (int steps = 0; OnKey(ts) && ts <= limit_ts_; ++steps) {
-      if (steps >= kStepsMax) return VisitVersions(view);
+      if (steps >= Knob<int>("mvcc.scan_steps_max")) return VisitVersions(view);
       if (!(view.hidden && ts == *view.hidden)) {
         if (ts > ts_) {
           RETURN_IF_ERROR(CheckNewer(view, ts));
@@ -532,7 +522,7 @@ class Scanner final : private NewestEntries::Visitor {
     for (int steps = 0; OnKey(ts); ++steps) {
       if (!forward()) {
         versions_->SeekForPrev(prefix_);
-      } else if (steps < kStepsMax) {
+      } else if (steps < Knob<int>("mvcc.scan_steps_max")) {
         versions_->Next();
       } else {
         target_.assign(prefix_);
@@ -637,7 +627,7 @@ Status RefreshKey(Iterator& versions, std::string_view prefix, Timestamp from, T
       AppendUserKey(user_key, prefix);
       return RefreshFailedStatus(user_key, ts, std::nullopt);
     }
-    if (steps < kStepsMax) {
+    if (steps < Knob<int>("mvcc.scan_steps_max")) {
       versions.Next();
       continue;
     }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::storage {
@@ -16,9 +17,8 @@ class SharedVersions final : public Iterator {
 
   // Precondition: the shared iterator has passed no entry within the bounds.
   void SeekToFirst() override {
-    constexpr int kStepsBeforeSeek = 16;
     for (int steps = 0; all_.Valid() && all_.key() < bounds_.lower; ++steps) {
-      if (steps == kStepsBeforeSeek) return all_.Seek(bounds_.lower);
+      if (steps == Knob<int>("mvcc.series_steps_max")) return all_.Seek(bounds_.lower);
       all_.Next();
     }
   }
@@ -44,8 +44,7 @@ class SharedVersions final : public Iterator {
 ScanSeries::ScanSeries(const Reader& reader, std::string_view end) : reader_(reader), upper_(KeyPrefix(end)) {}
 
 std::unique_ptr<Iterator> ScanSeries::Share(IteratorOptions bounds) {
-  constexpr size_t kUnsharedMax = 16;
-  if (unshared_++ < kUnsharedMax || bounds.upper > upper_) return nullptr;
+  if (unshared_++ < Knob("mvcc.unshared_scans_max") || bounds.upper > upper_) return nullptr;
   const bool is_first = versions_ == nullptr;
   if (is_first) versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {"", upper_});
   if (is_first || bounds.lower < passed_) versions_->Seek(bounds.lower);

@@ -1,12 +1,10 @@
 #include "orrery/storage/engine/sorted_reader.h"
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::storage {
 namespace {
-
-// Steps to a near key before it is sought: a step costs a twentieth of a seek.
-constexpr int kNearStepsMax = 8;
 
 IteratorOptions BoundsAround(std::string_view first, std::string_view last) {
   return {BoundsOf(first, "").lower, BoundsOf(last, "").upper};
@@ -31,7 +29,8 @@ StatusOr<bool> SortedReader::MoveTo(std::string_view target) const {
   if (begins || target < target_) {
     walk_->Seek(target);
   } else {
-    for (int i = 0; i < kNearStepsMax && walk_->Valid() && walk_->key() < target; ++i) walk_->Next();
+    for (int i = 0; i < Knob<int>("mvcc.sorted_reader_steps_max") && walk_->Valid() && walk_->key() < target; ++i)
+      walk_->Next();
     if (walk_->Valid() && walk_->key() < target) walk_->Seek(target);
   }
   target_.assign(target);

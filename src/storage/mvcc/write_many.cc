@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/storage/engine/bulk_walks.h"
 #include "storage/mvcc/internal.h"
 #include "storage/mvcc/version_writer.h"
@@ -15,8 +16,6 @@ using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
-constexpr size_t kOldVersionsMax = 8;  // stepped over before the next key is sought; of locks likewise
-
 // Steps to the first entry at or after `key`, which lies ahead. False if that takes more steps than are left.
 bool StepAhead(Iterator& it, std::string_view key, size_t& steps_left) {
   for (; it.Valid() && it.key() < key; it.Next()) {
@@ -27,7 +26,7 @@ bool StepAhead(Iterator& it, std::string_view key, size_t& steps_left) {
 
 // False if it had to seek.
 bool MoveAhead(Iterator& it, std::string_view key) {
-  size_t steps_left = kOldVersionsMax;
+  size_t steps_left = Knob("mvcc.write_steps_max");
   if (StepAhead(it, key, steps_left)) return true;
   it.Seek(key);
   return false;
@@ -54,15 +53,14 @@ class VersionWalk {
       return *versions_;
     }
     close_keys_ = MoveAhead(*versions_, prefix) ? close_keys_ + 1 : 0;
-    if (mode_ == Mode::kProbing && close_keys_ >= kCloseKeysMin && keys_left_ >= kBulkKeysMin && versions_->Valid())
+    if (mode_ == Mode::kProbing && close_keys_ >= Knob("mvcc.dense_keys_min") &&
+        keys_left_ >= Knob("mvcc.bulk_walk_keys_min") && versions_->Valid())
       Reopen(Mode::kBulk, prefix);
     return *versions_;
   }
 
  private:
   enum class Mode : uint8_t { kProbing, kBulk, kSparse };
-  static constexpr size_t kCloseKeysMin = 256;
-  static constexpr size_t kBulkKeysMin = 2048;
   static constexpr size_t kBulkStepsPerKey = 32;  // cost about as much as a seek
 
   void Reopen(Mode mode, std::string_view prefix) {
@@ -79,7 +77,7 @@ class VersionWalk {
   std::unique_ptr<Iterator> versions_;
   Mode mode_ = Mode::kProbing;
   size_t close_keys_ = 0;  // in a row
-  size_t bulk_steps_left_ = kCloseKeysMin * kBulkStepsPerKey;
+  size_t bulk_steps_left_ = Knob("mvcc.dense_keys_min") * kBulkStepsPerKey;
 };
 
 class ManyWriter {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -14,13 +15,10 @@ using storage::SyncMode;
 
 namespace {
 
-// A larger commit would gain little, and its client may next plan by the statistics that come with its effects.
-constexpr size_t kAnsweredAheadBytesMax = size_t{64} << 10;
-
 // The waiter of a split or a similar command is notified when all its consequences exist.
 bool MayAnswerAhead(const CycleOutput& out) {
   const size_t bytes = out.effects.expanded_bytes();
-  return bytes > 0 && bytes <= kAnsweredAheadBytesMax && out.loads.empty() && out.after.empty();
+  return bytes > 0 && bytes <= Knob("raft.acknowledged_early_bytes_max") && out.loads.empty() && out.after.empty();
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/get_limit.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -72,9 +73,6 @@ bool OnlyReads(const BatchRequest& batch) {
   });
 }
 
-// Fewer are looked at one by one, with the help of filters.
-constexpr size_t kWrittenAtOnceMin = 256;
-
 std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Request& request) {
   if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty() && put->unless_marked == 0) {
     return storage::MvccManyWrite{put->key, put->value, e.written_over(put->seen), IntentOf(*put)};
@@ -87,7 +85,7 @@ std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Req
 // The writes that a batch of a statement over many rows begins with, as far as they come in the order of their keys and nothing
 // is in their way. Answers how many requests are done.
 StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
-  if (!e.txn || e.one_phase || batch.requests.size() < kWrittenAtOnceMin) return size_t{0};
+  if (!e.txn || e.one_phase || batch.requests.size() < Knob("eval.written_together_min")) return size_t{0};
   std::vector<storage::MvccManyWrite> writes;
   writes.reserve(batch.requests.size());
   for (const Request& request : batch.requests) {
@@ -95,7 +93,7 @@ StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
     if (!write || (!writes.empty() && write->key <= writes.back().key)) break;
     writes.push_back(*write);
   }
-  if (writes.size() < kWrittenAtOnceMin) return size_t{0};
+  if (writes.size() < Knob("eval.written_together_min")) return size_t{0};
   ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, writes, e.WriteOptions()));
   e.local.acquired.reserve(done);
   for (size_t i = 0; i < done; ++i) {
@@ -108,9 +106,9 @@ StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
 
 // In another order, a shared iterator could pass the same deleted entries between the spans many times.
 bool IsScanSeries(const BatchRequest& batch) {
-  constexpr size_t kScansMin = 32;
   std::string_view scanned_to;
-  return batch.requests.size() >= kScansMin && std::ranges::all_of(batch.requests, [&](const Request& request) {
+  return batch.requests.size() >= Knob("eval.scan_series_min") &&
+         std::ranges::all_of(batch.requests, [&](const Request& request) {
            const auto* scan = std::get_if<ScanRequest>(&request);
            return scan && scan->lock == LockStrength::kNone &&
                   std::exchange(scanned_to, scan->span.end) <= scan->span.start;
@@ -260,14 +258,13 @@ struct KeyWalk {
 }  // namespace
 
 std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& base, const BatchRequest& batch) {
-  // Fewer are looked up one by one: those of an ordinary commit are scattered, and in the version cache.
-  constexpr size_t kKeysMin = 128;
   constexpr size_t kStepsPerBackwardMin = 8;
   const EndTxnRequest* end =
       batch.requests.empty() ? nullptr : std::get_if<EndTxnRequest>(&batch.requests.back());
   const auto* first = batch.requests.empty() ? nullptr : std::get_if<InsertManyRequest>(&batch.requests.front());
   const size_t inserted = first ? first->rows.count() : 0;
-  if (batch.requests.size() + (end ? end->lock_spans.size() : 0) + inserted < kKeysMin) return nullptr;
+  if (batch.requests.size() + (end ? end->lock_spans.size() : 0) + inserted < Knob("eval.sorted_reader_keys_min"))
+    return nullptr;
   KeyWalk walk;
   for (const Request& request : batch.requests) {
     if (const auto* put = std::get_if<PutRequest>(&request)) walk.Visit(put->key);
@@ -287,7 +284,8 @@ std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& b
       if (span.is_point()) walk.Visit(span.start);
     }
   }
-  if (walk.count < kKeysMin || walk.backward_count * kStepsPerBackwardMin > walk.count) return nullptr;
+  if (walk.count < Knob("eval.sorted_reader_keys_min") || walk.backward_count * kStepsPerBackwardMin > walk.count)
+    return nullptr;
   return std::make_unique<storage::SortedReader>(base, walk.first, walk.last);
 }
 

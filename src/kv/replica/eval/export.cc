@@ -1,14 +1,11 @@
 #include "orrery/kv/api/export.h"
 
 #include "kv/replica/eval/eval.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/export.h"
 
 namespace orrery::kv::eval {
 namespace {
-
-// Locking reads of any key of the span wait for the export's latch: it looks at no more versions than take some
-// milliseconds.
-constexpr uint64_t kVersionsPerRequestMax = 50'000;
 
 Status Check(const Evaluation& e, const ExportRequest& request) {
   // With writes beside it, it would be read at their timestamp.
@@ -40,7 +37,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
       .to = e.read_ts,
       .versions = request.versions == ExportedVersions::kAll ? VersionsWanted::kAll : VersionsWanted::kNewest,
       .bytes_max = e.bytes_left,
-      .versions_max = kVersionsPerRequestMax,
+      .versions_max = Knob("eval.exported_versions_max"),
       .newest = e.view.write_ts_max,
       .pushed = e.pushed};
   if (e.view.recent_writes != nullptr && !request.from.IsZero() && options.newest > options.from)

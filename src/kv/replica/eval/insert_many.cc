@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "kv/replica/eval/eval.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/change_block.h"
 #include "orrery/storage/mvcc/backfill.h"
 #include "orrery/storage/mvcc/write_many.h"
@@ -59,7 +60,6 @@ Status WriteChange(Evaluation& e, const storage::MvccManyWrite& write) {
 // Keys are written in one pass up to the next that has a lock or a newer version. Where those are frequent, ever more
 // are written singly before the next attempt, which costs two iterators.
 Status WriteChanges(Evaluation& e, const InsertManyRequest& request) {
-  constexpr size_t kPayingRun = 16;
   if (!e.txn || e.one_phase) return InvalidArgumentError("a block of changes leaves intents");
   std::vector<storage::MvccManyWrite> writes;
   writes.reserve(std::min<size_t>(request.rows.count(), request.rows.bytes()));
@@ -76,7 +76,7 @@ Status WriteChanges(Evaluation& e, const InsertManyRequest& request) {
     ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, rest, e.WriteOptions()));
     for (const storage::MvccManyWrite& write : rest.first(tracks_locks ? done : 0))
       e.local.acquired.push_back({std::string(write.key), write.strength, LockDurability::kReplicated});
-    singles = std::min(done < kPayingRun ? 2 * singles : 1, rest.size() - done);
+    singles = std::min(done < Knob("eval.block_run_min") ? 2 * singles : 1, rest.size() - done);
     for (const storage::MvccManyWrite& write : rest.subspan(done, singles)) RETURN_IF_ERROR(WriteChange(e, write));
     rest = rest.subspan(done + singles);
   }

@@ -1,17 +1,12 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv::eval {
-namespace {
-
-// Locks that the end of a transaction resolves itself; more are left to ResolveIntent, and nobody waits for them.
-constexpr uint64_t kLocksResolvedMax = 4000;
-
-}  // namespace
 
 StatusOr<LocksLeft> ResolveHere(Evaluation& e, const TxnMeta& txn, TxnStatus status,
                                 const std::vector<SequenceRange>& ignored, const std::vector<Span>& spans) {
   bool left = false;
-  uint64_t budget = kLocksResolvedMax;
+  uint64_t budget = Knob("eval.resolved_by_end_max");
   e.resolved_ts.Forward(txn.write_ts);
   for (const Span& span : spans) {
     const auto here = Clip(span, *e.view.range);

@@ -1,10 +1,8 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv::eval {
 namespace {
-
-// What one command, and the cycle that applies it, is held up by; each command costs a sync.
-constexpr uint64_t kLocksPerRequestMax = 8000;
 
 uint64_t ResolvedSoFar(const Evaluation& e) {
   return std::max<int64_t>(-e.stats.lock_count, int64_t(e.overlay.batch().op_count()) / 2);
@@ -14,11 +12,12 @@ uint64_t ResolvedSoFar(const Evaluation& e) {
 
 StatusOr<Response> Evaluate(Evaluation& e, const ResolveIntentRequest& request) {
   // The limit applies to the whole command. Its sender continues with the other spans one at a time.
-  if (!request.span.is_point() && ResolvedSoFar(e) >= kLocksPerRequestMax)
+  if (!request.span.is_point() && ResolvedSoFar(e) >= Knob("eval.resolved_by_command_max"))
     return Response(ResolveIntentResponse{.resume = request.span});
   storage::LockUpdate update{request.span.start, request.span.end,      request.txn.id, request.txn.epoch,
                              request.status,     request.txn.write_ts, request.ignored};
-  ASSIGN_OR_RETURN(auto result, storage::MvccResolveLocks(e.overlay, update, kLocksPerRequestMax, &e.stats));
+  ASSIGN_OR_RETURN(auto result,
+                   storage::MvccResolveLocks(e.overlay, update, Knob("eval.resolved_by_command_max"), &e.stats));
   if (request.status != TxnStatus::kAborted) e.resolved_ts.Forward(request.txn.write_ts);
   ResolveIntentResponse response;
   response.resolved_count = result.resolved_count;

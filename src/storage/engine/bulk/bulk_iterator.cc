@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "storage/engine/bulk/table_blocks.h"
 
 namespace orrery::storage {
@@ -123,9 +124,9 @@ class BulkIterator final : public Iterator {
     if (!current_->Next() || current_->key() >= bound_) Choose();
   }
   void Seek(std::string_view target) override {
-    constexpr int kSeekStepsMax = 1024;
     const std::string wanted(target);  // it may be a part of the present key
-    for (int steps = 0; steps < kSeekStepsMax && current_ != nullptr && key() < wanted; ++steps) {
+    for (int steps = 0; steps < Knob<int>("engine.bulk_seek_steps_max") && current_ != nullptr && key() < wanted;
+         ++steps) {
       Next();
       if (current_ != nullptr && key() >= wanted) return;
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/rocksdb_options.h"
 
@@ -59,11 +60,10 @@ void CopyMemtablePuts(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, Bulk
 }  // namespace
 
 void BulkViews::BeginErasure(std::string_view begin, std::string_view end) {
-  constexpr size_t kErasuresMax = 256;
   Erasure added{std::string(begin), std::string(end)};
   const runtime::MutexLock lock(mutex_);
   ++erasing_;
-  if (erasures_.size() >= kErasuresMax) {
+  if (erasures_.size() >= Knob("engine.tracked_erasures_max")) {
     for (const Erasure& other : std::exchange(erasures_, {}))
       added = {std::min(added.begin, other.begin), std::max(added.end, other.end)};
   }

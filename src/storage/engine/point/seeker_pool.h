@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/engine/write_batch.h"
 #include "rocksdb/advanced_cache.h"
@@ -40,7 +41,8 @@ class SeekerPool {
   void Return(ColumnFamily cf, Seeker seeker) {
     const runtime::MutexLock lock(mutex_);
     auto& kept = kept_[PlaceOf(cf, seeker)];
-    if (seeker.generation == generation_ && kept.size() < kKeptMax) kept.push_back(std::move(seeker.iterator));
+    if (seeker.generation == generation_ && kept.size() < Knob("engine.pooled_iterators_max"))
+      kept.push_back(std::move(seeker.iterator));
   }
   void Clear() {
     std::vector<std::unique_ptr<PrefixSeeker>> doomed[kColumnFamilyCount + 1];
@@ -50,7 +52,6 @@ class SeekerPool {
   }
 
  private:
-  static constexpr size_t kKeptMax = 64;
   static constexpr uint64_t kSeeksPerFill = 13;
   static size_t PlaceOf(ColumnFamily cf, const Seeker& seeker) {
     return seeker.fills_cache ? size_t(cf) : kColumnFamilyCount;
