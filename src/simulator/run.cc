@@ -59,6 +59,7 @@ class Run {
       case WorkloadKind::kSpans: return NewSpansWorkload(cluster_);
       case WorkloadKind::kReports:
       case WorkloadKind::kCounters:
+      case WorkloadKind::kMixed:
       case WorkloadKind::kCache:
       case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
@@ -68,10 +69,21 @@ class Run {
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
+    if (options_.workload == WorkloadKind::kMixed) return NewMixedWorkload(cluster_, clocks, NodesInMajority());
     if (options_.workload == WorkloadKind::kCounters)
       return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId(),
                                  result_.faults.ToString() == FaultPlan().ToString() ? Faults::kNone : Faults::kSome);
     return NewRegisterWorkload(cluster_, clocks);
+  }
+
+  // The nodes that no fault of the plan stops or separates from the majority.
+  std::set<NodeId> NodesInMajority() const {
+    FaultPlan rest = result_.faults;
+    rest.splits = rest.merges = rest.moves = rest.lease_transfers = rest.clocks = false;
+    rest.late_calls = rest.one_link = rest.other_node = false;
+    if (options_.grow || rest.ToString() != FaultPlan().ToString()) return {};
+    const std::vector<NodeId> nodes = result_.faults.other_node ? std::vector{kBystander} : cluster_.nodes();
+    return {nodes.begin(), nodes.end()};
   }
 
   // Old versions go while clients, feeds and backups read. Small budgets make replicas forget, and snapshots use files.
@@ -112,8 +124,8 @@ class Run {
     cluster.clocks_may_fail = faults.clocks || faults.clocks_broken || faults.clock_leaps;
     cluster.clients_per_node = 1 + rng.Below(4);
     // Without relays, Raft itself meets the partitions in which some node reaches both sides.
-    cluster.simulator.relays = options.planted != kv::PlantedBug::kNeverRelays &&
-                               (faults.one_link || Rng(options.seed, "relays").Percent(60));
+    cluster.simulator.relays =
+        options.planted != kv::PlantedBug::kNeverRelays && (faults.one_link || Rng(options.seed, "relays").Percent(60));
     cluster.simulator.backend = options.backend;
     cluster.simulator.record_trace = options.record_trace;
     cluster.simulator.time_max = std::chrono::minutes(10);
@@ -156,7 +168,9 @@ class Run {
   }
 
   Status Phases(const Context& context) {
-    if (result_.faults.other_node) cluster_.sim().probes().StopBuggify();  // it would also strike the bystander
+    // Buggify would also strike the nodes whose clients must get no errors.
+    if (result_.faults.other_node || (options_.workload == WorkloadKind::kMixed && !NodesInMajority().empty()))
+      cluster_.sim().probes().StopBuggify();
     cluster_.SetClientBody([this](ClientEnv& env) { Client(env); });
     for (const NodeId node : cluster_.nodes()) cluster_.Start(node);
     const Status ready = SetUp(context);

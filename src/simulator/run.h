@@ -30,6 +30,7 @@ enum class WorkloadKind : uint8_t {
   kRedisJobs,
   kCounters,
   kSpans,
+  kMixed,
   kSql
 };
 

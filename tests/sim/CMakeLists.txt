@@ -31,6 +31,10 @@ sim_test(ledger 1..15 30 --workload=ledger)
 # Clients that do not retry.
 sim_test(counters 1..10 500 --workload=counters)
 sim_test(no_retries 1..10 500 --workload=counters --nemesis=other-node,split,merge,lease-transfer,clock)
+sim_test(mixed 1..10 200 --workload=mixed)
+sim_test(mixed_late 1..6 200 --workload=mixed --nemesis=late,split,merge,lease-transfer)
+sim_test(mixed_link 1..3 100 --workload=mixed --nemesis=link,split,lease-transfer --pace=200)
+sim_test(mixed_bystander 1..3 100 --workload=mixed --nemesis=other-node,late,split,lease-transfer,clock)
 sim_test(reports 1..8 20 --workload=reports)
 
 # Online schema changes and the consumers of changes, under writes.

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +51,8 @@ enum class Faults : uint8_t { kNone, kSome };
 // The clients of `bystander`, if there is one, must get no errors.
 std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise clocks, NodeId bystander,
                                               Faults faults);
+// The clients of the nodes `in_majority` must be served, and get only the errors that PostgreSQL would give.
+std::unique_ptr<Workload> NewMixedWorkload(SimCluster& cluster, ClockPromise clocks, std::set<NodeId> in_majority);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
 std::unique_ptr<Workload> NewSpansWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
