@@ -141,6 +141,30 @@ Injected Bridge(const FaultSite& site) {
   return CutLinks(site, Victims(site, 0, size / 2), Victims(site, size / 2 + 1, size), Directions::kBoth);
 }
 
+// R16: both ends are still in a majority.
+Injected CutOneLink(const FaultSite& site) {
+  ActiveFault fault = CutLinks(site, Victims(site, 0, 1), Victims(site, 1, 2), Directions::kBoth);
+  const runtime::Clock& clock = site.cluster.context().runtime().clock();
+  const MonoTime cut = clock.MonoNow();
+  for (const int node : site.nodes)
+    RETURN_IF_ERROR(site.cluster.Await("every node to commit", [&] { return site.cluster.Probe(node); }));
+  fault.target += absl::StrFormat(" (all nodes committed within %.1f s)", double((clock.MonoNow() - cut) / 1.0s));
+  return fault;
+}
+
+Injected MakeRequestsLate(const FaultSite& site) {
+  NetworkProxy& network = site.cluster.network();
+  network.MakeRequestsLate(50ms);
+  const auto evidence = [&network] {
+    return network.late_requests() == 0 ? "" : absl::StrCat(network.late_requests(), " requests delivered late");
+  };
+  const auto heal = [&network] {
+    network.MakeRequestsLate(0s);
+    return OkStatus();
+  };
+  return ActiveFault{"all links", evidence, heal};
+}
+
 Injected OneWay(const FaultSite& site) {
   NodeList senders = Victims(site, 0, 1);
   NodeList receivers = Victims(site, 1, site.cluster.size());
@@ -439,6 +463,8 @@ std::span<const FaultType> FaultTypes() {
       {"isolate-zone", IsolateZone},
       {"bridge", Bridge},
       {"one-way", OneWay},
+      {"link", CutOneLink},
+      {"late", MakeRequestsLate, FaultClass::kMild},
       {"delay", DelayLinks, FaultClass::kMild},
       {"clock-skew", SkewClock, FaultClass::kMild},
       {"clock-jump", JumpClock},

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "cli/faults/interruptible.h"
+#include "runtime/threads/rpc/lane_wire.h"
 
 namespace orrery::cli {
 namespace {
@@ -89,6 +90,25 @@ void NetworkProxy::Delay(Duration delay) {
   delayed_bytes_ = 0;
 }
 
+void NetworkProxy::MakeRequestsLate(Duration interval) {
+  late_interval_ = interval;
+  late_requests_ = 0;
+}
+
+bool NetworkProxy::IsLateRequestDue(const runtime::Context& context) {
+  const Duration interval = late_interval_;
+  if (interval == 0s) return false;
+  const int64_t period = context.runtime().clock().MonoNow().ns / interval.count();
+  return last_late_period_.exchange(period) != period;
+}
+
+Status NetworkProxy::DeliverLate(const runtime::Context& context, runtime::ByteStream& callee,
+                                 std::string_view request) {
+  RETURN_IF_ERROR(Pause(context, Duration(2s) / (1 << context.runtime().random().Below(10))));
+  RETURN_IF_ERROR(callee.Write(context, request));
+  return Pause(context, 500ms);  // closing the connection would cancel the request
+}
+
 size_t NetworkProxy::links_holding_data() {
   const runtime::MutexLock lock(mutex_);
   return holding_.size();
@@ -120,10 +140,18 @@ void NetworkProxy::Relay(const runtime::Context& context, Route& route, runtime:
                          const std::string& address) {
   const auto pump = [&](Flow flow, runtime::ByteStream& from, runtime::ByteStream& to) {
     char buffer[64 << 10];
-    for (;;) {
+    for (bool carries_calls = false;;) {
       const StatusOr<size_t> read = from.Read(context, buffer, sizeof buffer);
       const size_t size = read.ok() ? *read : 0;
-      if (!Traverse(context, route, flow, size).ok() || size == 0 || !to.Write(context, {buffer, size}).ok()) break;
+      if (!Traverse(context, route, flow, size).ok() || size == 0) break;
+      const std::string_view bytes(buffer, size);
+      if (carries_calls && IsLateRequestDue(context)) {
+        from.Close();
+        if (DeliverLate(context, to, bytes).ok()) ++late_requests_;
+        break;
+      }
+      carries_calls = carries_calls || bytes.starts_with(runtime::kCallLanePreface);
+      if (!to.Write(context, bytes).ok()) break;
     }
     to.Close();
   };

@@ -30,7 +30,10 @@ class NetworkProxy {
   // Each replaces the previous setting.
   void Cut(std::set<Link> links);
   void Delay(Duration delay);
-  // Since the last call of Cut or Delay.
+  // At this interval, breaks a caller's connection and delivers its KV request up to two seconds later. Zero: never.
+  void MakeRequestsLate(Duration interval);
+  // Since the last call of the respective function.
+  uint64_t late_requests() const { return late_requests_; }
   size_t links_holding_data();
   uint64_t delayed_bytes() const { return delayed_bytes_; }
 
@@ -44,10 +47,15 @@ class NetworkProxy {
 
   void Relay(const runtime::Context& context, Route& route, runtime::ByteStream& caller, const std::string& address);
   Status Traverse(const runtime::Context& context, Route& route, Flow flow, size_t bytes);
+  bool IsLateRequestDue(const runtime::Context& context);
+  Status DeliverLate(const runtime::Context& context, runtime::ByteStream& callee, std::string_view request);
   int FindCaller(const runtime::Context& context, const std::string& ends);
 
   std::atomic<Duration> delay_{Duration(0)};
   std::atomic<uint64_t> delayed_bytes_{0};
+  std::atomic<Duration> late_interval_{Duration(0)};
+  std::atomic<int64_t> last_late_period_{0};
+  std::atomic<uint64_t> late_requests_{0};
   runtime::Mutex mutex_{"network_proxy"};
   runtime::CondVar healed_;
   std::set<Link> cut_ ABSL_GUARDED_BY(mutex_);
