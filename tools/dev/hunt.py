@@ -1,0 +1,146 @@
+#!/usr/bin/python3
+"""Runs the simulations and random generators of the test suite with fresh seeds, each for an equal share of the time.
+
+Prints a command that repeats each finding, and the marks of rare branches that no simulation has reached. The exit
+status is 1 if there is a finding.
+"""
+
+import argparse
+import concurrent.futures
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RUN_SECONDS_MAX = 1800
+PROGRESS_SECONDS = 30
+
+
+@dataclasses.dataclass
+class Search:
+    """A test without its seeds."""
+    name: str
+    words: list[str]
+    seconds: float = 0
+    runs: int = 0
+
+    @property
+    def is_simulation(self) -> bool:
+        return self.name.startswith("sim_")
+
+    def command(self, programs: pathlib.Path, seed: int) -> list[str]:
+        if self.is_simulation:
+            return [str(programs / "dbserver"), *self.words, f"--seed={seed}"]
+        return ["env", f"ORRERY_BIN={programs}", "PYTHONDONTWRITEBYTECODE=1", f"DBSERVER_TEST_KNOBS={seed}",
+                "DBSERVER_FATAL_ASSERTIONS=1", *self.words, "--seed", str(seed)]
+
+
+def list_searches(build: pathlib.Path, only: str) -> list[Search]:
+    listing = subprocess.check_output(["ctest", "--show-only=json-v1", "-R", "^(sim|random)_"], cwd=build)
+    searches: dict[str, Search] = {}
+    for test in json.loads(listing)["tests"]:
+        command, has_seeds = re.subn(r" --seeds[= ]\S+", "", shlex.join(test.get("command", [])))
+        if has_seeds and re.search(only, test["name"]):
+            search = Search(test["name"], shlex.split(command))
+            if search.is_simulation:
+                search.words = search.words[search.words.index("sim"):]
+            searches.setdefault(command, search)
+    return list(searches.values())
+
+
+def list_marks() -> set[str]:
+    mark = re.compile(r'(?:ORRERY_PROBE|ORRERY_BUGGIFY|Buggify)\([^";]*"([^"]+)"')
+    return {name for path in (ROOT / "src").rglob("*.cc") for name in mark.findall(path.read_text(encoding="utf-8"))}
+
+
+class Hunt:
+    def __init__(self, searches: list[Search], built: pathlib.Path, copied: pathlib.Path) -> None:
+        self.searches, self.built, self.copied = searches, built, copied
+        self.findings: list[dict[str, str]] = []
+        self.unreached = list_marks()
+        self.lock = threading.Lock()
+        self.stop = threading.Event()
+
+    def work(self) -> None:
+        while not self.stop.is_set():
+            with self.lock:
+                search = min(self.searches, key=lambda one: (one.seconds, one.runs))
+                search.runs += 1
+            began = time.monotonic()
+            self.try_seed(search, random.randrange(10**7, 10**9))
+            with self.lock:
+                search.seconds += time.monotonic() - began
+
+    def try_seed(self, search: Search, seed: int) -> None:
+        done = subprocess.run(["timeout", "--verbose", str(RUN_SECONDS_MAX), *search.command(self.copied, seed)],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        with self.lock:
+            self.unreached -= set(re.findall(r"^  probe (.*?) +\d+$", done.stdout, re.M))
+            if done.returncode == 0:
+                return
+            violation = re.search(r"^  violated: .*\n.*", done.stdout, re.M)
+            output = violation[0] if violation else "\n".join(done.stdout.splitlines()[-20:])
+            command = shlex.join(search.command(self.built, seed))
+            self.findings.append({"test": search.name, "command": command, "output": output})
+            print(f"{search.name} failed:\n{output}\n  again: {command}", file=sys.stderr, flush=True)
+
+    def summary(self) -> str:
+        return (f"{sum(one.runs for one in self.searches)} seeds of {sum(one.runs > 0 for one in self.searches)} of "
+                f"{len(self.searches)} tests, {len(self.findings)} findings")
+
+    def run(self, seconds: float, jobs: int) -> None:
+        end = time.monotonic() + seconds
+        with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+            workers = [pool.submit(self.work) for _ in range(jobs)]
+            try:
+                while (left := end - time.monotonic()) > 0 and not any(worker.done() for worker in workers):
+                    print(f"{left / 60:.1f} minutes left: {self.summary()}", file=sys.stderr, flush=True)
+                    time.sleep(min(left, PROGRESS_SECONDS))
+            except KeyboardInterrupt:
+                print("Finishing the seeds that are running.", file=sys.stderr, flush=True)
+            self.stop.set()
+            for worker in workers:
+                worker.result()
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="./dev hunt", description=__doc__)
+    parser.add_argument("--minutes", type=float, default=10, help="no seed is started after this time (default: 10)")
+    parser.add_argument("--only", default="", metavar="REGEX", help="only the tests whose name matches")
+    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="default: one for each CPU")
+    parser.add_argument("--format", choices=("text", "json"), default="text")
+    parser.add_argument("--build", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if not (options.minutes > 0 and options.jobs > 0):
+        parser.error("--minutes and --jobs must be positive")
+    searches = list_searches(options.build, options.only)
+    if not searches:
+        parser.error(f"no test with seeds matches '{options.only}'")
+    random.shuffle(searches)
+    # A build may replace the programs meanwhile.
+    with tempfile.TemporaryDirectory(prefix="hunt-", dir=options.build) as copied:
+        for program in "dbserver", "dbctl":
+            shutil.copy(options.build / "bin" / program, copied)
+        hunt = Hunt(searches, options.build / "bin", pathlib.Path(copied))
+        hunt.run(60 * options.minutes, options.jobs)
+    if options.format == "json":
+        print(json.dumps({"seeds": {one.name: one.runs for one in searches}, "findings": hunt.findings,
+                          "marks_not_reached": sorted(hunt.unreached)}))
+    else:
+        print(hunt.summary(), *(finding["command"] for finding in hunt.findings), sep="\n  ")
+        print(f"{len(hunt.unreached)} marks were not reached", *sorted(hunt.unreached), sep="\n  ")
+    return 1 if hunt.findings else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
