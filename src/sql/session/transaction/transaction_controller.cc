@@ -414,7 +414,9 @@ void TransactionController::PushSavepoint(std::string name) {
 Status TransactionController::RollBackToSavepoint(size_t position) {
   ReleaseSavepoint(position + 1);
   portal_set_.ClosePortalsSince(transaction_.savepoints.back());
-  return RollBackTo(state_.context, transaction_.savepoints.back());
+  // In PostgreSQL this never waits, so applications do not expect statement_timeout or a cancel request to end it.
+  constexpr Duration kReleaseTimeout = 30s;
+  return RollBackTo(state_.context.Detached().WithTimeout(kReleaseTimeout), transaction_.savepoints.back());
 }
 
 void TransactionController::ReleaseSavepoint(size_t position) {
