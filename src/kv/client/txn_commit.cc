@@ -276,6 +276,7 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   request_.header.max_bytes = 0;
   request_.header.can_forward_read = 0;
   NumberRequests();
+  bool may_have_committed = false;
   for (int attempt = 0;; ++attempt) {
     RETURN_IF_ERROR(ReadWhereWritten(context));
     RETURN_IF_ERROR(CheckDeadline());
@@ -283,7 +284,12 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
     const BatchResponse response = env_.sender.Route(context, request_, DistSender::Pieces::kOne);
     if (!response.error) return FinishCommit(context, response);
     const Status error = ToStatus(*response.error);
-    if (!ProvesNoCommit(error)) {
+    // The commit of a prepared transaction is never withdrawn. Its repetition gets the first result (T19).
+    if (is_prepared_ && error.code() == Code::kAmbiguous && attempt < kCommitAttemptsMax && context.Check().ok()) {
+      may_have_committed = true;
+      continue;
+    }
+    if (may_have_committed || !ProvesNoCommit(error)) {
       if (attempt >= kCommitAttemptsMax || !WithdrawCommit(context)) return ResolveAmbiguity(context, error);
       NumberRequests();
       continue;
