@@ -83,8 +83,7 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
 }
 
 // Frees what was locked after the savepoint alone, as the ranges know it by sequence number. A request of before that
-// is still on its way there, its answer lost or not waited for, is over once this is answered: it has the same
-// latches.
+// is still on its way there, its answer lost or not waited for, is refused once this is answered (T47).
 Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t savepoint) {
   SpanSet spans(env_.options.span_bytes_max);
   if (locked_bytes_ > env_.options.span_bytes_max) {
