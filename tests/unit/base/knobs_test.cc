@@ -22,7 +22,8 @@ TEST_F(KnobsTest, ASettingReplacesThePreviousOne) {
 
 TEST_F(KnobsTest, AnInvalidSettingChangesNothing) {
   const auto usual = knobs::values;
-  for (const char* const setting : {"store.cleanup_age", "store.cleanup_age=7", "store.cleanup_age=low,x=low", "7x", ","})
+  for (const char* const setting :
+       {"store.cleanup_age", "store.cleanup_age=7", "store.cleanup_age=low,x=low", "7x", ","})
     EXPECT_EQ(SetKnobs(setting).code(), Code::kInvalidArgument) << setting;
   EXPECT_EQ(knobs::values, usual);
 }

@@ -29,7 +29,9 @@ class LateRequestsTest : public testing::Test {
     txn_.meta.sequence = sequence;
     return StatusOf(cluster_->Send(*context_, {{.txn = txn_}, {std::move(request)}}));
   }
-  static Status StatusOf(const BatchResponse& response) { return response.error ? ToStatus(*response.error) : OkStatus(); }
+  static Status StatusOf(const BatchResponse& response) {
+    return response.error ? ToStatus(*response.error) : OkStatus();
+  }
   Timestamp Now() const { return {context_->runtime().clock().WallNowNs(), 0}; }
   Status Commit() { return Send(9, EndTxnRequest{.lock_spans = {{kKey, ""}, {kOther, ""}}}); }
   Status Restart() {
