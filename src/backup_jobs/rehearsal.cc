@@ -87,7 +87,7 @@ Status Rehearsal::Drop(const Context& context, const std::string& database) cons
 Status Rehearsal::Ask(const Context& context, const std::string& database) const {
   std::string wrong;
   for (const RehearsalCheck& check : options_.checks) {
-    const StatusOr<std::string> answer = work_.query(context, database, check.query);
+    const StatusOr<std::string> answer = work_.check(context, database, check.query);
     RETURN_IF_ERROR(context.Check());
     if (answer.ok() && *answer == check.answer) continue;
     wrong += (wrong.empty() ? "" : "; ") + Shown(check.query) + ": ";

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "cache/key_place.h"
+#include "orrery/cache/namespace_sql.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/session/local_sql.h"
 
 namespace orrery::cache {
@@ -21,22 +23,39 @@ void ExpirySweeper::Run(const runtime::Context& context) {
 }
 
 void ExpirySweeper::Sweep(const runtime::Context& context) {
-  runtime::Scheduler& scheduler = context.runtime().scheduler();
   for (number_ = 0; number_ < kNumberedDatabases; ++number_) {
     const auto table = FindNamespace(context, state_, directory_, number_);
-    if (!table.ok() || (*table)->is_absent) continue;
-    auto session = state_.services.sessions.Open(context, sql::NodeSessionStart(state_.options.database));
-    if (!session.ok()) continue;
-    sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, &state_.services.memory);
-    SqlLink link(std::move(*session), memory);
-    auto at_end = Step(context, link);
-    while (at_end.ok() && !*at_end && scheduler.SleepFor(context, kPageInterval).ok()) at_end = Step(context, link);
-    last_.reset();
+    if (!table.ok() || (*table)->is_absent || state_.services.catalog.is_standby()) continue;
+    const Status status = Walk(context, **table);
+    if (!status.ok() && !context.cancelled() && state_.services.log_failed_sweep)
+      state_.services.log_failed_sweep((*table)->from, status);
   }
+}
+
+// The table's triggers, rules and policies are its owner's code, so the session has no other privileges.
+Status ExpirySweeper::Walk(const runtime::Context& context, const TableShape& table) {
+  owner_ = sql::OwnerOf(table.table->descriptor);
+  last_.reset();
+  const sql::NodeSession wanted{.role = owner_, .database = table.database, .purpose = "key expiry"};
+  ASSIGN_OR_RETURN(auto session, state_.services.sessions.Open(context, sql::NodeSessionStart(wanted)));
+  sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, &state_.services.memory);
+  SqlLink link(std::move(session), memory);
+  while (true) {
+    ASSIGN_OR_RETURN(const bool at_end, Step(context, link));
+    if (at_end) return OkStatus();
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kPageInterval));
+  }
+}
+
+Status ExpirySweeper::CheckOwner(const TableShape& table) const {
+  if (sql::IsOwner(directory_.access(), sql::OwnerOf(table.table->descriptor), owner_)) return OkStatus();
+  return {Code::kPermissionDenied, "42501", "table " + table.from + " does not belong to the owner of the namespace"};
 }
 
 StatusOr<bool> ExpirySweeper::Step(const runtime::Context& context, SqlLink& link) {
   ASSIGN_OR_RETURN(const TableShapePtr shape, FindNamespace(context, state_, directory_, number_));
+  if (shape->is_absent) return true;
+  RETURN_IF_ERROR(CheckOwner(*shape));
   const std::string& table = shape->from;
   const Parameter parameters[] = {{last_ ? std::string_view(*last_) : "", true}, {kSweptRows}};
   const std::string page = "SELECT max(key), count(*), count(*) FILTER (WHERE " + std::string(kHasExpired) +
@@ -55,6 +74,11 @@ StatusOr<bool> ExpirySweeper::Step(const runtime::Context& context, SqlLink& lin
 Status ExpirySweeper::Remove(const runtime::Context& context, SqlLink& link, const TableShape& table,
                              const std::array<Parameter, 2>& span) {
   const std::string ended = " FROM " + table.from + " WHERE key > $1 AND key <= $2 AND " + std::string(kHasExpired);
+  if (table.has_types) {
+    ASSIGN_OR_RETURN(const TableShapePtr items,
+                     directory_.Find(context, table.database, table.schema, ItemsName(table.name), ""));
+    RETURN_IF_ERROR(CheckOwner(*items));
+  }
   uint64_t removed = 0;
   RETURN_IF_ERROR(link.InTransaction(context, SqlLink::Mode::kWrite, [&]() -> Status {
     if (table.has_types) {

@@ -20,6 +20,9 @@ class ExpirySweeper {
 
  private:
   void Sweep(const runtime::Context& context);
+  Status Walk(const runtime::Context& context, const TableShape& table);
+  // 42501 if the table's code would gain privileges by running as `owner_`.
+  Status CheckOwner(const TableShape& table) const;
   // The next page; true: the walk is at its end.
   StatusOr<bool> Step(const runtime::Context& context, SqlLink& link);
 
@@ -29,6 +32,7 @@ class ExpirySweeper {
   ServerState& state_;
   TableDirectory directory_;
   int number_ = 0;                   // of the database that is being swept
+  sql::RoleId owner_ = 0;            // the role that sweeps it
   std::optional<std::string> last_;  // key that was looked at
 };
 

@@ -192,23 +192,20 @@ StatusOr<std::unique_ptr<sql::ClientSession>> Subscriptions::OpenSession(
     const runtime::Context& context, const sql::Access& access, const sql::SubscriptionDescriptor& subscription) const {
   const sql::DatabaseDescriptor* const database = access.FindDatabase(subscription.database);
   if (database == nullptr) return NotFoundError("the subscription's database does not exist");
-  sql::SessionStart start = sql::NodeSessionStart(database->name);
-  start.parameters = {{"application_name", subscription.name},
-                      {"search_path", ""},
-                      {"session_replication_role", "replica"},
-                      {"row_security", "off"},
-                      {"client_encoding", "UTF8"},
-                      {"default_transaction_read_only", "off"},
-                      {"statement_timeout", "0"},
-                      {"lock_timeout", "0"},
-                      {"transaction_timeout", "0"}};
-  ASSIGN_OR_RETURN(auto session, sessions_().Open(context, start));
-  // The session has a superuser's settings, and a trigger could return to its first role.
+  // The session has settings that are reserved for superusers.
   if (!access.IsSuperuser(subscription.owner))
     return Status(Code::kPermissionDenied, "42501", "the owner of a subscription must be a superuser");
-  RETURN_IF_ERROR(sql::LocalSql(context, *session)
-                      .Run("SET SESSION AUTHORIZATION " + QuotedName(access.NameOf(subscription.owner))));
-  return session;
+  const sql::NodeSession session{.role = subscription.owner,
+                                 .database = database->name,
+                                 .purpose = subscription.name,
+                                 .settings = {{"session_replication_role", "replica"},
+                                              {"row_security", "off"},
+                                              {"client_encoding", "UTF8"},
+                                              {"default_transaction_read_only", "off"},
+                                              {"statement_timeout", "0"},
+                                              {"lock_timeout", "0"},
+                                              {"transaction_timeout", "0"}}};
+  return sessions_().Open(context, sql::NodeSessionStart(session));
 }
 
 Status Subscriptions::Work(jobs::Job& job, const SubscriptionState& payload, pgoutput::Lsn& suspect) {

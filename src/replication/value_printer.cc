@@ -1,5 +1,6 @@
 #include "orrery/replication/value_printer.h"
 
+#include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::replication {
@@ -28,10 +29,11 @@ std::optional<std::string> ValuePrinter::RegName(sql::Oid type, sql::Oid object)
   return std::nullopt;
 }
 
-// With an empty search path, so that the name means the same on the subscriber.
+// The search path has no schema of a user, so the name means the same on the subscriber.
 StatusOr<std::string> ValuePrinter::LookUpName(sql::Oid type, sql::Oid object) const {
   if (!sql_) {
-    const sql::SessionStart start = sql::NodeSessionStart(style_.database, {{"search_path", ""}});
+    const sql::SessionStart start =
+        sql::NodeSessionStart({.role = sql::kRoleOid, .database = style_.database, .purpose = "publication"});
     ASSIGN_OR_RETURN(session_, style_.sessions().Open(context_, start));
     sql_ = std::make_unique<sql::LocalSql>(context_, *session_);
   }

@@ -29,6 +29,16 @@ void LogFailedNode(observability::Logger& log, NodeId node, const Status& cause)
   log.Info("a job continues without a node", {{"node", node.value()}, {"cause", cause}});
 }
 
+// The node creates `sessions` after its backup services.
+StatusOr<std::string> QueryForRehearsal(const std::unique_ptr<sql::SessionFactory>& sessions,
+                                        sql::NodeSession::SearchPath search_path, const runtime::Context& context,
+                                        const std::string& database, const std::string& text) {
+  const sql::SessionStart start = sql::NodeSessionStart(
+      {.role = sql::kRoleOid, .database = database, .purpose = "rehearsal", .search_path = search_path});
+  ASSIGN_OR_RETURN(const auto session, sessions->Open(context, start));
+  return sql::LocalSql(context, *session).Print(text);
+}
+
 }  // namespace
 
 void NodeImpl::RegisterBackupHandlers() {
@@ -113,10 +123,8 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.verify = &backup::VerifyBackup;
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };
   work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
-  work.query = [this](const Context& c, const std::string& database, const std::string& text) -> StatusOr<std::string> {
-    ASSIGN_OR_RETURN(const auto session, sessions_->Open(c, sql::NodeSessionStart(database)));
-    return sql::LocalSql(c, *session).Print(text);
-  };
+  work.query = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kCatalog);
+  work.check = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kConfigured);
   const auto is_strained = [this] {
     return std::ranges::any_of(health_.Conditions(), [](const observability::Health::Condition& condition) {
       return condition.effect == observability::Health::Effect::kBlocks || condition.name.ends_with("memory");

@@ -20,6 +20,9 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
   const auto log_script = [this](const std::string& role, std::string_view message) {
     log_.Info("a script has logged a message", {{"role", role}, {"text", message}});
   };
+  const auto log_failed_sweep = [this](const std::string& table, const Status& cause) {
+    log_.Warning("expired keys could not be deleted", {{"table", table}, {"cause", cause}});
+  };
   ASSIGN_OR_RETURN(resp_, cache::RespServer::Create({.runtime = runtime_,
                                                      .sessions = *sessions_,
                                                      .gate = *gate_,
@@ -34,7 +37,8 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .memory_bytes = [this] { return MemoryBytes(); },
                                                      .peers = [this] { return OtherLiveNodes(); },
                                                      .is_upgraded = is_upgraded,
-                                                     .log_script = log_script},
+                                                     .log_script = log_script,
+                                                     .log_failed_sweep = log_failed_sweep},
                                                     {.default_namespace = options_.resp_namespace,
                                                      .clients_max = options_.sql_connections_max,
                                                      .version = options_.version,

@@ -33,6 +33,7 @@ struct BackupWork {
   // What a statement answers in a database, as the first role: as RehearsalCheck::answer. Empty: there is no SQL.
   std::function<StatusOr<std::string>(const runtime::Context&, const std::string& database, const std::string& text)>
       query = {};
+  decltype(query) check = {};   // the same for a user's query, which has the search path of a client
   std::string cluster_id = {};  // empty: locations are not checked
 };
 

@@ -62,6 +62,7 @@ struct RespServices {
   std::function<std::vector<NodeId>()> peers = {};      // other nodes that respond; they receive published messages
   std::function<bool()> is_upgraded = {};               // kv::Feature::kRedisStreams is active; empty: it is
   std::function<void(const std::string& role, std::string_view message)> log_script = {};  // redis.log
+  std::function<void(const std::string& table, const Status& cause)> log_failed_sweep = {};
 };
 
 // A key that clients read often.

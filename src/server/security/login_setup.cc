@@ -34,7 +34,8 @@ std::string SetPassword(std::string_view verifier) {
 }  // namespace
 
 Status LoginSetup::Run(const runtime::Context& context, std::string_view statement) {
-  ASSIGN_OR_RETURN(const auto session, sessions_.Open(context, sql::NodeSessionStart("postgres")));
+  const sql::NodeSession wanted{.role = sql::kRoleOid, .database = "postgres", .purpose = "login setup"};
+  ASSIGN_OR_RETURN(const auto session, sessions_.Open(context, sql::NodeSessionStart(wanted)));
   return sql::LocalSql(context, *session).Run(std::string(statement));
 }
 

@@ -12,6 +12,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/session/local_sql.h"
 #include "sql/session/contained_session.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/change_job.h"
@@ -42,10 +43,13 @@ class SessionManager final : public SessionFactory {
 
   StatusOr<std::unique_ptr<Session>> OpenSession(const runtime::Context& context, const SessionStart& start) {
     ASSIGN_OR_RETURN(AccessPtr access, FindLoginAccess(context, start.database));
-    const RoleDescriptor* const role = start.is_node ? access->Find(kRoleOid) : access->Find(start.user);
+    ORRERY_ASSERT(!start.is_node || start.role != 0, "a session of the node states its role");
+    const RoleDescriptor* const role = start.role != 0 ? access->Find(start.role) : access->Find(start.user);
     const std::string quoted = "role \"" + start.user + "\"";
+    if (role == nullptr && start.role != 0)
+      return Status(Code::kPermissionDenied, "28000", "role with OID " + std::to_string(start.role) + " does not exist");
     if (role == nullptr) return Status(Code::kPermissionDenied, "28000", quoted + " does not exist");
-    if (start.is_node && start.user != role->name) {
+    if (start.user != role->name) {
       SessionStart named = start;
       named.user = role->name;
       return OpenSession(context, named);
@@ -62,11 +66,12 @@ class SessionManager final : public SessionFactory {
       return Status(Code::kFailedPrecondition, "55000",
                     "database \"" + start.database + "\" is not currently accepting connections");
     }
-    if (!role->superuser && !(DatabasePrivileges(*access, role->id, database->id).held & privilege::kConnect)) {
+    const bool is_exempt = role->superuser || start.is_node;
+    if (!is_exempt && !(DatabasePrivileges(*access, role->id, database->id).held & privilege::kConnect)) {
       return Status(Code::kPermissionDenied, "42501", "permission denied for database \"" + start.database + "\"")
           .WithDetail("User does not have CONNECT privilege.");
     }
-    ASSIGN_OR_RETURN(std::shared_ptr<CancelSlot> slot, NewSlot(context, *role, *database));
+    ASSIGN_OR_RETURN(std::shared_ptr<CancelSlot> slot, NewSlot(context, *role, *database, is_exempt));
     auto session = std::make_unique<Session>(shared_, std::move(slot), context, start);
     RETURN_IF_ERROR(session->ApplyStart(start, std::move(access)));
     return session;
@@ -132,11 +137,12 @@ class SessionManager final : public SessionFactory {
     RETURN_IF_ERROR(wire::Decode(job.record().payload, payload));
     ASSIGN_OR_RETURN(const AccessPtr access, shared_.services.catalog.FindAccessIn(context, kDatabaseId));
     const DatabaseDescriptor* const database = access->FindDatabase(payload.database);
-    const SessionStart start{.user = "postgres",
-                             .database = database != nullptr ? database->name : "postgres",
-                             .parameters = {{"application_name", "schema change"}, {"lock_timeout", "0"}},
-                             .peer = "unix:node",
-                             .is_node = true};
+    // The job resolves no names itself. It evaluates the table's expressions as their owner.
+    const SessionStart start = NodeSessionStart({.role = kRoleOid,
+                                                 .database = database != nullptr ? database->name : "postgres",
+                                                 .purpose = "schema change",
+                                                 .search_path = NodeSession::SearchPath::kConfigured,
+                                                 .settings = {{"lock_timeout", "0"}}});
     ASSIGN_OR_RETURN(const auto session, OpenSession(context, start));
     Status status;
     const Status failure = Contain([&] { status = session->ResumeJob(job); });
@@ -144,22 +150,23 @@ class SessionManager final : public SessionFactory {
     return failure.ok() ? status : failure;
   }
 
+  // An exempt session is subject only to the limit of the node.
   StatusOr<std::shared_ptr<CancelSlot>> NewSlot(const runtime::Context& context, const RoleDescriptor& role,
-                                                const DatabaseDescriptor& database) {
+                                                const DatabaseDescriptor& database, bool is_exempt) {
     int32_t secret = int32_t(context.runtime().random().Next());
     runtime::MutexLock lock(shared_.mutex);
     if (shared_.slots.size() >= shared_.limits.sessions_max) {
       return Status(Code::kResourceExhausted, "53300", "sorry, too many clients already")
           .WithDetail(shared_.limits.sessions_max_reason);
     }
-    if (role.sessions_max && !role.superuser) {
+    if (role.sessions_max && !is_exempt) {
       const auto is_its = [&](const auto& entry) { return entry.second->role() == role.id; };
       const auto open = uint64_t(std::count_if(shared_.slots.begin(), shared_.slots.end(), is_its));
       if (open >= *role.sessions_max) {
         return Status(Code::kResourceExhausted, "53300", "too many connections for role \"" + role.name + "\"");
       }
     }
-    if (database.sessions_max && !role.superuser) {
+    if (database.sessions_max && !is_exempt) {
       const auto is_in_it = [&](const auto& entry) { return entry.second->database() == database.id; };
       const auto open = uint64_t(std::count_if(shared_.slots.begin(), shared_.slots.end(), is_in_it));
       if (open >= *database.sessions_max) {

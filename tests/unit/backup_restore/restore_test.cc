@@ -48,7 +48,8 @@ class Cluster {
     catalog_ = sql::NewCatalog(context_, *db_, {.node = NodeId(1)});
     EXPECT_TRUE(catalog_->Start(context_).ok());
     sessions_ = sql::NewSessionManager({.database = *db_, .catalog = *catalog_, .functions = *functions_});
-    auto session = sessions_->Open(context_, {.user = "postgres", .database = "postgres", .is_node = true});
+    auto session =
+        sessions_->Open(context_, {.user = "postgres", .database = "postgres", .is_node = true, .role = sql::kRoleOid});
     EXPECT_TRUE(session.ok()) << session.status().ToString();
     session_ = std::move(*session);
   }
@@ -58,7 +59,8 @@ class Cluster {
   }
 
   std::unique_ptr<sql::ClientSession> Open(const std::string& database) {
-    auto session = sessions_->Open(context_, {.user = "postgres", .database = database, .is_node = true});
+    auto session =
+        sessions_->Open(context_, {.user = "postgres", .database = database, .is_node = true, .role = sql::kRoleOid});
     EXPECT_TRUE(session.ok()) << session.status().ToString();
     return session.ok() ? std::move(*session) : nullptr;
   }

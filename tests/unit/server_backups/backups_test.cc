@@ -88,6 +88,7 @@ BackupWork WorkOn(Store& store) {
     store.queries.push_back(database + ": " + text);
     return text.starts_with("SELECT datname") ? std::string("orrery_rehearsal_7\norrery_rehearsal_x") : store.answer;
   };
+  work.check = work.query;
   return work;
 }
 

@@ -26,7 +26,7 @@ Status FailOneOfTwoSessions(const runtime::Context& context, const std::string& 
   SqlServices services{.database = *database, .catalog = *catalog, .functions = *functions};
   services.administer = [](const auto&, auto, auto) { return PlantedAssertion(); };
   const auto sessions = NewSessionManager(services);
-  const SessionStart start{.user = "postgres", .database = "postgres", .is_node = true};
+  const SessionStart start{.user = "postgres", .database = "postgres", .is_node = true, .role = kRoleOid};
   ASSIGN_OR_RETURN(auto failing, sessions->Open(context, start));
   ASSIGN_OR_RETURN(auto other, sessions->Open(context, start));
   Numbers sink;

@@ -60,7 +60,8 @@ TEST(HeldTables, AReadLongerThanTheHoldIsNoAnswer) {
   const auto catalog = NewCatalog(context, database, {.node = NodeId(1), .lease_duration = 20s});
   ASSERT_TRUE(catalog->Start(context).ok());
   const auto sessions = NewSessionManager({.database = database, .catalog = *catalog, .functions = *functions});
-  auto session = sessions->Open(context, {.user = "postgres", .database = "postgres", .is_node = true});
+  auto session =
+      sessions->Open(context, {.user = "postgres", .database = "postgres", .is_node = true, .role = sql::kRoleOid});
   ASSERT_TRUE(session.ok());
   Numbers sink;
   const auto state = [&](std::string_view sql) {

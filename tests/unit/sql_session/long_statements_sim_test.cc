@@ -40,8 +40,9 @@ Outcome RunAlone(std::string sql, Duration stall = {}) {
     const auto catalog = NewCatalog(context, *database, {.node = NodeId(1), .lease_duration = kLease});
     RETURN_IF_ERROR(catalog->Start(context));
     const auto sessions = NewSessionManager({.database = *database, .catalog = *catalog, .functions = *functions});
-    ASSIGN_OR_RETURN(auto session,
-                     sessions->Open(context, {.user = "postgres", .database = "postgres", .is_node = true}));
+    ASSIGN_OR_RETURN(
+        auto session,
+        sessions->Open(context, {.user = "postgres", .database = "postgres", .is_node = true, .role = sql::kRoleOid}));
     Numbers sink;
     const auto run = [&](std::string_view text) { return session->Query(context, text, sink).status(); };
     EXPECT_TRUE(run("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 5)").ok());

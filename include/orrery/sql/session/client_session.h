@@ -199,8 +199,9 @@ struct SessionStart {
   std::vector<std::pair<std::string, std::string>> parameters;  // all others, "options" already taken apart
   std::string peer;
   std::optional<runtime::TlsPeer> tls = {};  // absent: whoever stands between can read along
-  // No client but the node itself, as the first role, whatever that is called and whether or not it may log in.
+  // The client is the node itself (NodeSessionStart). It must state `role`, which need not be allowed to connect.
   bool is_node = false;
+  uint32_t role = 0;  // unless zero, the ID of the session's role, whatever `user` names by now
 };
 
 // pg_cancel_backend() and pg_terminate_backend(), on their way to the node that has the session.

@@ -1,18 +1,33 @@
 // LocalSql runs the node's own statements in a session. Not thread-safe; the arguments must outlive it.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "orrery/sql/session/client_session.h"
 
 namespace orrery::sql {
 
-// For a session of the node itself, which has the first role and needs no login.
-using NodeSettings = decltype(SessionStart::parameters);
-SessionStart NodeSessionStart(std::string database, NodeSettings settings = {});
+// With this search path, no role can put its functions, operators or types in the place of built-in ones.
+inline constexpr std::string_view kCatalogSearchPath = "pg_catalog, pg_temp";
+
+// A session that the node opens for its own work, without a login.
+struct NodeSession {
+  enum class SearchPath : uint8_t {
+    kCatalog,
+    kConfigured,  // that of a client, which the database's owner controls: only for SQL that a user has written
+  };
+  uint32_t role = 0;  // required; code that the session runs cannot leave this role unless it is a superuser
+  std::string database;
+  std::string purpose;  // required; shown as application_name
+  SearchPath search_path = SearchPath::kCatalog;
+  decltype(SessionStart::parameters) settings = {};
+};
+SessionStart NodeSessionStart(NodeSession session);
 
 class LocalSql {
  public:

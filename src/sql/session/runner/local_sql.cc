@@ -1,5 +1,6 @@
 #include "orrery/sql/session/local_sql.h"
 
+#include "orrery/base/assert.h"
 #include "orrery/sql/session/no_answer.h"
 #include "orrery/sql/types/text_io.h"
 
@@ -58,12 +59,21 @@ class TextAnswer final : public NoAnswer {
 
 }  // namespace
 
-SessionStart NodeSessionStart(std::string database, NodeSettings settings) {
-  return {.user = "postgres",
-          .database = std::move(database),
-          .parameters = std::move(settings),
+SessionStart NodeSessionStart(NodeSession session) {
+  ORRERY_ASSERT(session.role != 0, "a session of the node has a role");
+  ORRERY_ASSERT(!session.purpose.empty(), "a session of the node has a purpose");
+  session.settings.emplace_back("application_name", std::move(session.purpose));
+  if (session.search_path == NodeSession::SearchPath::kCatalog) {
+    session.settings.emplace_back("search_path", kCatalogSearchPath);
+    // ALTER DATABASE may have set a role, which need not be allowed to change the other settings.
+    session.settings.emplace(session.settings.begin(), "role", "none");
+  }
+  return {.user = {},
+          .database = std::move(session.database),
+          .parameters = std::move(session.settings),
           .peer = "unix:node",
-          .is_node = true};
+          .is_node = true,
+          .role = session.role};
 }
 
 StatusOr<std::string> LocalSql::Print(const std::string& text) {

@@ -49,8 +49,8 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
     return (table = PeekTable(context, services, candidate, id)) != nullptr;
   });
   if (!table || table->descriptor.temporary) return OkStatus();
-  ASSIGN_OR_RETURN(const auto session,
-                   sessions.Open(context, NodeSessionStart(database->name, {{"application_name", "autovacuum"}})));
+  const SessionStart start = NodeSessionStart({.role = kRoleOid, .database = database->name, .purpose = "autovacuum"});
+  ASSIGN_OR_RETURN(const auto session, sessions.Open(context, start));
   const auto analyze = [&](const Table& one) {
     const std::string name = QuoteIdentifier(one.schema_name) + "." + QuoteIdentifier(one.name());
     return LocalSql(context, *session).Run("ANALYZE " + name);
