@@ -58,6 +58,7 @@ Connection::Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode
       reply_(output_, &memory_.account()),
       directory_(state.services.catalog, &caller),
       user_(caller.user()),
+      role_(caller.role()),
       claims_keys_(mode == SqlLink::Mode::kWrite && state.options.planted != PlantedBug::kSqlLeavesKeys) {
   only_link_ = (links_[caller.database()] = std::make_unique<SqlLink>(caller, memory_.account())).get();
 }
@@ -83,6 +84,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   heads_ = {};
   links_.clear();
   user_ = role;
+  role_ = result->role;
   is_proven_ = result->is_proven;
   must_log_in_ = false;
   if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
@@ -91,6 +93,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   reader_.SetKnown(true);
   runtime::MutexLock lock(entry_->mutex);
   entry_->user = user_;
+  entry_->role = role_;
   return OkStatus();
 }
 
@@ -109,9 +112,14 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
   if (found == links_.end()) {
     if (is_in_sql()) return UnsupportedError("orrery.redis() on a key of another database (\"" + database + "\")");
     if (links_.size() >= kDatabasesMax) return Refusal("ERR too many databases for one connection");
-    auto result = sql::pgwire::LogInPlainly(
-        context, state_.services.sessions, *visit_,
-        {.user = user_, .database = database, .password = {}, .is_proven = is_proven_, .tls = tls_, .client_name = {}});
+    const sql::pgwire::PlainCredentials credentials{.user = user_,
+                                                    .database = database,
+                                                    .password = {},
+                                                    .is_proven = is_proven_,
+                                                    .tls = tls_,
+                                                    .client_name = {},
+                                                    .role = role_};
+    auto result = sql::pgwire::LogInPlainly(context, state_.services.sessions, *visit_, credentials);
     RETURN_IF_ERROR(result.status());
     if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
     found = links_.emplace(database, std::make_unique<SqlLink>(std::move(result->session), memory_.account())).first;
@@ -137,6 +145,7 @@ void Connection::Reset() {
   heads_ = {};
   links_.clear();
   user_.clear();
+  role_ = 0;
   is_proven_ = must_log_in_ = false;
   reader_.SetKnown(false);
   reply_.SetProtocol(Protocol::kResp2);
@@ -145,6 +154,7 @@ void Connection::Reset() {
   runtime::MutexLock lock(entry_->mutex);
   entry_->name.clear();
   entry_->user.clear();
+  entry_->role = 0;
 }
 
 // ---- where keys lead ---------------------------------------------------------------------------------------

@@ -84,7 +84,9 @@ class Connection {
   }
   ClientWait& wait() { return wait_; }
   bool is_in_transaction() const { return only_link_ != nullptr; }
+  // The name at the time of the login, for display. It may belong to another role by now.
   const std::string& user() const { return user_; }
+  sql::RoleId role() const { return role_; }
   int64_t WallNowUs() const;  // since 2000, as timestamptz
   // No key expires while a script runs.
   int64_t ExpiryNowUs() const { return script_start_us_ ? *script_start_us_ : WallNowUs(); }
@@ -185,6 +187,7 @@ class Connection {
   TableDirectory directory_;
   std::optional<runtime::TlsPeer> tls_;
   std::string user_;
+  sql::RoleId role_ = 0;
   bool is_proven_ = false;    // the user's password
   bool must_log_in_ = false;  // nobody is let in without one
   bool has_spoken_ = false;

@@ -15,8 +15,8 @@ namespace orrery::cache {
 
 namespace {
 
-bool MayLockAnyRow(const sql::Access& access, const std::string& user, const sql::Table& table) {
-  const sql::RoleDescriptor* const role = access.Find(user);
+bool MayLockAnyRow(const sql::Access& access, sql::RoleId id, const sql::Table& table) {
+  const sql::RoleDescriptor* const role = access.Find(id);
   return role != nullptr && (sql::TablePrivileges(access, role->id, table).held & sql::privilege::kUpdate) != 0 &&
          !sql::IsUnderRowSecurity(access, role->id, table.descriptor);
 }
@@ -33,7 +33,7 @@ StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_v
     const StatusOr<Target> target = connection.Find(call.context, key);
     if (!target.ok() || !target->is_string() || target->table->is_absent || !target->table->takes_writes) continue;
     const sql::Table& table = *target->table->table;
-    if (target->table != allowed && !MayLockAnyRow(connection.access(), connection.user(), table)) continue;
+    if (target->table != allowed && !MayLockAnyRow(connection.access(), connection.role(), table)) continue;
     allowed = target->table;
     if (auto row = RowKeyOf(table, target->parts); row && row->size() <= kKeyBytesMax) rows.insert(std::move(*row));
   }

@@ -23,8 +23,8 @@ constexpr Duration kCatalogTimeout = 1s;
 // What a role may hear of a table's rows.
 enum class Hears : uint8_t { kNothing, kThatSomeChanged, kNames };
 
-Hears WhatHears(const sql::Access& access, const std::string& user, const sql::Table& table) {
-  const sql::RoleDescriptor* const role = access.Find(user);
+Hears WhatHears(const sql::Access& access, sql::RoleId id, const sql::Table& table) {
+  const sql::RoleDescriptor* const role = access.Find(id);
   if (role == nullptr) return Hears::kNothing;
   const bool reads_all = (sql::TablePrivileges(access, role->id, table).held & sql::privilege::kSelect) != 0;
   if (reads_all && !sql::IsUnderRowSecurity(access, role->id, table.descriptor)) return Hears::kNames;
@@ -156,7 +156,7 @@ void KeyWatch::BroadcastRow(const Named& table, std::string_view row, const std:
   for (size_t i = 0; parts && i < parts->size(); ++i)
     name += (i == 0 ? "" : ":") + (table.is_string ? (*parts)[i] : EncodePart((*parts)[i]));
   for (const Broadcasts::Client& client : clients) {
-    const Hears hears = WhatHears(*access_, client.user, *table.table);
+    const Hears hears = WhatHears(*access_, client.role, *table.table);
     if (hears == Hears::kNothing) continue;
     KeyTracker& tracker = *state_.services.tracker;
     if (hears == Hears::kThatSomeChanged || !parts) {

@@ -64,7 +64,7 @@ std::vector<Broadcasts::Client> Broadcasts::List() const {
   std::vector<Client> all;
   for (const auto& [id, client] : clients_) {
     runtime::MutexLock entry_lock(client.first->mutex);
-    all.push_back({.id = id, .user = client.first->user, .prefixes = client.second});
+    all.push_back({.id = id, .role = client.first->role, .prefixes = client.second});
   }
   return all;
 }

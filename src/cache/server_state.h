@@ -50,6 +50,7 @@ struct ClientEntry {
   runtime::Mutex mutex{"resp client"};
   std::string name ABSL_GUARDED_BY(mutex);
   std::string user ABSL_GUARDED_BY(mutex);
+  sql::RoleId role ABSL_GUARDED_BY(mutex) = 0;
   std::string library ABSL_GUARDED_BY(mutex);
   std::string library_version ABSL_GUARDED_BY(mutex);
   std::shared_ptr<runtime::StreamWaker> waker ABSL_GUARDED_BY(mutex);
@@ -74,7 +75,7 @@ class Broadcasts {
  public:
   struct Client {
     uint64_t id = 0;
-    std::string user;
+    sql::RoleId role = 0;
     std::vector<std::string> prefixes;  // of the keys; none: all
   };
   explicit Broadcasts(KeyTracker& tracker) : tracker_(tracker) {}

@@ -134,7 +134,7 @@ void SharedWrites::Lead(const runtime::Context& context, Connection& connection,
 Status SharedWrites::Run(const runtime::Context& context, Connection& connection, const Command& command,
                          std::span<const std::string_view> words) {
   const std::string key =
-      connection.user() + '\0' + char(connection.selected()) + std::string(KeysOf(command, words)[0]);
+      std::to_string(connection.role()) + '\0' + char(connection.selected()) + std::string(KeysOf(command, words)[0]);
   RequestPtr request;
   {
     runtime::MutexLock lock(mutex_);

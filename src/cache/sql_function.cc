@@ -65,7 +65,8 @@ Status EnsureNamespace(const runtime::Context& context, Connection& connection) 
   const sql::SessionStart start{.user = connection.user(),
                                 .database = table->database,
                                 .parameters = {{"statement_timeout", "10s"}},
-                                .peer = "unix:node"};
+                                .peer = "unix:node",
+                                .role = connection.role()};
   ASSIGN_OR_RETURN(auto session, state.services.sessions.Open(context, start));
   SqlLink link(std::move(session), connection.memory().account());
   return MakeTables(context, connection, link, *table).Annotate("creating table " + table->schema + "." + table->name);

@@ -38,8 +38,13 @@ bool HasOnlyPrintable(std::string_view text) {
 // Sessions of other roles are a superuser's to see and end, as in SQL.
 StatusOr<bool> SeesAll(Call& call) {
   ASSIGN_OR_RETURN(const sql::AccessPtr access, call.connection.state().services.catalog.FindAccess(call.context));
-  const sql::RoleDescriptor* const role = access->Find(call.connection.user());
+  const sql::RoleDescriptor* const role = access->Find(call.connection.role());
   return role != nullptr && access->IsSuperuser(role->id);
+}
+
+sql::RoleId RoleOf(ClientEntry& entry) {
+  runtime::MutexLock lock(entry.mutex);
+  return entry.role;
 }
 
 std::string UserOf(ClientEntry& entry) {
@@ -164,7 +169,7 @@ Status ClientList(Call& call) {
   for (const ClientEntryPtr& entry : call.connection.state().clients.List()) {
     if (is_of_others || (!ids.empty() && std::ranges::find(ids, entry->id) == ids.end())) continue;
     if (call.Is(2, "type") && call.Is(3, "pubsub") != entry->is_subscriber()) continue;
-    if (sees_all || UserOf(*entry) == call.connection.user()) lines += Described(call.connection, *entry) + "\n";
+    if (sees_all || RoleOf(*entry) == call.connection.role()) lines += Described(call.connection, *entry) + "\n";
   }
   call.reply.Verbatim(lines);
   return OkStatus();
@@ -183,11 +188,11 @@ Status ClientKill(Call& call) {
   int64_t count = 0;
   for (const ClientEntryPtr& entry : call.connection.state().clients.List()) {
     const bool is_self = entry->id == call.connection.entry().id;
-    const std::string user = UserOf(*entry);
     if ((is_self && filter.skips_self) || (filter.id && *filter.id != entry->id)) continue;
     if (filter.is_subscriber && *filter.is_subscriber != entry->is_subscriber()) continue;
     if (!filter.address.empty() && filter.address != entry->peer) continue;
-    if ((!filter.user.empty() && filter.user != user) || (!sees_all && user != call.connection.user())) continue;
+    if (!filter.user.empty() && filter.user != UserOf(*entry)) continue;
+    if (!sees_all && RoleOf(*entry) != call.connection.role()) continue;
     ++count;
     if (is_self) call.connection.Finish();
     else End(*entry);

@@ -115,7 +115,7 @@ StatusOr<ScriptPtr> CompileScript(Call& call, std::string_view source) {
   if (scripts.FindHere(script->sha)) return script;
   ConnectionHost host(call, SqlLink::Mode::kSnapshot);
   RETURN_IF_ERROR(scripts.WithInterpreter(
-      call.connection.user(), [&](Interpreter& interpreter) { return interpreter.Compile(*script, host); }));
+      call.connection.role(), [&](Interpreter& interpreter) { return interpreter.Compile(*script, host); }));
   scripts.StoreHere(script);
   return script;
 }
@@ -128,7 +128,7 @@ Status AttemptScript(Call& call, const Script& script, const ScriptInput& input,
     connection.Select(selected);
   };
   ConnectionHost host(call, mode);
-  return connection.state().scripts.WithInterpreter(connection.user(), [&](Interpreter& interpreter) {
+  return connection.state().scripts.WithInterpreter(connection.role(), [&](Interpreter& interpreter) {
     return call.reply.IfItFits([&] { return interpreter.Run(script, input, host, call.reply); });
   });
 }
@@ -218,7 +218,7 @@ Status ScriptKill(Call& call) {
   for (const ClientEntryPtr& client : call.connection.state().clients.List()) {
     const runtime::MutexLock lock(client->mutex);
     auto running = ClientEntry::ScriptState::kRunning;
-    if (client->user == call.connection.user())
+    if (client->role == call.connection.role())
       has_killed |= client->script.compare_exchange_strong(running, ClientEntry::ScriptState::kKilled);
   }
   if (!has_killed) return Refusal("NOTBUSY No scripts in execution right now.");

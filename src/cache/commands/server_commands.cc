@@ -91,7 +91,7 @@ size_t WholeCommandCount() {
 Status CheckSeesSlowLog(Call& call) {
   const auto access = call.connection.state().services.catalog.FindAccess(call.context);
   RETURN_IF_ERROR(access.status());
-  const sql::RoleDescriptor* const role = (*access)->Find(call.connection.user());
+  const sql::RoleDescriptor* const role = (*access)->Find(call.connection.role());
   if (role != nullptr && (*access)->IsSuperuser(role->id)) return OkStatus();
   return Refusal("NOPERM the slow log is for superusers");
 }

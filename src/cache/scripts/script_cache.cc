@@ -100,7 +100,7 @@ StatusOr<std::string> ScriptCache::Serve(std::string_view request) {
   return std::string();
 }
 
-Status ScriptCache::WithInterpreter(const std::string& role, const std::function<Status(Interpreter&)>& use) {
+Status ScriptCache::WithInterpreter(sql::RoleId role, const std::function<Status(Interpreter&)>& use) {
   std::list<Idle> taken;  // destroyed outside the mutex
   {
     const runtime::MutexLock lock(mutex_);

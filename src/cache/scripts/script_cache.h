@@ -43,11 +43,11 @@ class ScriptCache {
   StatusOr<std::string> Serve(std::string_view request);
 
   // An interpreter only ever serves one role, so that a flaw in the sandbox does not expose another role's values.
-  Status WithInterpreter(const std::string& role, const std::function<Status(Interpreter&)>& use);
+  Status WithInterpreter(sql::RoleId role, const std::function<Status(Interpreter&)>& use);
 
  private:
   struct Idle {
-    std::string role;
+    sql::RoleId role = 0;
     std::unique_ptr<Interpreter> interpreter;
   };
   std::vector<ScriptMessage> Broadcast(const runtime::Context& context, const ScriptMessage& message);

@@ -54,6 +54,12 @@ CallerLogin::CallerLogin(runtime::Clock& clock, sql::SessionFactory& sessions, s
 
 StatusOr<std::unique_ptr<sql::ClientSession>> CallerLogin::OpenSession(const runtime::Context& context,
                                                                        const CallerCredentials& credentials) {
+  ASSIGN_OR_RETURN(auto login, LogIn(context, credentials));
+  return std::move(login.session);
+}
+
+StatusOr<sql::pgwire::PlainLoginResult> CallerLogin::LogIn(const runtime::Context& context,
+                                                           const CallerCredentials& credentials) {
   ASSIGN_OR_RETURN(const Caller caller, CallerOf(credentials));
   ASSIGN_OR_RETURN(const auto visit, gate_.Admit(credentials.peer));
   const sql::pgwire::PlainCredentials plain{
@@ -63,15 +69,13 @@ StatusOr<std::unique_ptr<sql::ClientSession>> CallerLogin::OpenSession(const run
       .tls = credentials.tls,
       .client_name = credentials.application,
       .certificate_is_enough = own_certificate_ == OwnCertificate::kReplacesPassword};
-  ASSIGN_OR_RETURN(auto login, sql::pgwire::LogInPlainly(context, sessions_, *visit, plain, &proven_));
-  return std::move(login.session);
+  return sql::pgwire::LogInPlainly(context, sessions_, *visit, plain, &proven_);
 }
 
 Status CallerLogin::CheckSuperuser(const runtime::Context& context, const CallerCredentials& credentials) {
-  RETURN_IF_ERROR(OpenSession(context, credentials).status());
-  ASSIGN_OR_RETURN(const Caller caller, CallerOf(credentials));
+  ASSIGN_OR_RETURN(const auto login, LogIn(context, credentials));
   ASSIGN_OR_RETURN(const sql::AccessPtr access, gate_.Access(context.WithTimeout(sql::pgwire::kAccessTimeout)));
-  const sql::RoleDescriptor* const role = access->Find(caller.user);
+  const sql::RoleDescriptor* const role = access->Find(login.role);
   if (role != nullptr && role->superuser) return OkStatus();
   return {Code::kPermissionDenied, "42501", "must be superuser to administer the cluster"};
 }

@@ -39,6 +39,8 @@ class CallerLogin {
   Status CheckSuperuser(const runtime::Context& context, const CallerCredentials& credentials);
 
  private:
+  StatusOr<sql::pgwire::PlainLoginResult> LogIn(const runtime::Context& context, const CallerCredentials& credentials);
+
   sql::SessionFactory& sessions_;
   sql::pgwire::Gatekeeper& gate_;
   const OwnCertificate own_certificate_;

@@ -227,7 +227,9 @@ void Connection::Impl::HandleStartup(const runtime::Context& context, std::strin
 
 void Connection::Impl::GoOn(const runtime::Context& context, const StatusOr<Login::Step>& step) {
   if (!step.ok()) return EndLogin(step.status());
-  if (*step == Login::Step::kDone) OpenSession(context);
+  if (*step != Login::Step::kDone) return;
+  start_.role = login_->role();  // another role may have been given the name while the client delayed its password
+  OpenSession(context);
 }
 
 void Connection::Impl::EndLogin(const Status& status) {

@@ -26,6 +26,11 @@ class Login {
   StatusOr<Step> Answer(const runtime::Context& context, std::string_view body, std::string& out);
   // What is asked for, in PostgreSQL's errors about another message.
   std::string_view expected() const { return scram_ ? "SASL response" : "password response"; }
+  // The role that had the user's name when the login began; 0 if there was none. Precondition: kDone.
+  RoleId role() const {
+    const RoleDescriptor* const found = access_ ? access_->Find(start_.user) : nullptr;
+    return found != nullptr ? found->id : 0;
+  }
   // For log and audit; once, when it is over.
   void Tell(const Status& outcome) const;
 

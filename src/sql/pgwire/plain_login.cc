@@ -15,8 +15,8 @@ constexpr std::string_view kNoPassword = "no password was given";
 
 class Attempt {
  public:
-  Attempt(SessionFactory& sessions, Visit& visit, const PlainCredentials& credentials, ProvenPasswords* proven)
-      : sessions_(sessions), visit_(visit), credentials_(credentials), proven_(proven) {}
+  Attempt(SessionFactory& sessions, Visit& visit, PlainCredentials credentials, ProvenPasswords* proven)
+      : sessions_(sessions), visit_(visit), credentials_(std::move(credentials)), proven_(proven) {}
 
   StatusOr<PlainLoginResult> Run(const runtime::Context& context) {
     auto result = Enter(context);
@@ -43,14 +43,19 @@ class Attempt {
       reason_ = "The certificate is that of \"" + credentials_.tls->common_name + "\".";
       return Wrong();
     }
-    const SessionStart start{.user = credentials_.user,
-                             .database = credentials_.database,
-                             .parameters = {{"application_name", credentials_.client_name}},
-                             .peer = visit_.peer(),
-                             .tls = credentials_.tls};
+    const RoleDescriptor* const role = access_->Find(credentials_.user);
+    if (role == nullptr)
+      return Status(Code::kPermissionDenied, "28000", "role \"" + credentials_.user + "\" does not exist");
+    SessionStart start{.user = credentials_.user,
+                       .database = credentials_.database,
+                       .parameters = credentials_.settings,
+                       .peer = visit_.peer(),
+                       .tls = credentials_.tls,
+                       .role = role->id};
+    start.parameters.emplace_back("application_name", credentials_.client_name);
     ASSIGN_OR_RETURN(auto session, sessions_.Open(context, start));
     visit_.LeaveGate();
-    return PlainLoginResult{std::move(session), asks || credentials_.is_proven};
+    return PlainLoginResult{std::move(session), asks || credentials_.is_proven, role->id};
   }
 
   Status FindRule(const runtime::Context& context) {
@@ -60,6 +65,11 @@ class Attempt {
               "could not read the authentication rules: " + std::string(access.status().message())};
     }
     access_ = *access;
+    if (credentials_.role != 0) {
+      const RoleDescriptor* const role = access_->Find(credentials_.role);
+      if (role == nullptr) return {Code::kPermissionDenied, "28000", "the role of this connection has been dropped"};
+      credentials_.user = role->name;
+    }
     rules_ = visit_.gate().RulesOf(*access_);
     rule_ = sql::FindRule(*rules_,
                           {.address = visit_.address(),
@@ -128,7 +138,7 @@ class Attempt {
 
   SessionFactory& sessions_;
   Visit& visit_;
-  const PlainCredentials& credentials_;
+  PlainCredentials credentials_;
   ProvenPasswords* const proven_;  // may be null
   AccessPtr access_;
   Gatekeeper::Rules rules_;

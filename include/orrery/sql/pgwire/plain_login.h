@@ -45,11 +45,14 @@ struct PlainCredentials {
   std::string client_name;
   // Where rules want a password, the role's own certificate does as well, unless they ask for a certificate beside it.
   bool certificate_is_enough = false;
+  RoleId role = 0;  // unless zero, the role that has logged in on this connection before; it replaces `user`
+  decltype(SessionStart::parameters) settings = {};  // for the session
 };
 
 struct PlainLoginResult {
   std::unique_ptr<ClientSession> session;
   bool is_proven = false;
+  RoleId role = 0;
 };
 // 28P01 without a password where one is needed: NeedsPassword tells that from a wrong one. Waits after wrong ones.
 // `proven` may be null.

@@ -18,6 +18,7 @@ class RedisCall {
   // The command and its arguments; never empty.
   virtual std::span<const std::string_view> words() const = 0;
   virtual std::string user() const = 0;  // current_user
+  virtual uint32_t role() const = 0;     // its ID
   virtual std::string database() const = 0;
   // The tables as the caller's transaction sees them.
   virtual StatusOr<CatalogTxn*> Tables() = 0;

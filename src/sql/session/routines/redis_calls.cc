@@ -26,6 +26,7 @@ class SessionRedisCall final : public RedisCall {
 
   std::span<const std::string_view> words() const override { return words_; }
   std::string user() const override { return std::string(format_.session->current_user()); }
+  uint32_t role() const override { return sql_.parts().roles.acting(); }
   std::string database() const override { return std::string(format_.session->current_database()); }
 
   StatusOr<CatalogTxn*> Tables() override {
