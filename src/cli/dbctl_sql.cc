@@ -52,7 +52,8 @@ void AddJobCommands(CLI::App& app) {
   AddApiCommand(*job, "list", "List running and recent jobs", [](const ApiSettings& settings) {
     return RunSql(settings,
                   "SELECT job, node, kind, state, phase, rows_done, bytes_done, started, "
-                  "coalesce(nullif(description, ''), url) AS description, error FROM orrery.jobs ORDER BY job",
+                  "CASE WHEN description OPERATOR(pg_catalog.<>) '' THEN description ELSE url END AS description, "
+                  "error FROM orrery.jobs ORDER BY job",
                   {});
   });
   AddJobControl(*job, "pause", "Pause a job");

@@ -244,12 +244,12 @@ class Recovery {
   Status VerifyTables() {
     ApiSettings api{settings_};
     if (!plan_.stores.empty()) api.host = plan_.stores[0].address;
-    ASSIGN_OR_RETURN(
-        const auto databases,
-        QueryColumn(api, "SELECT datname::text FROM pg_database WHERE datallowconn AND NOT datistemplate"));
+    ASSIGN_OR_RETURN(const auto databases, QueryColumn(api,
+                                                       "SELECT datname::pg_catalog.text FROM pg_catalog.pg_database "
+                                                       "WHERE datallowconn AND NOT datistemplate"));
     for (const std::string& database : databases) {
       api.database = database;
-      ASSIGN_OR_RETURN(const auto faults, QueryColumn(api, "SELECT f::text FROM orrery.index_faults f"));
+      ASSIGN_OR_RETURN(const auto faults, QueryColumn(api, "SELECT f::pg_catalog.text FROM orrery.index_faults f"));
       if (faults.empty()) continue;
       return DataLossError("database " + database + " has " + CountText(faults.size(), "fault") + ", such as " +
                            faults[0])

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "orrery/sql/session/local_sql.h"
 #include "orrery/v1/sql.pb.h"
 #include "server/administration.h"
 #include "server/api/result_stream.h"
@@ -107,7 +108,9 @@ Status ApiServer::Converse(const runtime::Context& context, runtime::RpcCall& ca
 }
 
 Status ApiServer::Administer(const runtime::Context& context, runtime::RpcCall& call) {
-  ASSIGN_OR_RETURN(const auto session, OpenSession(context, call));
+  CallerCredentials credentials = CredentialsOf(call);
+  credentials.settings.emplace_back("search_path", sql::kCatalogSearchPath);  // the server writes these statements
+  ASSIGN_OR_RETURN(const auto session, services_.login.OpenSession(context, credentials));
   return ServeAdminCall(context, call, *session, services_.admin);
 }
 

@@ -68,7 +68,8 @@ StatusOr<sql::pgwire::PlainLoginResult> CallerLogin::LogIn(const runtime::Contex
       .password = caller.password,
       .tls = credentials.tls,
       .client_name = credentials.application,
-      .certificate_is_enough = own_certificate_ == OwnCertificate::kReplacesPassword};
+      .certificate_is_enough = own_certificate_ == OwnCertificate::kReplacesPassword,
+      .settings = credentials.settings};
   return sql::pgwire::LogInPlainly(context, sessions_, *visit, plain, &proven_);
 }
 

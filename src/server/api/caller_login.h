@@ -21,6 +21,7 @@ struct CallerCredentials {
   std::optional<std::string> authorization;  // the value of that header
   std::string database = "postgres";
   std::string application = {};
+  decltype(sql::SessionStart::parameters) settings = {};  // for the session
 };
 CallerCredentials CredentialsOf(const runtime::RpcCall& call);
 
