@@ -16,9 +16,7 @@ Status ChooseCentroids(const OnlineParts& parts, const Table& table, IndexDescri
   TableDescriptor descriptor = table.descriptor;
   descriptor.indexes = {index};
   const TablePtr indexed = MakeTable(std::move(descriptor), table.schema_name);
-  std::optional<RestrictedOperation> as_owner;
-  if (IndexCallsRoutine(index))
-    as_owner.emplace(parts.state, parts.transaction, *parts.roles.known(), OwnerOf(table.descriptor));
+  const RestrictedOperation as_owner(parts.state, parts.transaction, *parts.roles.known(), OwnerOf(table.descriptor));
   ASSIGN_OR_RETURN(
       const BoundStatement bound,
       parts.compiler.NewBinder(BindAs::kServer).BindJob(parts.state.context, {.from = indexed, .to = indexed}));

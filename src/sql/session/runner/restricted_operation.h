@@ -6,8 +6,6 @@
 #include <optional>
 
 #include "orrery/sql/catalog/access.h"
-#include "orrery/sql/catalog/routines.h"
-#include "orrery/sql/types/stored_objects.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/session_state.h"
 #include "sql/session/settings/settings.h"
@@ -37,13 +35,5 @@ class RestrictedOperation {
   const MonoTime deadline_;
   std::optional<StatementFrame> frame_;
 };
-
-// Such an index is built and checked as the table's owner, whose code must not get an administrator's privileges.
-inline bool IndexCallsRoutine(const IndexDescriptor& index) {
-  const auto calls = [](const std::string& sql) {
-    return !RoutinesNamedBy(sql).empty() || !TypesNamedBy(sql).empty();  // a cast or a domain may call one
-  };
-  return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
-}
 
 }  // namespace orrery::sql

@@ -150,6 +150,11 @@ bool HasQuery(const ParsedNode& node) {
   return std::holds_alternative<ViewStatementPtr>(node) || (create && !create->likes.empty());
 }
 
+bool EvaluatesExpressions(const IndexDescriptor& index) {
+  const auto is_computed = [](const IndexPart& part) { return !part.expression_sql.empty(); };
+  return !index.predicate_sql.empty() || std::ranges::any_of(index.parts, is_computed);
+}
+
 }  // namespace
 
 OnlineParts SchemaChangeRunner::online_parts() const {
@@ -459,8 +464,9 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   if (beside) transaction_.txn->BeginStatement();
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
+  // The expressions of indexes run as the owner. Only a rewrite that evaluates none computes its columns as the caller.
   std::optional<RestrictedOperation> as_owner;
-  if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, IndexCallsRoutine))
+  if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, EvaluatesExpressions))
     as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor));
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));

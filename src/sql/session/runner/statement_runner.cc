@@ -278,11 +278,9 @@ StatusOr<std::vector<IndexFaultRow>> StatementRunner::FindFaultsOfIndexes() {
     if (listed->indexes.size() < 2) continue;
     ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, listed->schema_name, listed->name()));
     if (!use.table) continue;  // dropped concurrently
+    const RestrictedOperation as_owner(state_, transaction_, *roles_.known(), OwnerOf(use.table->descriptor));
     ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, {.from = use.table, .to = use.table}));
     ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
-    std::optional<RestrictedOperation> as_owner;
-    if (std::ranges::any_of(use.table->descriptor.indexes, IndexCallsRoutine))
-      as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(use.table->descriptor));
     ASSIGN_OR_RETURN(std::vector<IndexFault> faults,
                      FindIndexFaults(state_.context, state_.shared.services.database, *plan, state_.eval, kFaultsMax));
     for (IndexFault& fault : faults) {
