@@ -23,6 +23,9 @@
 namespace orrery::sql {
 namespace {
 
+// A superuser must be able to connect and end the sessions of a role that has taken all others.
+constexpr uint64_t kReservedSessions = 3;
+
 class SessionManager final : public SessionFactory {
  public:
   SessionManager(const SqlServices& services, const SessionLimits& limits) : shared_(services, limits) {
@@ -47,7 +50,8 @@ class SessionManager final : public SessionFactory {
     const RoleDescriptor* const role = start.role != 0 ? access->Find(start.role) : access->Find(start.user);
     const std::string quoted = "role \"" + start.user + "\"";
     if (role == nullptr && start.role != 0)
-      return Status(Code::kPermissionDenied, "28000", "role with OID " + std::to_string(start.role) + " does not exist");
+      return Status(Code::kPermissionDenied, "28000",
+                    "role with OID " + std::to_string(start.role) + " does not exist");
     if (role == nullptr) return Status(Code::kPermissionDenied, "28000", quoted + " does not exist");
     if (start.user != role->name) {
       SessionStart named = start;
@@ -157,6 +161,12 @@ class SessionManager final : public SessionFactory {
     runtime::MutexLock lock(shared_.mutex);
     if (shared_.slots.size() >= shared_.limits.sessions_max) {
       return Status(Code::kResourceExhausted, "53300", "sorry, too many clients already")
+          .WithDetail(shared_.limits.sessions_max_reason);
+    }
+    const uint64_t reserved = std::min<uint64_t>(kReservedSessions, shared_.limits.sessions_max / 4);
+    if (!is_exempt && shared_.slots.size() + reserved >= shared_.limits.sessions_max) {
+      return Status(Code::kResourceExhausted, "53300",
+                    "remaining connection slots are reserved for non-replication superuser connections")
           .WithDetail(shared_.limits.sessions_max_reason);
     }
     if (role.sessions_max && !is_exempt) {
