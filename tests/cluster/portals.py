@@ -152,6 +152,27 @@ def changed_table(session):
         pass
 
 
+def prepared_fetch(session):
+    """Each portal of a prepared FETCH has the columns of the cursor that has the name then."""
+    answers(session, parse("FETCH ALL c", "early"), SYNC)
+    session.query("BEGIN; DECLARE c CURSOR FOR SELECT 1")
+    answers(session, parse("FETCH ALL c", "late"), SYNC)
+    for columns, first in ("date '2024-05-06'", "2024-05-06"), ("'hello'::text", "hello"), ("7, 8", "7"):
+        for name in "early", "late":
+            session.query(f"CLOSE c; DECLARE c CURSOR FOR SELECT {columns}")
+            expect(session, f"{first} FETCH 1", bind("", name), describe("P"), execute(), SYNC)
+    session.query("COMMIT")
+
+
+def cursor_replaced_after_bind(session):
+    """PostgreSQL sends rows that contradict the portal's description here."""
+    session.query("BEGIN; DECLARE c CURSOR FOR SELECT 1")
+    answers(session, parse("FETCH ALL c"), bind("bound"), SYNC)
+    session.query("CLOSE c; DECLARE c CURSOR FOR SELECT 'hello'::text")
+    expect(session, "0A000", execute("bound"), SYNC)
+    session.query("ROLLBACK")
+
+
 def test(run):
     server = servers.make(run, 1)
     server.up()
@@ -161,6 +182,9 @@ def test(run):
         between_statements(session)
         failed_block(session)
         fetches(session)
+        prepared_fetch(session)
+        if isinstance(server, servers.Cluster):
+            cursor_replaced_after_bind(session)
         tables_in_use(session)
         changed_table(session)
     run.say("portions, portals in every state of a transaction and changed tables answer as PostgreSQL does")

@@ -425,6 +425,10 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
   }
   RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
   target.compiled = prepared.compiled;
+  // A FETCH returns the columns of the cursor that has the name now.
+  if (const auto& parsed = prepared.compiled->parsed; parsed && std::holds_alternative<ParsedFetch>(parsed->node)) {
+    ASSIGN_OR_RETURN(target.compiled, compiler_.CompileParsed(parsed, prepared.compiled->text, {}));
+  }
   RETURN_IF_ERROR(compiler_.CheckStart(*target.compiled, target.parameters));
   const size_t columns = target.compiled->result.size();
   if (target.compiled->returns_rows() && result_formats.size() > 1 && result_formats.size() != columns) {

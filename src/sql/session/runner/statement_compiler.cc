@@ -267,7 +267,7 @@ StatusOr<std::vector<Type>> StatementCompiler::ParametersOfInnerQuery(const Pars
 
 Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
   if (compiled->parsed == nullptr) return OkStatus();
-  // The result type of a FETCH is fixed when it is prepared, even if its cursor changes.
+  // As in PostgreSQL, a prepared FETCH keeps its description. Each of its portals gets that of the cursor.
   if (std::holds_alternative<ParsedFetch>(compiled->parsed->node)) return OkStatus();
   if (std::holds_alternative<ParsedTransaction>(compiled->parsed->node)) return OkStatus();  // no dependencies
   RETURN_IF_ERROR(names_.Refresh());
