@@ -173,6 +173,13 @@ def cursor_replaced_after_bind(session):
     session.query("ROLLBACK")
 
 
+def domain_parameters(session):
+    session.query("CREATE DOMAIN code AS varchar(3) CHECK (VALUE <> 'no')")
+    answers(session, parse("SELECT $1::code", "code"), SYNC)
+    for value, wanted in (b"abc", "abc SELECT 1"), (b"abcd", "22001"), (b"no", "23514"):
+        expect(session, wanted, bind_one("", "code", value), execute(), SYNC)
+
+
 def test(run):
     server = servers.make(run, 1)
     server.up()
@@ -185,6 +192,7 @@ def test(run):
         prepared_fetch(session)
         if isinstance(server, servers.Cluster):
             cursor_replaced_after_bind(session)
+        domain_parameters(session)
         tables_in_use(session)
         changed_table(session)
     run.say("portions, portals in every state of a transaction and changed tables answer as PostgreSQL does")

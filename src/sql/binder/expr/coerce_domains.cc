@@ -46,7 +46,11 @@ StatusOr<std::shared_ptr<const DomainRules>> TypeCoercer::RulesOf(Oid domain) {
 
 StatusOr<ExprPtr> TypeCoercer::CoerceToDomain(const ExprPtr& expr, Oid domain, CastContext context) {
   const UserType* const made = FindDomain(domain);
+  // A parameter without a type gets the domain, whose input refuses a value that an explicit cast would truncate.
+  const bool is_open = expr->kind == Expr::Kind::kParameter && expr->type.oid == oid::kUnknown &&
+                       context_.parameters()[expr->index] == oid::kUnknown;
   ASSIGN_OR_RETURN(const ExprPtr value, Coerce(expr, made->base, context));
+  if (is_open) context_.parameters()[expr->index] = domain;
   CastPath path{.source = made->base.oid, .target = {made->base.oid, -1}, .domain_type = domain, .context = context};
   ASSIGN_OR_RETURN(path.domain, RulesOf(domain));
   const auto out = std::make_shared<Expr>(*CastExpr(value, std::move(path)));
