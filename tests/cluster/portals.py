@@ -180,6 +180,13 @@ def domain_parameters(session):
         expect(session, wanted, bind_one("", "code", value), execute(), SYNC)
 
 
+def names_in_parameters(session):
+    session.query("CREATE TYPE reference AS (target regclass); CREATE DOMAIN relation AS regclass")
+    for kind, value in ("aclitem", "postgres=r/postgres"), ("reference", "(t)"), ("relation", "t"):
+        answers(session, parse(f"SELECT $1::{kind}", kind), SYNC)
+        expect(session, f"{value} SELECT 1", bind_one("", kind, value.encode()), execute(), SYNC)
+
+
 def test(run):
     server = servers.make(run, 1)
     server.up()
@@ -193,6 +200,7 @@ def test(run):
         if isinstance(server, servers.Cluster):
             cursor_replaced_after_bind(session)
         domain_parameters(session)
+        names_in_parameters(session)
         tables_in_use(session)
         changed_table(session)
     run.say("portions, portals in every state of a transaction and changed tables answer as PostgreSQL does")

@@ -22,6 +22,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/session/replication_service.h"
+#include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/held_tables.h"
@@ -416,8 +417,9 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
     if (!parameters.values[i]) continue;
     const Type type = prepared.compiled->parameter_types[i];
     const Oid element = ElementTypeOf(type.oid);
-    // A plan from the cache may have asked for no names yet.
-    if (IsOidType(element == oid::kInvalid ? type.oid : element)) (void)catalog_.Get();
+    const Oid scalar = element == oid::kInvalid ? type.oid : element;
+    // The input of these types may look up names, and a plan from the cache has not opened the catalog.
+    if (IsOidType(scalar) || scalar == oid::kAclitem || scalar >= kFirstUserOid) (void)catalog_.Get();
     std::string shown;
     auto value = compiler_.ReadParameter(type, *parameters.values[i], FormatOf(parameters.formats, i) == 0, &shown);
     if (!value.ok()) return InParameter(value.status(), name, i, shown);
