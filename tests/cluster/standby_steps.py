@@ -49,6 +49,8 @@ def test(run):
         expect(two, "SELECT concat(pg_is_in_recovery(), lo_get(7), 'odd'::mood, 'ann'::regrole)", r"t\x616263oddann")
         for statement in REFUSED:
             expect(two, statement, "25006")
+        for statement in "BEGIN; SELECT 1; PREPARE TRANSACTION 'reader'", "NOTIFY news", "SELECT pg_notify('news', '')":
+            expect(two, statement, "25006")
         compare(west)
         check("still accept" in suite.dbctl(run, 1, "standby", "promote", "--standby", url[west]), "two primaries")
         repeat("switchover", east, west, west, 3)

@@ -37,6 +37,8 @@ Status SessionNotifications::Unlisten(std::string_view channel) {
 }
 
 Status SessionNotifications::Notify(std::string_view channel, std::string_view payload) {
+  if (state_.shared.services.catalog.is_standby())
+    return {Code::kFailedPrecondition, "25006", "cannot execute NOTIFY on a standby"};
   if (channel.empty()) return Wrong("channel name cannot be empty");
   if (channel.size() > kChannelBytesMax) return Wrong("channel name too long");
   if (payload.size() > kPayloadBytesMax) return Wrong("payload string too long");
