@@ -1,7 +1,10 @@
 #include "orrery/sql/catalog/past_catalog.h"
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/kept_storage.h"
@@ -36,20 +39,44 @@ void LeaveToOwner(TableDescriptor& then) {
   for (ColumnDescriptor& column : then.columns) column.grants = std::nullopt;
 }
 
-// The rights of now, and of the indexes those that still have their entries.
-void AdoptPresent(const TableDescriptor& now, TableDescriptor& then) {
+bool HasTableSelect(const std::optional<Grants>& grants, RoleId grantee) {
+  return grants && std::ranges::any_of(grants->list, [&](const Grant& grant) {
+           return grant.grantee == grantee && (grant.privileges & privilege::kSelect) != 0;
+         });
+}
+
+// SELECT on the table that was granted later covers only the columns that still exist.
+void AdoptPrivileges(const TableDescriptor& now, TableDescriptor& then) {
+  const std::optional<Grants> former = std::exchange(then.grants, now.grants);
   then.owner = now.owner;
-  then.grants = now.grants;
   then.row_security = now.row_security;
   then.force_row_security = now.force_row_security;
+  std::vector<ColumnDescriptor*> remaining;
+  for (ColumnDescriptor& column : then.columns) {
+    const auto same = std::ranges::find(now.columns, column.id, &ColumnDescriptor::id);
+    column.grants = same != now.columns.end() ? same->grants : std::nullopt;
+    if (same != now.columns.end() || column.hidden) remaining.push_back(&column);
+  }
+  if (!then.grants || remaining.size() == then.columns.size()) return;
+  for (Grant& grant : then.grants->list) {
+    const bool is_later = grant.grantee != OwnerOf(now) && !HasTableSelect(former, grant.grantee);
+    if (!is_later || (grant.privileges & privilege::kSelect) == 0) continue;
+    grant.privileges &= ~privilege::kSelect;
+    grant.grantable &= ~privilege::kSelect;
+    for (ColumnDescriptor* const column : remaining) {
+      if (!column->grants) column->grants.emplace();
+      column->grants->list.push_back({grant.grantee, grant.grantor, privilege::kSelect});
+    }
+  }
+}
+
+// The rights of now, and of the indexes those that still have their entries.
+void AdoptPresent(const TableDescriptor& now, TableDescriptor& then) {
+  AdoptPrivileges(now, then);
   TableDescriptor by_id = now;  // its columns may have had other names then
   UseColumnIds(by_id);
   then.policies = std::move(by_id.policies);
   UseColumnNames(then);
-  for (ColumnDescriptor& column : then.columns) {
-    const auto same = std::ranges::find(now.columns, column.id, &ColumnDescriptor::id);
-    column.grants = same != now.columns.end() ? same->grants : std::nullopt;
-  }
   std::erase_if(then.indexes, [&](const IndexDescriptor& index) {
     return std::ranges::none_of(now.indexes,
                                 [&](const IndexDescriptor& other) { return other.number == index.number; });
@@ -110,6 +137,12 @@ class PastCatalog final : public CatalogTxn {
     read.Scan(AllDescriptors());
     RETURN_IF_ERROR(then_->Run(context, read));
     ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
+    // Views such as pg_stats decide by these descriptors what a role may see.
+    const bool is_checked = !access->IsSuperuser(role_);
+    std::map<DescriptorId, TableDescriptor> present;
+    if (is_checked) {
+      ASSIGN_OR_RETURN(present, ListPresentTables(context));
+    }
     std::vector<TablePtr> out;
     const auto& rows = std::get<kv::ScanResponse>(read.responses[0]).rows;
     for (auto row = rows.Begin(); row.Next();) {
@@ -117,7 +150,10 @@ class PastCatalog final : public CatalogTxn {
       const SchemaDescriptor* const schema = access->FindSchema(then.schema);
       const bool is_shown =
           then.state != DescriptorState::kDropped && !then.temporary && schema && schema->database == database();
-      if (is_shown) out.push_back(MakeTable(std::move(then), schema->name));
+      if (!is_shown) continue;
+      if (const auto now = present.find(then.id); now != present.end()) AdoptPrivileges(now->second, then);
+      else if (is_checked) LeaveToOwner(then);
+      out.push_back(MakeTable(std::move(then), schema->name));
     }
     return out;
   }
@@ -178,6 +214,19 @@ class PastCatalog final : public CatalogTxn {
     if (!bytes) return TableUse{};
     ASSIGN_OR_RETURN(TableDescriptor table, DecodeDescriptor(*bytes));
     return TableUse{.table = table.state == DescriptorState::kDropped ? nullptr : MakeTable(std::move(table), "")};
+  }
+
+  StatusOr<std::map<DescriptorId, TableDescriptor>> ListPresentTables(const runtime::Context& context) {
+    kv::Batch read;
+    read.Scan(AllDescriptors());
+    RETURN_IF_ERROR(last_known_ ? last_known_->Run(context, read) : database_.Read(context, read));
+    std::map<DescriptorId, TableDescriptor> tables;
+    for (auto row = std::get<kv::ScanResponse>(read.responses[0]).rows.Begin(); row.Next();) {
+      ASSIGN_OR_RETURN(TableDescriptor table, DecodeDescriptor(row.value()));
+      const DescriptorId id = table.id;
+      if (table.state != DescriptorState::kDropped) tables.emplace(id, std::move(table));
+    }
+    return tables;
   }
 
   // Values are printed without a look at the catalog, unless FindAccess has marked their type.
