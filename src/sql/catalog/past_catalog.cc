@@ -77,6 +77,8 @@ void AdoptPresent(const TableDescriptor& now, TableDescriptor& then) {
   UseColumnIds(by_id);
   then.policies = std::move(by_id.policies);
   UseColumnNames(then);
+  for (const std::string& option : now.options)
+    if (option.starts_with("audit=")) then.options.push_back(option);  // a read is audited if either version says so
   std::erase_if(then.indexes, [&](const IndexDescriptor& index) {
     return std::ranges::none_of(now.indexes,
                                 [&](const IndexDescriptor& other) { return other.number == index.number; });

@@ -163,8 +163,8 @@ class Session final : public ClientSession {
                          sequences_,  locks_,       notifications_,  portal_set_,      compiler_,
                          runner_,     cursors_,     controller_,     two_phase_,       analyzer_,
                          extensions_, triggers_,    absent_objects_, setting_commands_};
-  SchemaChangeRunner schema_changes_{state_, transaction_, roles_,    names_,  catalog_,
-                                     info_,  portal_set_,  compiler_, runner_, controller_};
+  SchemaChangeRunner schema_changes_{state_,      transaction_, roles_,  names_,      catalog_, info_,
+                                     portal_set_, compiler_,    runner_, controller_, audit_};
   CopyRunner copy_{state_, transaction_, privileges_, compiler_, runner_, controller_};
   StatementDispatcher dispatcher_{state_,      transaction_, catalog_,        sequences_, locks_,
                                   portal_set_, current_row_, compiler_,       runner_,    cursors_,

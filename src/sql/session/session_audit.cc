@@ -81,6 +81,12 @@ void SessionAudit::Tell(const CompiledStatement& compiled, const Status& outcome
   Write(OnlyReads(used) ? AuditClass::kRead : AuditClass::kWrite, compiled.command, tables, parsed.text(), outcome);
 }
 
+void SessionAudit::TellQuery(const std::vector<TableUse>& uses, AuditClass what, const Status& outcome) const {
+  if (state_.shared.services.audit == nullptr) return;
+  const std::string tables = MarkedTables(uses);
+  if (!tables.empty()) Write(what, "SELECT", tables, state_.query_text, outcome);
+}
+
 void SessionAudit::TellPart(AuditClass what, std::string_view command, const Status& outcome) const {
   if (state_.shared.services.audit == nullptr) return;
   Write(what, command, "", state_.query_text, outcome);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <vector>
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/session/audit.h"
@@ -28,6 +29,8 @@ class SessionAudit {
     if (compiled) Tell(*compiled, progress.status());
     return progress;
   }
+  // The query of a schema change, such as CREATE TABLE AS, is about to run or has been refused.
+  void TellQuery(const std::vector<TableUse>& uses, AuditClass what, const Status& outcome) const;
   // Within the present statement.
   void TellPart(AuditClass what, std::string_view command, const Status& outcome) const;
 

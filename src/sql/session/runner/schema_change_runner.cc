@@ -57,6 +57,7 @@
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/runner/statement_runner.h"
+#include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_info_source.h"
 #include "sql/session/session_names.h"
@@ -524,7 +525,10 @@ StatusOr<CompiledStatement> SchemaChangeRunner::PlanRows(const BoundStatement& r
   compiled.functions = rows.functions;
   compiled.constant_errors = rows.constant_errors;
   compiled.plan = CompilePlan(std::move(plan));
-  RETURN_IF_ERROR(compiler_.CheckStart(compiled, values));
+  const Status allowed = compiler_.CheckStart(compiled, values);
+  const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
+  audit_.TellQuery(compiled.uses, changes_others ? AuditClass::kWrite : AuditClass::kRead, allowed);
+  RETURN_IF_ERROR(allowed);
   return compiled;
 }
 

@@ -22,6 +22,7 @@ namespace orrery::sql {
 class CurrentTransaction;
 struct OnlineParts;
 class PortalSet;
+class SessionAudit;
 class SessionCatalog;
 class SessionInfoSource;
 class SessionNames;
@@ -35,7 +36,8 @@ class SchemaChangeRunner {
  public:
   SchemaChangeRunner(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionNames& names,
                      SessionCatalog& catalog, SessionInfoSource& info, PortalSet& portal_set,
-                     StatementCompiler& compiler, StatementRunner& runner, TransactionController& controller)
+                     StatementCompiler& compiler, StatementRunner& runner, TransactionController& controller,
+                     SessionAudit& audit)
       : state_(state),
         transaction_(transaction),
         roles_(roles),
@@ -45,7 +47,8 @@ class SchemaChangeRunner {
         portal_set_(portal_set),
         compiler_(compiler),
         runner_(runner),
-        controller_(controller) {}
+        controller_(controller),
+        audit_(audit) {}
 
   // Runs the statement with retries, commits a single-statement transaction, and sends the command tag.
   StatusOr<Progress> Run(const CompiledStatement& compiled, Commit commit, ResultSink& sink,
@@ -92,6 +95,7 @@ class SchemaChangeRunner {
   StatementCompiler& compiler_;
   StatementRunner& runner_;
   TransactionController& controller_;
+  SessionAudit& audit_;
 };
 
 }  // namespace orrery::sql
