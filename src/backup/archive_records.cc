@@ -1,47 +1,12 @@
 #include <utility>
 
 #include "backup/archive.h"
-#include "orrery/base/wire.h"
+#include "backup/cluster_records.h"
 #include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
-namespace {
 
 using runtime::Context;
-
-template <class Record>
-StatusOr<Record> ParseRecord(const kv::Batch& read, std::string_view name) {
-  Record record;
-  const auto& value = std::get<kv::GetResponse>(read.responses[0]).value;
-  if (value) RETURN_IF_ERROR(wire::Decode(*value, record).Annotate("cluster record " + std::string(name)));
-  return record;
-}
-
-template <class Record>
-StatusOr<Record> ReadRecord(const Context& context, kv::Database& database, std::string_view name) {
-  kv::Batch read;
-  read.Get(kv::ClusterKey(name));
-  RETURN_IF_ERROR(database.Read(context, read));
-  return ParseRecord<Record>(read, name);
-}
-
-template <class Record>
-Status ChangeRecord(const Context& context, kv::Database& database, std::string_view name,
-                    const std::function<Status(Record&)>& change) {
-  return database.RunTxn(context, "archive", [&](kv::Txn& txn) -> Status {
-    const std::string key = kv::ClusterKey(name);
-    kv::Batch read;
-    read.Get(key, kv::LockStrength::kExclusive);
-    RETURN_IF_ERROR(txn.Run(context, read));
-    ASSIGN_OR_RETURN(Record record, ParseRecord<Record>(read, name));
-    RETURN_IF_ERROR(change(record));
-    kv::Batch write;
-    write.Put(key, wire::Encode(record));
-    return txn.Run(context, write);
-  });
-}
-
-}  // namespace
 
 Status StartArchive(const Context& context, kv::Database& database, const ArchiveSettings& settings) {
   if (settings.url.empty()) return InvalidArgumentError("no archive location was specified");

@@ -2,6 +2,7 @@
 
 #include "backup/archive.h"
 #include "backup/extent.h"
+#include "backup/lineage.h"
 #include "orrery/backup/objects.h"
 #include "orrery/kv/client/protection.h"
 
@@ -41,7 +42,7 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
     is_published = work.is_due || !segment.objects.empty();
     if (!is_published) return OkStatus();
     segment.finished_wall_ns = deps.runtime.clock().WallNowNs();
-    return repository.Publish(context, segment);
+    return RecordAndPublish(context, deps.database, repository, segment);
   };
   const Status status = finish();
   if (status.ok()) return is_published ? std::optional(std::move(segment)) : std::nullopt;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "backup/archive.h"
+#include "backup/lineage.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/held_protection.h"
@@ -62,6 +63,7 @@ class ArchiverTask final : public Archiver {
   std::string place_;  // encoded: of what is open
   std::unique_ptr<Repository> repository_;
   ArchiveStatus status_;  // as last seen or written
+  std::optional<uint64_t> checked_sequence_;  // the lease under which the location had no other history
   bool is_behind_ = false;
   Duration quiet_pause_{0};  // until a segment comes in which nothing was written
 };
@@ -159,11 +161,12 @@ Status ArchiverTask::Step(const Context& context, const ArchiveSettings& setting
   if (!repository_ || encoded != place_) {
     ASSIGN_OR_RETURN(repository_, Repository::Open(context, place));
     place_ = encoded;
+    checked_sequence_.reset();
   }
   if (status_.watermark.IsZero() || status_.url != settings.url) return Begin(context, place, OkStatus());
   const Status status = GoOn(context);
   // Deletions, or whole versions, are gone that nobody has archived yet; or somebody has deleted what the archive
-  // rests on.
+  // rests on; or the location continues with another history.
   const bool is_broken = status.code() == Code::kFailedPrecondition || status.code() == Code::kOutOfRange ||
                          status.code() == Code::kNotFound;
   return is_broken ? Begin(context, place, status) : status;
@@ -201,6 +204,7 @@ Status ArchiverTask::Begin(const Context& context, const Place& place, const Sta
     status.error.clear();
     status.failing_since_ns = 0;
   }));
+  checked_sequence_ = status_.sequence;  // nothing that was in the location overlaps the segments to come
   deps_.log.Event("the archive has begun", {{"place", place.address.url}, {"backup", backup.id}});
   return OkStatus();
 }
@@ -208,6 +212,10 @@ Status ArchiverTask::Begin(const Context& context, const Place& place, const Sta
 // While nothing is written, a segment that says so comes when that has lasted twice as long as at the last one: so idle
 // clusters ask for next to nothing, and any moment can be restored soon after.
 Status ArchiverTask::GoOn(const Context& context) {
+  if (checked_sequence_ != status_.sequence) {
+    RETURN_IF_ERROR(CheckNoOtherHistory(context, deps_, *repository_, status_.SafeUntil()));
+    checked_sequence_ = status_.sequence;
+  }
   const Timestamp present = {deps_.database.Now().wall_ns - ExportDelay(deps_).count(), 0};
   const Timestamp to = std::min(present, Timestamp{status_.SafeUntil().wall_ns + kSegmentTimeMax.count(), 0});
   is_behind_ = to < present;

@@ -7,6 +7,7 @@
 
 #include "backup/exporter.h"
 #include "backup/extent.h"
+#include "backup/lineage.h"
 #include "backup/row_counter.h"
 #include "backup/unfinished.h"
 #include "orrery/backup/objects.h"
@@ -165,7 +166,7 @@ Status Creation::Export(const Context& context, kv::HeldProtection& protection) 
 // The lost node was only slow, perhaps: what it has said in the end stays as it is.
 Status Creation::Publish(const Context& context) {
   StatusOr<Manifest> made = repository_.FindBackup(context, manifest_.id);
-  if (made.status().code() == Code::kNotFound) return repository_.Publish(context, manifest_);
+  if (made.status().code() == Code::kNotFound) return RecordAndPublish(context, deps_.database, repository_, manifest_);
   RETURN_IF_ERROR(made.status());
   manifest_ = *std::move(made);
   return OkStatus();
@@ -190,7 +191,7 @@ Status Creation::Run(const Context& context, const Manifest* parent, kv::HeldPro
   RETURN_IF_ERROR(Begin(context, parent));
   if (parent) RETURN_IF_ERROR(SumUpParent(context, *parent));
   RETURN_IF_ERROR(Export(context, protection));
-  return repository_.Publish(context, manifest_);
+  return RecordAndPublish(context, deps_.database, repository_, manifest_);
 }
 
 // What the lost node has written counts as if this one had.
@@ -228,11 +229,15 @@ StatusOr<std::optional<Manifest>> FindParent(const Context& context, const Servi
     return std::optional<Manifest>();
   }
   if (!backups.ok()) return backups.status();
+  ASSIGN_OR_RETURN(const std::vector<std::string> recorded, ReadRecordedBackups(context, deps.database));
   for (auto backup = backups->rbegin(); backup != backups->rend(); ++backup) {
     const bool can_follow = backup->cluster_id == deps.cluster_id && backup->timeline == timeline &&
                             backup->database == options.database && backup->schema == options.schema &&
                             backup->table == options.table;
-    if (can_follow) return std::optional<Manifest>(std::move(*backup));
+    if (!can_follow) continue;
+    if (std::ranges::count(recorded, backup->id) > 0) return std::optional<Manifest>(std::move(*backup));
+    deps.log.Warning("the backup is a full one", {{"cause", "the cluster has no record of writing " + backup->id}});
+    return std::optional<Manifest>();
   }
   deps.log.Info("the backup is a full one", {{"cause", "there is no earlier backup of the same objects"}});
   return std::optional<Manifest>();

@@ -1,0 +1,29 @@
+// The cluster's own record of the backups and archive segments that it has exported.
+//
+// Stores that are rolled back to a disk snapshot keep their cluster ID and timeline, but the location then holds
+// manifests of a history that they never had. These records are rolled back with the rows, and so tell the two apart.
+//
+// Invariant: a manifest is recorded after its last row was read and before it is published. A cluster that has the
+// record therefore has all the rows, and a published manifest without a record is not known to be of its history.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "orrery/backup/service.h"
+
+namespace orrery::backup {
+
+// Records the backup or segment, and then publishes it.
+Status RecordAndPublish(const runtime::Context& context, kv::Database& database, Repository& repository,
+                        Manifest& manifest);
+
+// The IDs of the most recent backups, in all locations. Some may have been deleted, or never published.
+StatusOr<std::vector<std::string>> ReadRecordedBackups(const runtime::Context& context, kv::Database& database);
+
+// FailedPrecondition if the location has a manifest with this cluster's ID that ends after `since` and is not recorded.
+// Segments that continued from `since` would overlap it, and a restore would mix two histories.
+Status CheckNoOtherHistory(const runtime::Context& context, const ServiceDeps& deps, Repository& repository,
+                           Timestamp since);
+
+}  // namespace orrery::backup
