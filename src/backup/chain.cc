@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "orrery/backup/objects.h"
 
@@ -11,6 +12,23 @@ namespace {
 const StoredManifest* Find(const StoredManifests& backups, std::string_view id) {
   const auto found = std::ranges::find_if(backups, [&](const StoredManifest& b) { return b.manifest.id == id; });
   return found == backups.end() ? nullptr : &*found;
+}
+
+BackupPart PartIn(const Manifest& manifest) { return {manifest.database, manifest.schema, manifest.table}; }
+
+bool ContainsPart(const BackupPart& outer, const BackupPart& inner) {
+  if (outer.database.empty()) return true;
+  if (outer.database != inner.database) return false;
+  return outer.table.empty() || (outer.schema == inner.schema && outer.table == inner.table);
+}
+
+Status NewerDataError(const Manifest& end, const Manifest& newer, const std::string& obstacle) {
+  constexpr int64_t kMicrosecondNs = 1000;  // --to would round a finer time, perhaps into the gap
+  const std::string reached = ShownTime({end.to.wall_ns / kMicrosecondNs * kMicrosecondNs, 0});
+  return Status(Code::kFailedPrecondition, "55000",
+                "the location has data as of " + ShownTime(newer.to) + ", but the restore would end at " + reached +
+                    ": " + obstacle)
+      .WithHint("To restore the older state, add --to '" + reached + "'.");
 }
 
 }  // namespace
@@ -108,6 +126,56 @@ Timestamp ExtendBySegments(std::vector<Manifest>& chain, const std::vector<Manif
     chain.push_back(*next);
   }
   return reached;
+}
+
+const Manifest* FindBackupOfPart(const StoredManifests& backups, const BackupPart& wanted, Timestamp to) {
+  const Manifest* newest = nullptr;
+  for (const auto& [backup, hash] : backups) {
+    if (!IsOfWholeCluster(backup) && ContainsPart(PartIn(backup), wanted) && (to.IsZero() || backup.to == to))
+      newest = &backup;
+  }
+  return newest;
+}
+
+Status CheckIsNewest(const Manifest& end, const BackupPart& wanted, const StoredManifests& backups,
+                     const std::vector<Manifest>& segments) {
+  const auto is_newer = [&](const Manifest& other) {
+    const BackupPart part = PartIn(other);
+    return other.cluster_id == end.cluster_id && other.to > end.to &&
+           (IsSameExtent(other, end) || ContainsPart(part, wanted) || ContainsPart(wanted, part));
+  };
+  if (const auto newer = std::find_if(segments.rbegin(), segments.rend(), is_newer); newer != segments.rend())
+    return NewerDataError(end, *newer, "the archive has a gap");
+  const auto newer = std::ranges::find_if(backups.rbegin(), backups.rend(), is_newer, &StoredManifest::manifest);
+  if (newer == backups.rend()) return OkStatus();
+  const Manifest& backup = newer->manifest;
+  const Status broken = WithParents(backups, backup.id).status();
+  return NewerDataError(
+      end, backup,
+      broken.ok() ? "backup " + backup.id + " has only " + ExtentName(backup) : std::string(broken.message()));
+}
+
+Status CheckContiguous(const std::vector<Manifest>& backups, const std::vector<Manifest>& segments) {
+  std::vector<const Manifest*> ordered;
+  ordered.reserve(segments.size());
+  for (const Manifest& segment : segments) ordered.push_back(&segment);
+  std::ranges::sort(ordered, {}, [](const Manifest* m) { return std::tie(m->cluster_id, m->timeline, m->from); });
+  const Manifest* furthest = nullptr;
+  for (const Manifest* const segment : ordered) {
+    if (furthest != nullptr && !IsSameExtent(*furthest, *segment)) furthest = nullptr;
+    Timestamp reached = furthest != nullptr ? furthest->to : Timestamp();
+    for (auto backup = backups.begin(); reached < segment->from && backup != backups.end(); ++backup) {
+      if (IsSameExtent(*backup, *segment) && (furthest == nullptr || backup->to == segment->from))
+        reached = std::max(reached, backup->to);
+    }
+    if (reached.IsZero()) return DataLossError("there is no backup that segment " + segment->id + " could follow");
+    if (reached < segment->from) {
+      return DataLossError("the archive has a gap from " + ShownTime(reached) + " to " + ShownTime(segment->from) +
+                           ": " + segment->parent + ", which segment " + segment->id + " follows, is missing");
+    }
+    if (furthest == nullptr || furthest->to < segment->to) furthest = segment;
+  }
+  return OkStatus();
 }
 
 std::vector<std::string> WithDependents(const StoredManifests& backups, std::string_view id) {

@@ -9,6 +9,7 @@
 
 #include "orrery/backup/manifest.h"
 #include "orrery/backup/planted_bug.h"
+#include "orrery/backup/repository.h"
 #include "orrery/base/status_or.h"
 
 namespace orrery::backup {
@@ -40,6 +41,17 @@ StatusOr<std::vector<Manifest>> ChooseBackups(const StoredManifests& backups, Ti
 // last moment up to there that is covered.
 Timestamp ExtendBySegments(std::vector<Manifest>& chain, const std::vector<Manifest>& segments, Timestamp to,
                            PlantedBug planted = PlantedBug::kNone);
+
+// The newest backup of a database or table that contains `wanted`, as of exactly `to` unless that is zero; or null.
+const Manifest* FindBackupOfPart(const StoredManifests& backups, const BackupPart& wanted, Timestamp to);
+
+// FailedPrecondition if a backup or segment of the same cluster has newer data of `wanted` than the end of a chain.
+Status CheckIsNewest(const Manifest& end, const BackupPart& wanted, const StoredManifests& backups,
+                     const std::vector<Manifest>& segments);
+
+// DataLoss if segments are missing between others, or after the newest backup. An archive that restarted with a backup
+// has no such gap, and neither has one whose oldest segments were deleted.
+Status CheckContiguous(const std::vector<Manifest>& backups, const std::vector<Manifest>& segments);
 
 // The backup and those that rest on it, each behind what it rests on.
 std::vector<std::string> WithDependents(const StoredManifests& backups, std::string_view id);

@@ -36,6 +36,7 @@ class ObjectRepository final : public Repository {
       : store_(std::move(store)),
         allows_mixed_(place.allow_mixed),
         choice_{place.cluster, place.restoring_cluster},
+        wanted_(place.wanted),
         keyring_(place.passphrase, salt,
                  place.allow_mixed ? Keyring::Unencrypted::kAccepted : Keyring::Unencrypted::kRefused) {}
 
@@ -127,6 +128,7 @@ class ObjectRepository final : public Repository {
   const std::unique_ptr<runtime::ObjectStore> store_;
   const bool allows_mixed_;
   const ClusterChoice choice_;
+  const BackupPart wanted_;
   Keyring keyring_;
   Duration patience_ = kUsualPatience;
   runtime::Mutex mutex_{"backup_repository"};
@@ -304,13 +306,21 @@ StatusOr<std::vector<Manifest>> ObjectRepository::FindChain(const Context& conte
     RETURN_IF_ERROR(damage.WithHint("Specify the time to restore to, or delete the backup."));
   if (backups.empty()) return NotFoundError("there is no backup in " + store_->name());
   RETURN_IF_ERROR(KeepOneCluster(backups, choice_, to));
+  const Manifest* const part = FindBackupOfPart(backups, wanted_, to);
+  if (part != nullptr && !to.IsZero()) return WithParents(backups, part->id);
   auto chain = ChooseBackups(backups, to);
+  if (part != nullptr && !chain.ok()) chain = WithParents(backups, part->id);
   if (chain.status().code() == Code::kOutOfRange) return damage.ok() ? NotCovered(backups, to, {}, {}) : damage;
   if (!chain.ok()) return damage.ok() ? chain.status() : damage;
   ASSIGN_OR_RETURN(const std::vector<Manifest> segments, ReadSegments(context, chain->back().to, to, damage));
   if (to.IsZero()) RETURN_IF_ERROR(damage.WithHint("Specify the time to restore to."));
   const Timestamp reached = ExtendBySegments(*chain, segments, to);
   if (reached < to) return damage.ok() ? NotCovered(backups, to, *chain, reached) : damage;
+  if (!to.IsZero()) return chain;
+  if (part != nullptr && part->to > reached) {
+    if (auto newer = WithParents(backups, part->id); newer.ok()) chain = std::move(newer);
+  }
+  RETURN_IF_ERROR(CheckIsNewest(chain->back(), wanted_, backups, segments));
   return chain;
 }
 

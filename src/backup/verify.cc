@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "backup/chain.h"
 #include "orrery/backup/service.h"
 
 namespace orrery::backup {
@@ -55,10 +56,20 @@ StatusOr<bool> IsStillThere(const Context& context, Repository& repository, cons
   return std::ranges::find(segments, manifest.id, &Manifest::id) != segments.end();
 }
 
+Status CheckArchive(const Context& context, Repository& repository, std::vector<Manifest> all) {
+  std::vector<Manifest> backups, segments;
+  for (Manifest& manifest : all) (manifest.kind == Kind::kSegment ? segments : backups).push_back(std::move(manifest));
+  if (CheckContiguous(backups, segments).ok()) return OkStatus();
+  // Segments may have been deleted, or the archive restarted, while the manifests were read.
+  ASSIGN_OR_RETURN(segments, repository.ListSegments(context, {}));
+  ASSIGN_OR_RETURN(backups, repository.ListBackups(context));
+  return CheckContiguous(backups, segments);
+}
+
 }  // namespace
 
 Status VerifyBackup(const Context& context, Repository& repository, std::string_view id, const Observer& observer) {
-  ASSIGN_OR_RETURN(const std::vector<Manifest> manifests,
+  ASSIGN_OR_RETURN(std::vector<Manifest> manifests,
                    id.empty() ? Everything(context, repository) : Lineage(context, repository, id));
   Progress progress{.phase = "checking"};
   for (const Manifest& manifest : manifests) {
@@ -78,7 +89,7 @@ Status VerifyBackup(const Context& context, Repository& repository, std::string_
       if (observer) observer(progress);
     }
   }
-  return OkStatus();
+  return id.empty() ? CheckArchive(context, repository, std::move(manifests)) : OkStatus();
 }
 
 }  // namespace orrery::backup

@@ -55,10 +55,8 @@ StatusOr<Timestamp> Rehearsal::FindMoment(const Context& context) const {
   const std::string& cluster = options_.place.cluster.empty() ? work_.cluster_id : options_.place.cluster;
   const auto is_other = [&](const backup::Manifest& backup) { return backup.cluster_id != cluster; };
   if (!std::ranges::all_of(all, is_other)) std::erase_if(all, is_other);  // as the restore chooses
-  for (const std::string& extent : {std::string(), options_.database}) {  // the whole cluster's, or the database's own
-    for (auto backup = all.rbegin(); backup != all.rend(); ++backup)
-      if (backup->table.empty() && backup->database == extent) return backup->to;
-  }
+  for (auto backup = all.rbegin(); backup != all.rend(); ++backup)
+    if (backup->table.empty() && (backup->database.empty() || backup->database == options_.database)) return backup->to;
   return NotFoundError("there is no backup of the cluster in " + options_.place.address.url);
 }
 

@@ -16,6 +16,11 @@
 
 namespace orrery::backup {
 
+// The whole cluster if `database` is empty, and otherwise that database or one of its tables.
+struct BackupPart {
+  std::string database, schema, table;
+};
+
 struct Place {
   runtime::ObjectStoreAddress address;
   std::string passphrase;  // objects are encrypted with a key made of it; empty: they are not
@@ -25,6 +30,7 @@ struct Place {
   std::string cluster;  // FindChain uses only the backups of the cluster with this ID
   // Not encoded. Without `cluster`, FindChain prefers this one's backups, and refuses to choose among other clusters.
   std::string restoring_cluster;
+  BackupPart wanted = {};  // not encoded; FindChain also uses the backups of a database or table that contain it
   template <class V>
   void Visit(V& v) {
     v(1, address);
@@ -47,6 +53,7 @@ class Repository {
   virtual StatusOr<Manifest> FindBackup(const runtime::Context& context, std::string_view id) = 0;
   // What has to be read to have everything as of `to` (zero: as of the newest moment): a full backup, then what follows
   // it without a gap. OutOfRange, and from when to when there is anything, if that moment is not covered.
+  // FailedPrecondition if `to` is zero and the location has newer data than any chain reaches.
   virtual StatusOr<std::vector<Manifest>> FindChain(const runtime::Context& context, Timestamp to) = 0;
 
   // PermissionDenied if a backup written now would be encrypted differently from what the place holds.

@@ -181,6 +181,66 @@ TEST_F(RepositoryTest, AMomentNeedsItsBackupAndWhatFollowsWithoutAGap) {
   });
 }
 
+TEST_F(RepositoryTest, AGapInTheArchiveIsReported) {
+  Run([&](const Context& context) -> Status {
+    const auto repository = Open(context);
+    ASSIGN_OR_RETURN(const Manifest full, Store(context, *repository, Full(10), {}));
+    ASSIGN_OR_RETURN(const Manifest first, Store(context, *repository, Segment(full, 20), {}));
+    ASSIGN_OR_RETURN(const Manifest second, Store(context, *repository, Segment(first, 30), {}));
+    RETURN_IF_ERROR(Store(context, *repository, Segment(second, 40), {}).status());
+    for (const Manifest& lost : {first, second}) {
+      const std::string name = ManifestName(Kind::kSegment, lost.id);
+      const std::string bytes = objects_.Read(name);
+      objects_.Remove(name);
+      EXPECT_EQ(VerifyBackup(context, *repository, "", nullptr).code(), Code::kDataLoss);
+      EXPECT_EQ(repository->FindChain(context, {}).status().fields().hint,
+                "To restore the older state, add --to '" + ShownTime(lost.from) + "'.");
+      EXPECT_TRUE(repository->FindChain(context, lost.from).ok());
+      objects_.Write(name, bytes);
+    }
+    ASSIGN_OR_RETURN(const Manifest restart, Store(context, *repository, Full(50), {}));
+    RETURN_IF_ERROR(Store(context, *repository, Segment(restart, 60), {}).status());
+    RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    objects_.Remove(ManifestName(Kind::kSegment, second.id));
+    EXPECT_EQ(VerifyBackup(context, *repository, "", nullptr).code(), Code::kDataLoss);
+    EXPECT_EQ(repository->FindChain(context, {})->back().to, At(60)) << "the gap precedes the newest backup";
+    return OkStatus();
+  });
+}
+
+TEST_F(RepositoryTest, AnOlderChainDoesNotReplaceABrokenOne) {
+  Run([&](const Context& context) -> Status {
+    const auto repository = Open(context);
+    RETURN_IF_ERROR(Store(context, *repository, Full(10), {}).status());
+    ASSIGN_OR_RETURN(const Manifest lost, Store(context, *repository, Full(20), {}));
+    RETURN_IF_ERROR(Store(context, *repository, Incremental(lost, 30), {}).status());
+    objects_.Remove(ManifestName(Kind::kFull, lost.id));
+    EXPECT_EQ(repository->FindChain(context, {}).status().code(), Code::kFailedPrecondition);
+    return repository->FindChain(context, At(10)).status();
+  });
+}
+
+TEST_F(RepositoryTest, TheNewestBackupThatContainsTheWantedPartIsChosen) {
+  Run([&](const Context& context) -> Status {
+    const auto repository = Open(context);
+    const auto newest = [&](const BackupPart& wanted, Timestamp to = {}) -> StatusOr<Timestamp> {
+      ASSIGN_OR_RETURN(const auto chain, Repository::Open(context, {.wanted = wanted}).value()->FindChain(context, to));
+      return chain.back().to;
+    };
+    ASSIGN_OR_RETURN(const Manifest full, Store(context, *repository, Full(10), {}));
+    RETURN_IF_ERROR(Store(context, *repository, {.database = "shop", .to = At(20)}, {}).status());
+    EXPECT_EQ(newest({"shop", "", ""}).value(), At(20));
+    EXPECT_EQ(newest({"shop", "public", "t"}).value(), At(20));
+    EXPECT_EQ(newest({"other", "", ""}).value(), At(10));
+    EXPECT_EQ(newest({}).status().code(), Code::kFailedPrecondition);
+    EXPECT_EQ(newest({"shop", "", ""}, At(20)).value(), At(20));
+    RETURN_IF_ERROR(Store(context, *repository, Segment(full, 30), {}).status());
+    EXPECT_EQ(newest({"shop", "", ""}).value(), At(30));
+    EXPECT_EQ(newest({}).value(), At(30));
+    return OkStatus();
+  });
+}
+
 TEST_F(RepositoryTest, AListingMayLagBehind) {
   Run([&](const Context& context) -> Status {
     const auto repository = Open(context);
