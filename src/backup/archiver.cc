@@ -62,7 +62,7 @@ class ArchiverTask final : public Archiver {
   // Of the task alone:
   std::string place_;  // encoded: of what is open
   std::unique_ptr<Repository> repository_;
-  ArchiveStatus status_;  // as last seen or written
+  ArchiveStatus status_;                      // as last seen or written
   std::optional<uint64_t> checked_sequence_;  // the lease under which the location had no other history
   bool is_behind_ = false;
   Duration quiet_pause_{0};  // until a segment comes in which nothing was written
@@ -178,7 +178,8 @@ Status ArchiverTask::Begin(const Context& context, const Place& place, const Sta
   // Until the backup is there, the archive may still go on where it was, and keeps its own protection.
   ASSIGN_OR_RETURN(const auto protection, kv::HeldProtection::Begin(context, deps_.database, "new archive",
                                                                     deps_.database.Now(), kv::kProtectedFor));
-  ASSIGN_OR_RETURN(const Manifest backup, CreateBackup(context, deps_, {.place = place}, nullptr));
+  ASSIGN_OR_RETURN(const Manifest backup,
+                   CreateBackup(context, deps_, {.place = place, .starts_archive = true}, nullptr));
   RETURN_IF_ERROR(protection->Check(context));
   if (is_broken) {
     deps_.log.Error("the archive is broken and begins anew",

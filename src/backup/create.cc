@@ -91,6 +91,8 @@ Status Creation::Begin(const Context& context, const Manifest* parent) {
   manifest_.database = options_.database;
   manifest_.schema = options_.schema;
   manifest_.table = options_.table;
+  manifest_.schedule = options_.schedule;
+  manifest_.starts_archive = options_.starts_archive;
   manifest_.started_wall_ns = deps_.runtime.clock().WallNowNs();
   ASSIGN_OR_RETURN(manifest_.timeline, ReadTimeline(context, deps_.database));
   // All that was committed before the call is in it. Whole milliseconds: the moment can be said in SQL.
@@ -234,7 +236,7 @@ StatusOr<std::optional<Manifest>> FindParent(const Context& context, const Servi
     const bool can_follow = backup->cluster_id == deps.cluster_id && backup->timeline == timeline &&
                             backup->database == options.database && backup->schema == options.schema &&
                             backup->table == options.table;
-    if (!can_follow) continue;
+    if (!can_follow || (!options.schedule.empty() && backup->schedule != options.schedule)) continue;
     if (std::ranges::count(recorded, backup->id) > 0) return std::optional<Manifest>(std::move(*backup));
     deps.log.Warning("the backup is a full one", {{"cause", "the cluster has no record of writing " + backup->id}});
     return std::optional<Manifest>();
@@ -294,7 +296,8 @@ StatusOr<std::optional<UnfinishedBackup>> FindBegun(const Context& context, cons
     const bool is_same = backup.url == options.place.address.url && begun.timeline == timeline &&
                          begun.cluster_id == deps.cluster_id && begun.database == options.database &&
                          begun.schema == options.schema && begun.table == options.table &&
-                         begun.parent == (parent ? parent->id : "");
+                         begun.parent == (parent ? parent->id : "") && begun.schedule == options.schedule &&
+                         begun.starts_archive == options.starts_archive;
     // Its node may have been lost just after the end: others may rest on it, as it is.
     if (!is_same || repository.FindBackup(context, begun.id).ok()) continue;
     ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps.database, begun.id));

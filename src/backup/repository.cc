@@ -75,6 +75,7 @@ class ObjectRepository final : public Repository {
                              const KvBlock& versions) override;
   Status Publish(const Context& context, Manifest& manifest) override;
   Status Delete(const Context& context, std::string_view id) override;
+  Status TrimArchive(const Context& context, std::string_view cluster_id, Timestamp until) override;
   bool KeepsVersions() const override {
     const auto* const versioned = dynamic_cast<const runtime::VersionedObjects*>(store_.get());
     return versioned != nullptr && versioned->KeepsVersions();
@@ -123,6 +124,7 @@ class ObjectRepository final : public Repository {
   Status CheckPassphraseOf(const Context& context, Kind kind, std::vector<std::string> ids);
   Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
   Status DeleteObjects(const Context& context, std::string_view id, bool& found);
+  Status DeleteSegment(const Context& context, const std::string& id);
   Status DeleteSegments(const Context& context, const Manifest& deleted, const StoredManifests& backups);
 
   const std::unique_ptr<runtime::ObjectStore> store_;
@@ -445,6 +447,21 @@ Status ObjectRepository::DeleteObjects(const Context& context, std::string_view 
   return OkStatus();
 }
 
+Status ObjectRepository::DeleteSegment(const Context& context, const std::string& id) {
+  RETURN_IF_ERROR(
+      Erase(context, ManifestName(Kind::kSegment, id)).Annotate("segments of the archive stay from " + id + " on"));
+  bool found = false;
+  return DeleteObjects(context, id, found);
+}
+
+Status ObjectRepository::TrimArchive(const Context& context, std::string_view cluster_id, Timestamp until) {
+  Status damage;  // a corrupt manifest may be another cluster's, so it stays for verify to report
+  ASSIGN_OR_RETURN(const std::vector<Manifest> segments, ReadSegments(context, {}, until, damage));
+  for (const Manifest& segment : segments)
+    if (segment.cluster_id == cluster_id && segment.to <= until) RETURN_IF_ERROR(DeleteSegment(context, segment.id));
+  return OkStatus();
+}
+
 // Segments that no backup leads to any more: those from the deleted one up to the next, if there is none before it.
 Status ObjectRepository::DeleteSegments(const Context& context, const Manifest& deleted,
                                         const StoredManifests& backups) {
@@ -462,9 +479,7 @@ Status ObjectRepository::DeleteSegments(const Context& context, const Manifest& 
     for (const Manifest& segment : segments) {
       if (!IsSameExtent(segment, deleted) || segment.to > next) continue;
       found = true;
-      RETURN_IF_ERROR(Erase(context, ManifestName(Kind::kSegment, segment.id))
-                          .Annotate("segments of the archive stay from " + segment.id + " on"));
-      RETURN_IF_ERROR(DeleteObjects(context, segment.id, found));
+      RETURN_IF_ERROR(DeleteSegment(context, segment.id));
     }
   }
   return OkStatus();

@@ -20,6 +20,16 @@ std::string TimeText(int64_t ns) {
   return std::to_string(minutes / (int64_t{24} * 60)) + " days";
 }
 
+// The time of the backup from which the oldest moment within the schedule's retention is restored; zero if it has none.
+Timestamp StartOfRetention(const std::vector<backup::Manifest>& backups, const BackupSchedule& schedule,
+                           Timestamp now) {
+  const Timestamp since{now.wall_ns - schedule.keep_ns, 0};
+  Timestamp start;
+  for (const backup::Manifest& backup : backups)
+    if (backup.schedule == schedule.name && backup.to <= since) start = std::max(start, backup.to);
+  return start;
+}
+
 }  // namespace
 
 // Half an interval early is better than one late.
@@ -71,25 +81,23 @@ std::optional<std::string> WhatIsWrong(const BackupSchedule& schedule, int64_t n
   return name + " has failed " + times + ", and " + newest + ": " + schedule.last_error;
 }
 
-std::vector<std::string> OutdatedBackups(const std::vector<backup::Manifest>& all, std::string_view cluster_id,
-                                         Timestamp keep_since) {
-  std::vector<const backup::Manifest*> own;
-  for (const backup::Manifest& manifest : all)
-    if (manifest.cluster_id == cluster_id && manifest.database.empty() && manifest.kind != backup::Kind::kSegment)
-      own.push_back(&manifest);
-  std::ranges::stable_sort(own, std::greater(), [](const backup::Manifest* m) { return m->to; });
-
+Outdated FindOutdated(std::vector<backup::Manifest> backups, const BackupSchedule& schedule,
+                      const std::vector<BackupSchedule>& schedules, Timestamp now) {
+  const Timestamp start = StartOfRetention(backups, schedule, now);
+  Outdated outdated{.backups = {}, .archive_until = start};
+  for (const BackupSchedule& other : schedules) {
+    // Different URLs can name one location.
+    if (other.url == schedule.url || std::ranges::count(backups, other.name, &backup::Manifest::schedule) > 0)
+      outdated.archive_until = std::min(outdated.archive_until, StartOfRetention(backups, other, now));
+  }
   // The newest first, so that whatever needs a backup is known before it.
+  std::ranges::stable_sort(backups, std::greater(), &backup::Manifest::to);
   std::set<std::string_view> needed;
-  std::vector<std::string> outdated;
-  bool has_beginning = false;  // one that tells how it was at `keep_since`
-  for (const backup::Manifest* const manifest : own) {
-    if (has_beginning && !needed.contains(manifest->id)) {
-      outdated.push_back(manifest->id);
-      continue;
-    }
-    has_beginning = has_beginning || manifest->to <= keep_since;
-    if (!manifest->parent.empty()) needed.insert(manifest->parent);
+  for (const backup::Manifest& backup : backups) {
+    const bool has_expired = backup.starts_archive ? backup.to < outdated.archive_until
+                                                   : backup.schedule == schedule.name && backup.to < start;
+    if (has_expired && !needed.contains(backup.id)) outdated.backups.push_back(backup.id);
+    else needed.insert(backup.parent);
   }
   return outdated;
 }

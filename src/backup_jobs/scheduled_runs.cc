@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "backup_jobs/records.h"
+
 namespace orrery::backup_jobs {
 
 using runtime::Context;
@@ -18,18 +20,27 @@ Status RunBackup(const Context& context, kv::Database& database, const BackupWor
                  const backup::Observer& observer, JobReport& result) {
   ASSIGN_OR_RETURN(const backup::Place place, backup::ReadPlace(context, schedule.url, schedule.passphrase_file));
   const bool is_full = IsFullDue(schedule, database.Now().wall_ns);
-  const backup::CreateOptions options{.place = place, .incremental = !is_full, .resume = true};
+  const backup::CreateOptions options{
+      .place = place, .incremental = !is_full, .resume = true, .schedule = schedule.name};
   ASSIGN_OR_RETURN(backup::Manifest made, work.create(context, options, observer));
   const std::string cluster_id = made.cluster_id;
-  const Timestamp keep_since{made.to.wall_ns - schedule.keep_ns, 0};
+  const Timestamp now = made.to;
   result.made = ReportOf(std::move(made));
 
   const auto remove_old = [&]() -> Status {
     ASSIGN_OR_RETURN(const auto repository, work.open(context, place));
-    ASSIGN_OR_RETURN(const std::vector<backup::Manifest> all, repository->ListBackups(context));
+    ASSIGN_OR_RETURN(std::vector<backup::Manifest> own, repository->ListBackups(context));
+    std::erase_if(own, [&](const backup::Manifest& backup) { return backup.cluster_id != cluster_id; });
+    ASSIGN_OR_RETURN(const auto schedules, ReadRecord<BackupSchedules>(context, database, kBackupSchedules));
+    const Outdated outdated = FindOutdated(std::move(own), schedule, schedules.all, now);
+    if (!outdated.backups.empty() && !outdated.archive_until.IsZero()) {
+      const Status trimmed = repository->TrimArchive(context, cluster_id, outdated.archive_until);
+      if (trimmed.code() != Code::kPermissionDenied) RETURN_IF_ERROR(trimmed);
+      if (!trimmed.ok()) result.notices.emplace_back(trimmed.message());
+    }
     Status kept;
     size_t kept_count = 0;
-    for (const std::string& id : OutdatedBackups(all, cluster_id, keep_since)) {
+    for (const std::string& id : outdated.backups) {
       const Status deleted = repository->Delete(context, id);
       if (deleted.code() != Code::kPermissionDenied) RETURN_IF_ERROR(deleted);
       if (!deleted.ok() && ++kept_count == 1) kept = deleted;

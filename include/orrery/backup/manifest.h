@@ -76,6 +76,9 @@ struct Manifest {
   std::vector<DataObject> objects;  // by span, without overlap
   std::vector<TableTotals> tables;
   std::string key_check;  // of an encrypted one: tells a wrong passphrase from damage
+  // What created the backup, which determines what may delete it. A manual backup has neither.
+  std::string schedule = {};
+  bool starts_archive = false;
   template <class V>
   void Visit(V& v) {
     v(1, format);
@@ -96,6 +99,8 @@ struct Manifest {
     v(16, objects);
     v(17, tables);
     v(18, key_check);
+    v(19, schedule);
+    v(20, starts_archive);
   }
 };
 

@@ -68,6 +68,8 @@ class Repository {
   // A backup with all that needs it, or what a failed one has left; the manifest goes first (W10). PermissionDenied:
   // the store does not let all of it go, and the message says what stays. Once it does, the same call removes that.
   virtual Status Delete(const runtime::Context& context, std::string_view id) = 0;
+  // Deletes the segments of that cluster which end at `until` or before, the oldest first. Fails like Delete.
+  virtual Status TrimArchive(const runtime::Context& context, std::string_view cluster_id, Timestamp until) = 0;
   // runtime::VersionedObjects.
   virtual bool KeepsVersions() const { return false; }
   // How long each call goes on trying while the store is away; by default some seconds. Before other tasks use it.

@@ -31,6 +31,9 @@ struct CreateOptions {
   std::string schema;
   std::string table;
   bool resume = false;  // goes on with one that a lost node has begun, if there is any: it is as of then
+  // As in Manifest; not encoded. A schedule's incremental backup follows only one of the same schedule.
+  std::string schedule = {};
+  bool starts_archive = false;
   template <class V>
   void Visit(V& v) {
     v(1, place);

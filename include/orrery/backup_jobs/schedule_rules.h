@@ -87,9 +87,14 @@ void NoteRun(BackupSchedule& schedule, const ScheduledRun& run, int64_t now_wall
 // What operators have to know of it; none: all is well.
 std::optional<std::string> WhatIsWrong(const BackupSchedule& schedule, int64_t now_wall_ns);
 
-// Whole-cluster backups of that cluster that are not needed to restore any moment since `keep_since`, as far as backups
-// have it: those before it that rest on others first.
-std::vector<std::string> OutdatedBackups(const std::vector<backup::Manifest>& all, std::string_view cluster_id,
-                                         Timestamp keep_since);
+struct Outdated {
+  std::vector<std::string> backups;  // each before its parent
+  Timestamp archive_until;           // no schedule needs the segments up to here; zero: all are needed
+};
+// What `schedule` may delete at the time `now`, of one cluster's `backups` in its location (W10): its own backups that
+// no time within its retention needs, and the part of the archive that none of the cluster's `schedules` needs. Other
+// backups and their parents are never outdated.
+Outdated FindOutdated(std::vector<backup::Manifest> backups, const BackupSchedule& schedule,
+                      const std::vector<BackupSchedule>& schedules, Timestamp now);
 
 }  // namespace orrery::backup_jobs

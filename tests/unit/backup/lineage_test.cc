@@ -51,6 +51,15 @@ TEST_F(LineageTest, AnUnrecordedBackupIsNoParent) {
   });
 }
 
+TEST_F(LineageTest, AScheduleFollowsItsOwnBackups) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    ASSIGN_OR_RETURN(const Manifest daily, Create(context, {.schedule = "daily"}));
+    EXPECT_EQ(Create(context, {.incremental = true, .schedule = "hourly"})->kind, Kind::kFull);
+    EXPECT_EQ(Create(context, {.incremental = true, .schedule = "daily"})->parent, daily.id);
+    return OkStatus();
+  });
+}
+
 TEST_F(LineageTest, TheArchiveRestartsAfterUnrecordedSegmentsOrBackups) {
   RunWithCatalog([&](const Context& context) -> Status {
     EXPECT_EQ(Archive(context).value(), 0U);

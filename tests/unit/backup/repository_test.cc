@@ -241,6 +241,23 @@ TEST_F(RepositoryTest, TheNewestBackupThatContainsTheWantedPartIsChosen) {
   });
 }
 
+TEST_F(RepositoryTest, ATrimmedArchiveHasNoGap) {
+  Run([&](const Context& context) -> Status {
+    const auto repository = Open(context);
+    ASSIGN_OR_RETURN(const Manifest full, Store(context, *repository, Full(10), {}));
+    ASSIGN_OR_RETURN(const Manifest first, Store(context, *repository, Segment(full, 20), {{{"a", 12, "1"}}}));
+    RETURN_IF_ERROR(Store(context, *repository, Segment(first, 30), {}).status());
+    RETURN_IF_ERROR(Store(context, *repository, Full(25), {}).status());
+    RETURN_IF_ERROR(repository->TrimArchive(context, "another", At(25)));
+    EXPECT_EQ(objects_.Names().size(), 5U);
+    RETURN_IF_ERROR(repository->TrimArchive(context, full.cluster_id, At(25)));
+    EXPECT_EQ(objects_.Names().size(), 3U);
+    EXPECT_TRUE(repository->FindChain(context, At(10)).ok());
+    EXPECT_TRUE(repository->FindChain(context, At(28)).ok());
+    return VerifyBackup(context, *repository, "", nullptr);
+  });
+}
+
 TEST_F(RepositoryTest, AListingMayLagBehind) {
   Run([&](const Context& context) -> Status {
     const auto repository = Open(context);

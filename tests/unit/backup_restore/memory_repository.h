@@ -38,6 +38,9 @@ class MemoryRepository final : public Repository {
   }
   Status Publish(const runtime::Context&, Manifest&) override { return UnsupportedError("writing"); }
   Status Delete(const runtime::Context&, std::string_view) override { return UnsupportedError("deleting"); }
+  Status TrimArchive(const runtime::Context&, std::string_view, Timestamp) override {
+    return UnsupportedError("deleting");
+  }
 
  private:
   Manifest manifest_;

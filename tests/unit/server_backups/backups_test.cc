@@ -24,6 +24,7 @@ struct Store {
   Status fault;
   Status deletion;   // of any backup
   Duration pace{0};  // of a backup
+  Timestamp trimmed_until;
   std::string passphrase;
   std::string answer;                // to every query of a rehearsal
   std::vector<std::string> queries;  // with their databases
@@ -50,6 +51,10 @@ class FakeRepository final : public backup::Repository {
     std::erase_if(store_.backups, [&](const backup::Manifest& manifest) { return manifest.id == id; });
     return OkStatus();
   }
+  Status TrimArchive(const Context&, std::string_view, Timestamp until) override {
+    store_.trimmed_until = until;
+    return OkStatus();
+  }
 
  private:
   Store& store_;
@@ -71,6 +76,7 @@ BackupWork WorkOn(Store& store) {
     made.kind = options.incremental && !store.backups.empty() ? backup::Kind::kIncremental : backup::Kind::kFull;
     if (made.kind == backup::Kind::kIncremental) made.parent = store.backups.back().id;
     made.cluster_id = "c";
+    made.schedule = options.schedule;
     made.to = {context.runtime().clock().WallNowNs(), 0};
     made.objects = {{.name = "o", .bytes = 7}};
     store.passphrase = options.place.passphrase;
@@ -212,6 +218,24 @@ TEST(Backups, OfAScheduleAreMadeByOneNodeAndOldOnesGo) {
     EXPECT_EQ(other.functions.Call(context, "drop_backup_schedule", R"({"name":"hourly"})").status().code(),
               Code::kNotFound);
     other.backups.Stop();
+    return OkStatus();
+  });
+}
+
+TEST(Backups, OfOthersOutliveTheRetentionOfASchedule) {
+  Simulate([](const Context& context, kv::Database& database, Store& store) -> Status {
+    Node node(context, database, store, 1);
+    store.backups = {{.id = "manual", .cluster_id = "c", .to = {1, 0}},
+                     {.id = "foreign", .cluster_id = "another", .to = {2, 0}, .schedule = "often"}};
+    constexpr std::string_view kOften = R"({"name":"often","url":"file:///b","every":600000000,"keep":700000000,)"
+                                        R"("full_every":600000000})";
+    RETURN_IF_ERROR(node.functions.Call(context, "schedule_backup", kOften).status());
+    node.backups.Start();
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 35min));
+    std::string ids;
+    for (const backup::Manifest& backup : store.backups) ids += backup.id + " ";
+    EXPECT_EQ(ids, "manual foreign b3 b4 b5 ");
+    EXPECT_EQ(store.trimmed_until, store.backups.at(2).to) << "a manual backup does not retain the archive";
     return OkStatus();
   });
 }

@@ -24,9 +24,14 @@ backup::Manifest Backup(const std::string& id, int64_t hour, const std::string& 
   manifest.id = id;
   manifest.kind = parent.empty() ? backup::Kind::kFull : backup::Kind::kIncremental;
   manifest.parent = parent;
-  manifest.cluster_id = "c";
+  manifest.schedule = "hourly";
   manifest.to = {hour * kHour, 0};
   return manifest;
+}
+
+Outdated OutdatedSince(const std::vector<backup::Manifest>& all, int64_t since,
+                       const std::vector<BackupSchedule>& others = {}) {
+  return FindOutdated(all, Hourly(), others, {since + Hourly().keep_ns, 0});
 }
 
 using Ids = std::vector<std::string>;
@@ -63,12 +68,33 @@ TEST(ScheduleRules, TryAgainSoonAfterAFailure) {
 TEST(ScheduleRules, KeepWhatAMomentInTheWindowNeeds) {
   const std::vector<backup::Manifest> all = {Backup("a", 1),      Backup("b", 2, "a"), Backup("c", 3),
                                              Backup("d", 4, "c"), Backup("e", 5, "d"), Backup("f", 6)};
-  EXPECT_EQ(OutdatedBackups(all, "c", {5 * kHour, 0}), (Ids{"b", "a"})) << "e rests on d and c";
-  EXPECT_EQ(OutdatedBackups(all, "c", {5 * kHour + 1, 0}), (Ids{"b", "a"})) << "e tells how it was then";
-  EXPECT_EQ(OutdatedBackups(all, "c", {6 * kHour, 0}), (Ids{"e", "d", "c", "b", "a"}));
-  EXPECT_EQ(OutdatedBackups(all, "c", {1 * kHour, 0}), Ids{});
-  EXPECT_EQ(OutdatedBackups(all, "c", {0, 0}), Ids{});
-  EXPECT_EQ(OutdatedBackups(all, "another", {9 * kHour, 0}), Ids{}) << "others' backups are none of ours";
+  EXPECT_EQ(OutdatedSince(all, 5 * kHour).backups, (Ids{"b", "a"})) << "e rests on d and c";
+  EXPECT_EQ(OutdatedSince(all, 5 * kHour + 1).backups, (Ids{"b", "a"})) << "e tells how it was then";
+  EXPECT_EQ(OutdatedSince(all, 6 * kHour).backups, (Ids{"e", "d", "c", "b", "a"}));
+  EXPECT_EQ(OutdatedSince(all, 1 * kHour).backups, Ids{});
+  EXPECT_EQ(OutdatedSince(all, 0).backups, Ids{});
+}
+
+TEST(ScheduleRules, DeleteOnlyTheirOwnBackups) {
+  std::vector<backup::Manifest> all = {Backup("monthly", 1), Backup("parent", 2), Backup("manual", 3, "parent"),
+                                       Backup("old", 4), Backup("new", 5)};
+  all[0].schedule = "monthly";
+  all[2].schedule = "";
+  EXPECT_EQ(OutdatedSince(all, 9 * kHour).backups, Ids{"old"});
+}
+
+TEST(ScheduleRules, KeepTheArchiveForTheLongestRetention) {
+  std::vector<backup::Manifest> all = {Backup("archive", 1), Backup("long", 2), Backup("old", 4), Backup("new", 5)};
+  all[0].schedule = "";
+  all[0].starts_archive = true;
+  all[1].schedule = "long";
+  BackupSchedule other{.name = "long", .url = "file:///b/", .keep_ns = 100 * kHour};
+  EXPECT_EQ(OutdatedSince(all, 9 * kHour, {other}).backups, Ids{"old"});
+  EXPECT_TRUE(OutdatedSince(all, 9 * kHour, {other}).archive_until.IsZero());
+  other.keep_ns = 16 * kHour;
+  EXPECT_EQ(OutdatedSince(all, 9 * kHour, {other}).backups, (Ids{"old", "archive"}));
+  EXPECT_EQ(OutdatedSince(all, 9 * kHour, {other}).archive_until, all[1].to);
+  EXPECT_EQ(OutdatedSince(all, 9 * kHour).archive_until, all[3].to) << "the other schedule was dropped";
 }
 
 }  // namespace
