@@ -75,6 +75,11 @@ void ArchiveKeeper::Wake() {
   wake_.NotifyOne();
 }
 
+std::string ArchiveKeeper::known_url() const {
+  const runtime::MutexLock lock(mutex_);
+  return known_.settings.url;
+}
+
 void ArchiveKeeper::Run(const Context& context) {
   const auto archiver = work_.start_archiver ? work_.start_archiver(context) : nullptr;
   while (!context.cancelled()) {

@@ -51,7 +51,8 @@ Backups::Backups(const Context& context, BackupsDeps deps)
       turn_(deps.database, deps.node),
       schedules_(deps.database, turn_, jobs_, ScheduledBackups(deps.database, work_), deps.log, deps.health),
       rehearsals_(deps.database, turn_, jobs_, ScheduledRehearsals(desk_, work_), deps.log, deps.health),
-      archive_(deps.database, work_, deps.node, deps.log, deps.health) {}
+      archive_(deps.database, work_, deps.node, deps.log, deps.health),
+      directories_(deps.health, std::move(deps.peers)) {}
 
 StatusOr<std::string> Backups::CreateBackup(const Context& context, Arguments& arguments) {
   StartJobRequest request;
@@ -82,7 +83,8 @@ StatusOr<std::string> Backups::ScheduleBackup(const Context& context, Arguments&
   schedule.passphrase_file = arguments.Get("passphrase_file", std::string());
   RETURN_IF_ERROR(arguments.error());
   RETURN_IF_ERROR(CheckPlace(context, schedule));
-  RETURN_IF_ERROR(schedules_.Add(context, std::move(schedule)));
+  RETURN_IF_ERROR(schedules_.Add(context, schedule));
+  directories_.Check(context, schedule.url);
   return std::string("null");
 }
 
@@ -157,10 +159,16 @@ void Backups::AddFunctions(services::AdminFunctions& functions) {
 StatusOr<std::string> Backups::HandleArchive(const Context& context, std::string_view bytes) {
   ArchiveRequest request;
   RETURN_IF_ERROR(wire::Decode(bytes, request));
+  if (request.step == ArchiveStep::kReadMarker) {
+    ArchiveResponse response;
+    response.warning = SharedDirectories::ReadMarker(context, request.url, request.marker).message();
+    return wire::Encode(response);
+  }
   if (request.step == ArchiveStep::kStart)
     RETURN_IF_ERROR(archive_.Start(context, request.url, request.passphrase_file));
   if (request.step == ArchiveStep::kStop) RETURN_IF_ERROR(archive_.Stop(context));
-  ASSIGN_OR_RETURN(const ArchiveResponse archive, archive_.Read(context));
+  ASSIGN_OR_RETURN(ArchiveResponse archive, archive_.Read(context));
+  if (request.step == ArchiveStep::kStart) archive.warning = directories_.Check(context, request.url);
   return wire::Encode(archive);
 }
 
@@ -204,6 +212,13 @@ void Backups::RegisterMetrics(observability::Registry& metrics) {
   archive_.RegisterMetrics(metrics, runtime_.clock());
 }
 
+std::set<std::string> Backups::Locations() const {
+  std::set<std::string> urls{archive_.known_url()};
+  for (const BackupSchedule& schedule : schedules_.known()) urls.insert(schedule.url);
+  urls.erase("");
+  return urls;
+}
+
 void Backups::Start() {
   auto& scheduler = runtime_.scheduler();
   tasks_.push_back(scheduler.Spawn(scope_.context, {.name = "backup schedules"},
@@ -212,6 +227,9 @@ void Backups::Start() {
                                    [this](const Context& context) { rehearsals_.Run(context); }));
   tasks_.push_back(
       scheduler.Spawn(scope_.context, {.name = "archive"}, [this](const Context& context) { archive_.Run(context); }));
+  tasks_.push_back(scheduler.Spawn(scope_.context, {.name = "backup directories"}, [this](const Context& context) {
+    directories_.Run(context, [this] { return Locations(); });
+  }));
   if (!work_.tidy) return;
   tasks_.push_back(scheduler.Spawn(scope_.context, {.name = "unfinished restores"}, [this](const Context& context) {
     while (context.runtime().scheduler().SleepFor(context, kTidyInterval).ok()) work_.tidy(context);

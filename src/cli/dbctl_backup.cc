@@ -418,6 +418,7 @@ int Archive(const Settings& settings, const BackupWords& words) {
     return Ask(settings, backup_jobs::kArchiveMethod, request, archive);
   });
   if (!asked.ok()) return Fail(asked);
+  if (!archive.warning.empty()) std::fprintf(stderr, "WARNING: %s\n", archive.warning.c_str());
   const std::string reached = MomentText(archive.reached_wall_ns);
   const double lag = double(archive.lag_ns) / double(kSecondNs);
   if (settings.format == "json") {

@@ -147,14 +147,16 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   const auto older_nodes = [this] {
     return version_.IsActive(kv::Feature::kOnlineChanges) ? std::vector<NodeId>() : OtherLiveNodes();
   };
-  backups_ = std::make_unique<backup_jobs::Backups>(context, backup_jobs::BackupsDeps{.runtime = runtime_,
-                                                                                      .database = client_->database(),
-                                                                                      .log = log_,
-                                                                                      .health = health_,
-                                                                                      .jobs = *jobs_,
-                                                                                      .node = self_.node,
-                                                                                      .work = std::move(work),
-                                                                                      .others = older_nodes});
+  backup_jobs::BackupsDeps parts{.runtime = runtime_,
+                                 .database = client_->database(),
+                                 .log = log_,
+                                 .health = health_,
+                                 .jobs = *jobs_,
+                                 .node = self_.node,
+                                 .work = std::move(work),
+                                 .others = older_nodes,
+                                 .peers = [this] { return OtherLiveNodes(); }};
+  backups_ = std::make_unique<backup_jobs::Backups>(context, std::move(parts));
   backups_->Start();
   backups_->AddFunctions(admin_functions_);
 }

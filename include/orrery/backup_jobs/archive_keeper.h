@@ -32,6 +32,8 @@ class ArchiveKeeper {
   void RegisterMetrics(observability::Registry& metrics, const runtime::Clock& clock);
   // The settings have changed.
   void Wake();
+  // The location as last read; empty if there is no archive.
+  std::string known_url() const;
 
  private:
   struct Known {

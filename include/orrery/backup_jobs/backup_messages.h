@@ -202,16 +202,18 @@ struct BackupListResponse {
 StatusOr<BackupListResponse> ListBackups(const runtime::Context& context, backup::Repository& repository,
                                          const std::string& id);
 
-enum class ArchiveStep : uint8_t { kStatus = 0, kStart = 1, kStop = 2 };
+enum class ArchiveStep : uint8_t { kStatus = 0, kStart = 1, kStop = 2, kReadMarker = 3 };
 struct ArchiveRequest {
   ArchiveStep step = ArchiveStep::kStatus;
-  std::string url;              // of kStart
-  std::string passphrase_file;  // likewise; on each node
+  std::string url;              // of kStart and kReadMarker
+  std::string passphrase_file;  // of kStart; on each node
+  uint64_t marker = 0;          // of kReadMarker (shared_directories.h)
   template <class V>
   void Visit(V& v) {
     v(1, step);
     v(2, url);
     v(3, passphrase_file);
+    v(4, marker);
   }
 };
 // As it is after the step.
@@ -222,6 +224,7 @@ struct ArchiveResponse {
   int64_t since_wall_ns = 0;             // the first moment; 0: none yet
   std::vector<backup::ArchiveGap> gaps;  // moments in between that cannot be restored; the last ones
   int64_t lag_ns = 0;                    // what would be lost with the whole cluster
+  std::string warning = {};              // after kStart and kReadMarker: why the location is not shared
   template <class V>
   void Visit(V& v) {
     v(1, url);
@@ -230,6 +233,7 @@ struct ArchiveResponse {
     v(4, since_wall_ns);
     v(5, gaps);
     v(6, lag_ns);
+    v(7, warning);
   }
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "orrery/backup_jobs/backup_desk.h"
 #include "orrery/backup_jobs/job_desk.h"
 #include "orrery/backup_jobs/schedule_keeper.h"
+#include "orrery/backup_jobs/shared_directories.h"
 #include "orrery/services/admin_functions.h"
 
 namespace orrery::backup_jobs {
@@ -24,6 +26,7 @@ struct BackupsDeps {
   NodeId node;
   BackupWork work;
   BackupDesk::Others others;
+  SharedDirectories::Peers peers = [] { return std::vector<NodeId>(); };
 };
 
 class Backups {
@@ -59,6 +62,8 @@ class Backups {
   StatusOr<std::string> DropFrom(const runtime::Context& context, ScheduleKeeper& schedules, Arguments& arguments);
   // A place that cannot be read now is better told now.
   Status CheckPlace(const runtime::Context& context, const BackupSchedule& schedule);
+  // The URLs of the archive and the schedules, as last read.
+  std::set<std::string> Locations() const;
 
   runtime::Runtime& runtime_;
   const runtime::Context::Cancellable scope_;  // of the tasks
@@ -69,6 +74,7 @@ class Backups {
   ScheduleKeeper schedules_;
   ScheduleKeeper rehearsals_;
   ArchiveKeeper archive_;
+  SharedDirectories directories_;
   std::vector<std::unique_ptr<runtime::Task>> tasks_;  // none before Start and after Stop
 };
 

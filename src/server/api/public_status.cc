@@ -14,8 +14,12 @@ namespace {
 constexpr size_t kHiddenNumberDigits = 8;
 
 // A condition, and the text in its reason that precedes the quoted error.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kQuotingConditions = {
-    {{"archive", ": "}, {"backup", ": "}, {"rehearsal", ": "}, {"outdated_store", "damaged: "}}};
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kQuotingConditions = {
+    {{"archive", ": "},
+     {"backup", ": "},
+     {"backup_directory", ": "},
+     {"rehearsal", ": "},
+     {"outdated_store", "damaged: "}}};
 
 // The length of the part of a key that precedes the columns of a row (docs/formats/rows.md).
 size_t PublicKeyLength(std::string_view key) {
