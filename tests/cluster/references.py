@@ -95,7 +95,7 @@ KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions":
 SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)|tsvector_unnest")
 # Functions that implement an operator and are also called by name.
 ALSO_OPERATORS = re.compile(r"array_(append|prepend|cat)|starts_with|jsonb?_extract_path(_text)?|jsonb_exists.*|"
-                            r"delete|exist|slice")
+                            r"delete|exist|slice|(l1|l2|cosine)_distance")
 
 
 def wrap(text: str, indent: str = "") -> str:
