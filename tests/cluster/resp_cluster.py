@@ -21,6 +21,7 @@ for i in range(200):
 assert [r.get(f'py{i}') for i in range(200)] == [str(i) for i in range(200)]
 assert r.hgetall('public.users:2') == {'id': '2', 'name': 'bob'}
 assert r.mget_nonatomic('py1', 'py2') == ['1', '2']
+assert r.publish('channel', 'message') == 0
 """
 
 

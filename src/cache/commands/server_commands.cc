@@ -47,6 +47,9 @@ void AppendInfo(ReplyWriter& reply, const Command& command) {
   std::vector<std::string_view> flags;
   if (command.Has(Command::kWrites)) flags.push_back("write");
   if (command.Has(Command::kReads)) flags.push_back("readonly");
+  // Cluster clients route a command with this flag by its channel.
+  if (command.group == "pubsub" && !command.Has(Command::kHasParts) && !command.name.ends_with("|help"))
+    flags.push_back("pubsub");
   if (command.Has(Command::kForAnybody)) flags.push_back("no_auth");
   if (command.Has(Command::kNotInMulti)) flags.push_back("no_multi");
   if (command.Has(Command::kCountAt1) || command.Has(Command::kCountAt2) || command.name.starts_with("xread"))
