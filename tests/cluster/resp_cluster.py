@@ -22,6 +22,10 @@ assert [r.get(f'py{i}') for i in range(200)] == [str(i) for i in range(200)]
 assert r.hgetall('public.users:2') == {'id': '2', 'name': 'bob'}
 assert r.mget_nonatomic('py1', 'py2') == ['1', '2']
 assert r.publish('channel', 'message') == 0
+keys = sorted(f'py{i}' for i in range(200))
+nodes = [node.redis_connection for node in r.get_nodes()]
+assert sorted(r.scan_iter()) == sorted(key for node in nodes for key in node.keys()) == keys
+assert sum(node.dbsize() for node in nodes) == 200
 """
 
 

@@ -73,6 +73,15 @@ void AppendNode(ReplyWriter& reply, const RespNode& node) {
 
 }  // namespace
 
+StatusOr<std::vector<bool>> ListedSlots(Call& call) {
+  if (!call.connection.state().options.is_cluster || call.connection.is_in_sql()) return std::vector<bool>();
+  ASSIGN_OR_RETURN(const Map map, MapOf(call));
+  std::vector<bool> listed(kSlotCount);
+  for (const SlotRange& range : map.ranges)
+    std::fill(listed.begin() + range.first, listed.begin() + range.last + 1, map.nodes[range.node].is_self);
+  return listed;
+}
+
 Status ClusterSlots(Call& call) {
   ASSIGN_OR_RETURN(const Map map, MapOf(call));
   call.reply.Array(map.ranges.size());

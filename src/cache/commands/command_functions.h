@@ -1,6 +1,8 @@
 // What the table of commands names, by the file that has it. Each takes its request and writes one reply.
 #pragma once
 
+#include <vector>
+
 #include "cache/commands.h"
 
 namespace orrery::cache {
@@ -63,6 +65,8 @@ Status ClusterMyId(Call& call);
 Status ClusterKeySlot(Call& call);
 Status ClusterHelp(Call& call);
 Status ClusterMode(Call& call);
+// For each slot, whether this node lists its keys. Empty if it lists all: outside cluster mode, and for SQL.
+StatusOr<std::vector<bool>> ListedSlots(Call& call);
 
 // key_commands.cc
 Status Get(Call& call);

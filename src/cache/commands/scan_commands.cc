@@ -3,6 +3,7 @@
 
 #include "cache/commands/command_functions.h"
 #include "cache/pattern.h"
+#include "cache/slots.h"
 #include "cache/values/random_place.h"
 #include "cache/values/strings.h"
 #include "orrery/cache/key_name.h"
@@ -19,6 +20,8 @@ struct Scanned {
   SqlLink* link = nullptr;
   std::string prefix;       // "public.users:"; of the default namespace: nothing
   std::string begins_with;  // what all wanted keys have behind the prefix, as far as it is known
+  std::vector<bool> slots;  // ListedSlots: a cluster client combines the results of all nodes
+  bool Lists(std::string_view key) const { return slots.empty() || slots[size_t(SlotOf(key))]; }
   bool is_string() const { return table->kind == TableShape::Kind::kStrings; }
 };
 
@@ -32,6 +35,7 @@ StatusOr<Scanned> FindScanned(Call& call, std::string_view pattern) {
     if (!is_known) row.reset();
   }
   Scanned scanned;
+  ASSIGN_OR_RETURN(scanned.slots, ListedSlots(call));
   ASSIGN_OR_RETURN(scanned.link, call.connection.LinkTo(call.context, row ? database : state.options.database));
   ASSIGN_OR_RETURN(scanned.table, row ? call.connection.FindTable(call.context, database, row->schema, row->table)
                                       : call.connection.FindNamespace(call.context));
@@ -92,7 +96,7 @@ bool AppendMatches(Call& call, const Scanned& scanned, const Rows& rows, const W
     if (scanned.is_string() && !IsAlive(rows, i, 1, now_us)) continue;
     if (!wanted.type.empty() && wanted.type != TypeOfRow(scanned, rows, i)) continue;
     const std::string key = KeyOf(scanned, rows, i);
-    if (!MatchesPattern(wanted.pattern, key)) continue;
+    if (!scanned.Lists(key) || !MatchesPattern(wanted.pattern, key)) continue;
     call.reply.Bulk(key);
     ++matches;
   }
@@ -109,6 +113,22 @@ std::vector<std::string> LastKey(const Scanned& scanned, const Rows& rows) {
 uint64_t NumberAt(const Rows& rows, size_t column) {
   const auto text = rows.count() > 0 ? rows.at(0, column) : std::nullopt;
   return uint64_t(std::max<int64_t>(0, ParseInteger(text.value_or("0")).value_or(0)));
+}
+
+StatusOr<int64_t> CountListedKeys(Call& call, const Scanned& scanned) {
+  int64_t count = 0;
+  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *scanned.link, SqlLink::Mode::kSnapshot, [&]() -> Status {
+    const int64_t now_us = call.connection.WallNowUs();
+    count = 0;
+    for (std::vector<std::string> last;;) {
+      ASSIGN_OR_RETURN(const Rows* const rows, ReadPage(call, scanned, last, kPageRows));
+      for (size_t i = 0; i < rows->count(); ++i)
+        if (IsAlive(*rows, i, 1, now_us) && scanned.Lists(KeyOf(scanned, *rows, i))) ++count;
+      if (rows->count() < kPageRows) return OkStatus();
+      last = LastKey(scanned, *rows);
+    }
+  }));
+  return count;
 }
 
 struct ScanOptions {
@@ -211,12 +231,15 @@ Status RandomKey(Call& call) {
 
 // Of the default namespace, exactly.
 Status DbSize(Call& call) {
-  const ServerState& state = call.connection.state();
-  ASSIGN_OR_RETURN(SqlLink* const link, call.connection.LinkTo(call.context, state.options.database));
-  ASSIGN_OR_RETURN(const TableShapePtr table, call.connection.FindNamespace(call.context));
+  ASSIGN_OR_RETURN(const Scanned scanned, FindScanned(call, "*"));
+  if (!scanned.slots.empty()) {
+    ASSIGN_OR_RETURN(const int64_t count, CountListedKeys(call, scanned));
+    call.reply.Integer(count);
+    return OkStatus();
+  }
   const std::string text =
-      "SELECT count(*) FROM " + table->from + " AS t WHERE expires_at IS NULL OR expires_at > now()";
-  ASSIGN_OR_RETURN(const Rows* const rows, link->Run(call.context, text, {}));
+      "SELECT count(*) FROM " + scanned.table->from + " AS t WHERE expires_at IS NULL OR expires_at > now()";
+  ASSIGN_OR_RETURN(const Rows* const rows, scanned.link->Run(call.context, text, {}));
   call.reply.Integer(int64_t(NumberAt(*rows, 0)));
   return OkStatus();
 }
