@@ -56,7 +56,10 @@ uint64_t UsableMemoryBytes(const std::filesystem::path& root) {
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     const std::filesystem::path group = line.substr(second + 1);
     const std::filesystem::path mounted = root / "sys/fs/cgroup";
-    if (controllers == ",,") bytes = std::min(bytes, LimitOfGroup(mounted, group, "memory.max"));
+    if (controllers == ",,") {  // above memory.high, the kernel throttles the process
+      bytes =
+          std::min({bytes, LimitOfGroup(mounted, group, "memory.max"), LimitOfGroup(mounted, group, "memory.high")});
+    }
     if (controllers.find(",memory,") != std::string::npos) {
       bytes = std::min(bytes, LimitOfGroup(mounted / "memory", group, "memory.limit_in_bytes"));
     }

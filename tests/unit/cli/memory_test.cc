@@ -37,6 +37,8 @@ TEST_F(MemoryTest, TheLowestLimitAboveAServiceCounts) {
   Write("sys/fs/cgroup/system.slice/memory.max", "50000000\n");
   Write("sys/fs/cgroup/memory.max", "60000000\n");
   EXPECT_EQ(UsableMemoryBytes(root_), 50'000'000U);
+  Write("sys/fs/cgroup/system.slice/orrery.service/memory.high", "40000000\n");
+  EXPECT_EQ(UsableMemoryBytes(root_), 40'000'000U);
 }
 
 // A container sees its own group as the root, and may be told of a path around it.
