@@ -96,6 +96,7 @@ std::vector<SettingDefinition> OwnDefinitions() {
       {"max_prepared_transactions", K::kInt, "100", "Sets the maximum number of simultaneously prepared transactions.",
        kFixed},
       {"max_connections", K::kInt, "10000", "Sets the maximum number of concurrent connections.", kFixed},
+      {"track_commit_timestamp", K::kBool, "off", "Shows whether the commit times of transactions are stored.", kFixed},
       {"password_encryption", K::kEnum, "scram-sha-256", "Chooses the algorithm for encrypting passwords.", kUser,
        false, "scram-sha-256|md5"},
       {"ssl", K::kBool, "off", "Enables SSL connections.", kFixed},
