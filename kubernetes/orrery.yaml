@@ -15,7 +15,7 @@ kind: Service
 metadata:
   name: orrery-nodes  # the nodes by name: orrery-0.orrery-nodes
   labels: {app.kubernetes.io/name: orrery}
-  annotations:
+  annotations:  # the scrape job also needs the CA and a server name: see the guide
     prometheus.io/scrape: "true"
     prometheus.io/port: "15632"
     prometheus.io/scheme: https
@@ -100,8 +100,15 @@ spec:
             - {name: ORRERY_REQUIRE_LOGIN, value: "true"}
             - {name: POSTGRES_PASSWORD_FILE, value: /secrets/password}
           resources:
-            requests: {cpu: "1", memory: 2Gi}
+            # The node sizes itself by the limit, and pods that use more than their request are evicted first.
+            requests: {cpu: "1", memory: 4Gi}
             limits: {memory: 4Gi}
+          # HTTP starts when the store is open. Encrypting a large store can take hours.
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 10800
           # The process works.
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
