@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.peer }} is running, but cut off from other nodes
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/network_partition"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/network_partition"
       - alert: OrreryNodeDead
         expr: orrery_node_peer_down > 0
         for: 10s
@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.peer }} is down
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/node_dead"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/node_dead"
       - alert: OrreryRangesUnavailable
         expr: orrery_kv_unavailable_ranges > 0
         for: 30s
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: >-
             Ranges without a quorum, as seen by node {{ $labels.instance }}: {{ humanize $value }}
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/ranges_unavailable"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/ranges_unavailable"
       - alert: OrreryDiskFilling
         expr: orrery_node_disk_full_seconds < 3600
         for: 10s
@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: >-
             The disk of node {{ $labels.instance }} will be full in {{ humanize $value }} seconds at the current rate
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/disk_filling"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/disk_filling"
       - alert: OrreryDiskLow
         expr: orrery_node_disk_free_ratio < 0.05
         for: 20s
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: >-
             Less than 5% of the disk of node {{ $labels.instance }} is free
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/disk_low"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/disk_low"
       - alert: OrrerySlowDisk
         expr: orrery_storage_recent_sync_seconds > 0.1
         for: 30s
@@ -56,7 +56,7 @@ groups:
         annotations:
           summary: >-
             A synced write on node {{ $labels.instance }} takes {{ humanize $value }} seconds
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/slow_disk"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/slow_disk"
       - alert: OrreryClockOffset
         expr: orrery_node_clock_offset_ratio > 0.5
         for: 20s
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: >-
             The clock of node {{ $labels.instance }} is off by {{ humanize $value }} of the maximum offset
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/clock_offset"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/clock_offset"
       - alert: OrreryCondition
         expr: orrery_node_condition > 0
         for: 20s
@@ -72,7 +72,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.instance }} has the condition {{ $labels.condition }}
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/condition"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/condition"
       - alert: OrreryBlockingTransaction
         expr: orrery_sql_blocked_statements > 0
         for: 20s
@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: >-
             The transaction of process {{ $labels.blocker }} is blocking other statements
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/blocking_transaction"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/blocking_transaction"
       - alert: OrreryStatementSlowdown
         expr: orrery_sql_statement_slowdown_ratio > 1
         for: 20s
@@ -88,7 +88,7 @@ groups:
         annotations:
           summary: >-
             A frequent statement takes {{ humanize $value }} times as long as usual
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/statement_slowdown"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/statement_slowdown"
       - alert: OrreryHotKey
         expr: orrery_kv_hot_key_requests_per_second > 100
         for: 20s
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: >-
             One key receives {{ humanize $value }} requests a second
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/hot_key"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/hot_key"
       - alert: OrreryWriteStalls
         expr: rate(orrery_storage_stall_seconds_total[5m]) > 0.1
         for: 60s
@@ -104,7 +104,7 @@ groups:
         annotations:
           summary: >-
             Compaction on node {{ $labels.instance }} is not keeping up with writes
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/write_stalls"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/write_stalls"
       - alert: OrreryOverload
         expr: rate(orrery_kv_admission_wait_seconds_total[5m]) > 4
         for: 60s
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: >-
             Writes are queueing on node {{ $labels.instance }}, because a disk cannot keep up
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/overload"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/overload"
       - alert: OrreryGarbageCollectionBehind
         expr: orrery_kv_garbage_overdue_seconds > 1800
         for: 60s
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: >-
             Garbage collection on node {{ $labels.instance }} is {{ humanize $value }} seconds behind
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/garbage_collection_behind"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/garbage_collection_behind"
       - alert: OrreryReplicationLag
         expr: orrery_raft_lag_entries > 10000
         for: 60s
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: >-
             A replica on node {{ $labels.peer }} is {{ humanize $value }} log entries behind
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/replication_lag"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/replication_lag"
       - alert: OrreryRangesUnderReplicated
         expr: orrery_kv_under_replicated_ranges > 0
         for: 600s
@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: >-
             Ranges that lack a replica, as seen by node {{ $labels.instance }}: {{ humanize $value }}
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/ranges_under_replicated"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/ranges_under_replicated"
       - alert: OrreryFeedStalled
         expr: orrery_feed_lag_seconds > 90
         for: 20s
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: >-
             The change feed of job {{ $labels.feed }} is {{ humanize $value }} seconds behind
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/feed_stalled"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/feed_stalled"
       - alert: OrreryLogicalReplicationBehind
         expr: orrery_logical_lag_seconds > 300
         for: 20s
@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: >-
             The {{ $labels.consumer }} is {{ humanize $value }} seconds behind
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/logical_replication_behind"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/logical_replication_behind"
       - alert: OrreryServerErrors
         expr: rate(orrery_sql_errors_total{class=~"53|57|58|XX"}[5m]) > 0
         for: 300s
@@ -160,7 +160,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.instance }} keeps returning errors of class {{ $labels.class }}
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/server_errors"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/server_errors"
       - alert: OrreryUnusualLevel
         expr: orrery_node_deviation_ratio > 1
         for: 60s
@@ -168,4 +168,4 @@ groups:
         annotations:
           summary: >-
             The {{ $labels.signal }} on node {{ $labels.instance }} is {{ humanize $value }} times its usual level
-          runbook_url: "http://{{ $labels.instance }}/#/runbook/unusual_level"
+          runbook_url: "https://{{ $labels.instance }}/#/runbook/unusual_level"

@@ -105,7 +105,7 @@ groups:
         "s\n        labels: {severity: ", rule.is_critical ? "critical" : "warning",
         "}\n        annotations:\n          summary: >-\n", "            ",
         SummaryOfRule(rule, "{{ $labels.instance }}", "{{ $labels." + label + " }}", "{{ humanize $value }}"),
-        "\n          runbook_url: \"http://{{ $labels.instance }}", RunbookOf(rule.name), "\"\n");
+        "\n          runbook_url: \"https://{{ $labels.instance }}", RunbookOf(rule.name), "\"\n");
   }
   return out;
 }
