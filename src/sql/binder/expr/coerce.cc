@@ -228,12 +228,43 @@ StatusOr<Oid> TypeCoercer::CommonTypeOf(std::span<const ExprPtr> exprs, std::str
   return common.status();
 }
 
+namespace {
+
+// If a column of `relation` is a parameter without a type, perhaps passed up through a sort, a limit or the like,
+// coerces the parameter itself and returns true.
+StatusOr<bool> CoerceOpenParameter(TypeCoercer& coercer, Relation& relation, ColumnId id, Type type,
+                                   CastContext context) {
+  const auto column = std::ranges::find(relation.columns, id, &RelationColumn::id);
+  if (column == relation.columns.end() || column->type.oid != oid::kUnknown) return false;
+  ExprPtr* const expr =
+      relation.kind == Relation::Kind::kProject ? &relation.exprs[size_t(column - relation.columns.begin())] : nullptr;
+  if (expr != nullptr && (*expr)->kind == Expr::Kind::kParameter) {
+    ASSIGN_OR_RETURN(*expr, coercer.Coerce(*expr, type, context));
+    column->type = type;
+    return true;
+  }
+  if (expr != nullptr && (*expr)->kind != Expr::Kind::kColumn) return false;
+  const ColumnId source = expr != nullptr ? (*expr)->column : id;
+  for (const RelationPtr& input : relation.inputs) {
+    ASSIGN_OR_RETURN(const bool is_coerced, CoerceOpenParameter(coercer, *input, source, type, context));
+    if (!is_coerced) continue;
+    if (expr != nullptr) *expr = MakeColumn(source, type, column->name);
+    column->type = type;
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
 Status TypeCoercer::CoerceOutput(Output& output, std::span<const Type> types, CastContext context, std::string_view) {
   bool same = true;
   for (size_t i = 0; i < types.size(); ++i)
     same = same && output.result[i].type.oid == types[i].oid &&
            (types[i].typmod < 0 || types[i].typmod == output.result[i].type.typmod);
   if (same) return OkStatus();
+  for (size_t i = 0; i < types.size(); ++i)
+    RETURN_IF_ERROR(CoerceOpenParameter(*this, *output.root, output.root->columns[i].id, types[i], context).status());
   const Relation& old = *output.root;
   auto out = std::make_shared<Relation>();
   if (old.kind == Relation::Kind::kValues) {
