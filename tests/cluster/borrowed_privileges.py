@@ -1,0 +1,131 @@
+#!/usr/bin/python3
+"""No role gains another's privileges through maintenance, a reused name or a read of the past."""
+
+import contextlib
+import json
+import pathlib
+
+from harness import resp, run as run_module
+from harness.lone_node import LoneNode, fails, succeeds
+from harness.run import LONG, Run, check
+from harness.wire import Session
+
+CONNECTIONS = 16
+# Every definition calls own(), which fails for any role but its owner.
+DEFINITIONS = """
+CREATE FUNCTION own() RETURNS bool LANGUAGE plpgsql IMMUTABLE
+  AS $$BEGIN IF current_user <> 'team' THEN RAISE 'ran as %', current_user; END IF; RETURN true; END$$;
+CREATE FUNCTION differs(name, name) RETURNS bool RETURN own();
+CREATE OPERATOR !~ (function = differs, leftarg = name, rightarg = name);
+CREATE TYPE mood AS ENUM ('calm');
+CREATE FUNCTION number(mood) RETURNS int IMMUTABLE RETURN own()::int;
+CREATE CAST (mood AS int) WITH FUNCTION number;
+CREATE TABLE computed (id int PRIMARY KEY, m mood);
+CREATE TABLE partial (id int PRIMARY KEY, m mood);
+INSERT INTO computed VALUES (1, 'calm');
+INSERT INTO partial VALUES (1, 'calm');
+CREATE INDEX ON computed ((m::int));
+CREATE INDEX ON partial (id) WHERE m::int > 0;
+CREATE TABLE cache (key text PRIMARY KEY, value bytea, expires_at timestamptz, type text);
+CREATE TABLE cache_items (key text, position bigint, member bytea, value bytea, score float8,
+                          PRIMARY KEY (key, position, member));
+INSERT INTO cache VALUES ('session', 'x', now());
+CREATE TABLE seen (who text);
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+  RESET SESSION AUTHORIZATION; INSERT INTO public.seen VALUES (current_user); RETURN OLD; END$$;
+CREATE TRIGGER note BEFORE DELETE ON cache FOR EACH ROW EXECUTE FUNCTION note()
+"""
+
+
+def maintenance(node: LoneNode) -> None:
+    with Session(node.port, database="shop", timeout=60) as session:
+        for table in "computed", "partial":
+            session.query(f"ALTER TABLE {table} ALTER id TYPE bigint")
+            session.query(f"BEGIN; ALTER TABLE {table} ADD r float8 DEFAULT random(); COMMIT")
+            session.query(f"REINDEX TABLE {table}")
+        check(not session.rows("TABLE orrery.index_faults"), "an index is faulty")
+    succeeds(node.dbctl("user", "list", "--database", "shop"), "team")
+
+
+def expired_keys(run: Run, node: LoneNode) -> None:
+    with Session(node.port, database="shop", timeout=60) as session:
+        run.wait_until(lambda: session.rows("TABLE seen"), 180, "the expired key is deleted", interval=1)
+        check(session.value("TABLE seen") == "team", "the trigger ran as another role")
+
+
+def reused_names(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER dropped; CREATE USER renamed; CREATE TABLE secret (id int PRIMARY KEY); "
+                       "CREATE TABLE shared (id int PRIMARY KEY); GRANT SELECT ON shared TO renamed"))
+    with resp.Client(node.port + 300) as dropped, resp.Client(node.port + 300) as renamed:
+        check(dropped("AUTH dropped any") == renamed("AUTH renamed any") == "OK", "AUTH")
+        succeeds(node.psql("DROP ROLE dropped; ALTER ROLE renamed RENAME TO former; "
+                           "CREATE USER dropped SUPERUSER; CREATE USER renamed SUPERUSER"))
+        check(renamed("CLIENT LIST").count(b"\n") == 1, "it sees the clients of other roles")
+        for client in dropped, renamed:
+            for command in "SLOWLOG GET", "EXISTS postgres.public.secret:1":
+                check(isinstance(client(command), resp.Error), f"{command} is allowed")
+        check(renamed("EXISTS postgres.public.shared:1") == 0, "a renamed role has lost its own privileges")
+
+
+def the_past(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER revoked; CREATE USER earlier; CREATE USER later; "
+                       "CREATE TABLE people AS SELECT g AS id, g AS age, 'n' || g AS ssn FROM generate_series(1, 3) g; "
+                       "GRANT SELECT ON people TO revoked, earlier"))
+    succeeds(node.psql("ANALYZE people"))
+    past = f"AS OF SYSTEM TIME '{succeeds(node.psql('SELECT now()'))}'"
+    succeeds(node.psql("ALTER TABLE people DROP ssn; REVOKE SELECT ON people FROM revoked; "
+                       "GRANT SELECT ON people TO later"))
+    for columns in "ssn", "*", "people", "row_to_json(people)":
+        fails(node.psql(f"SELECT {columns} FROM people {past}", user="later"), "permission denied")
+        succeeds(node.psql(f"SELECT {columns} FROM people {past}", user="earlier"), "n3")
+    succeeds(node.psql(f"SELECT sum(age) FROM people {past}", user="later"), "6")
+    statistics = f"SELECT count(*) FROM pg_stats {past} WHERE tablename = 'people'"
+    succeeds(node.psql(statistics, user="later"), "2")
+    succeeds(node.psql(statistics, user="revoked"), "0")
+    succeeds(node.psql("ALTER TABLE people ENABLE ROW LEVEL SECURITY"))
+    succeeds(node.psql(statistics, user="earlier"), "0")
+
+
+def audited_copies(run: Run, node: LoneNode, log: pathlib.Path) -> None:
+    def reads() -> list[str]:
+        events = map(json.loads, log.read_text(encoding="utf-8").split("\n")[:-1])
+        return [one["statement"] for one in events if one["class"] == "read" and one["tables"] == "public.wages"]
+
+    succeeds(node.psql("CREATE TABLE wages AS SELECT 5200 AS amount"))
+    before = succeeds(node.psql("SELECT now()"))
+    succeeds(node.psql("ALTER TABLE wages SET (audit = on)"))
+    statements = [f"SELECT * FROM wages AS OF SYSTEM TIME '{before}'", "CREATE TEMP TABLE c AS TABLE wages",
+                  "SELECT * INTO TEMP c FROM wages", "CREATE MATERIALIZED VIEW m AS TABLE wages",
+                  "REFRESH MATERIALIZED VIEW m"]
+    for statement in statements:
+        succeeds(node.psql(statement))
+    run.wait_until(lambda: set(reads()) == set(statements), 30, "each read is in the audit log")
+
+
+def reserved_connections(node: LoneNode) -> None:
+    with contextlib.ExitStack() as sessions:
+        for _ in range(CONNECTIONS - 3):
+            sessions.enter_context(Session(node.port, timeout=60))
+        fails(node.psql("SELECT 1", user="team"), "reserved")
+        succeeds(node.psql("SELECT 1"))
+
+
+def test(run: Run) -> None:
+    node = LoneNode(run, "node")
+    log = node.folder / "audit"
+    node.start("--resp-addr", f"127.0.0.1:{node.port + 300}", "--resp-namespace", "shop.public.cache",
+               "--audit-log", log, "--max-connections", CONNECTIONS)
+    succeeds(node.psql("CREATE USER team"))
+    reserved_connections(node)
+    succeeds(node.psql("CREATE DATABASE shop OWNER team"))
+    succeeds(node.psql(DEFINITIONS, user="team", database="shop"))
+    maintenance(node)
+    reused_names(node)
+    the_past(node)
+    audited_copies(run, node, log)
+    if LONG:  # the first sweep comes a minute after the start
+        expired_keys(run, node)
+    node.stop()
+
+
+run_module.main(test, "borrowed_privileges", 120)
