@@ -14,6 +14,7 @@ from forbidden_tables import plan_explains
 from grammar.schema import Table, setup
 from known import Entry, Known
 from pair import CLEAN, Pair, Statement
+from row_conditions import rows_explain
 from shrink import fewer, shrink
 
 
@@ -53,8 +54,15 @@ class Findings:
     def find_known(self, texts: dict[str, str]) -> Optional[Entry]:
         return self.known.find(texts, lambda condition: plan_explains(condition, texts, self.pair.ask))
 
-    def is_known(self, kind: str, statement: Statement, ours: Answer, theirs: Answer) -> bool:
-        entry = self.find_known(_texts(kind, statement, ours, theirs))
+    def _explanation(self, kind: str, statement: Statement, ours: Answer, theirs: Answer,
+                     failed: Sequence[str] = ()) -> Optional[Entry]:
+        texts = _texts(kind, statement, ours, theirs)
+        return self.find_known(texts) or self.known.find(texts, lambda one: rows_explain(one, ours, theirs, failed))
+
+    def is_known(self, kind: str, statement: Statement, ours: Answer, theirs: Answer,
+                 failed: Sequence[str] = ()) -> bool:
+        """`failed` are the earlier statements of the block that have failed."""
+        entry = self._explanation(kind, statement, ours, theirs, failed)
         if entry:
             entry.met += 1
         return bool(entry)
@@ -123,7 +131,7 @@ class Findings:
         return (
             bool(kind)
             and compare.signature(kind, *pairs[-1]) == look
-            and not self.find_known(_texts(kind, statement, *pairs[-1]))
+            and not self._explanation(kind, statement, *pairs[-1])
         )
 
     def smaller_statement(self, case: Case, position: int, look: str) -> Case:

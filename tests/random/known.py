@@ -6,7 +6,7 @@ anywhere. For conversations the kind is `protocol`, and the answers are the firs
 excuses a crash, a hang or an internal error.
 
 Where texts cannot distinguish a difference from a fault, `only if` names one of CONDITIONS, which the test checks by
-further statements on PostgreSQL.
+the rows, or by further statements on PostgreSQL.
 
 An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/differences.md
 and examples.py runs. `guide` states the difference. `example` has statements separated by "; ", of which those that
@@ -21,7 +21,11 @@ SERIAL = "the results are those of a serial order"
 LATE = "the results are those of a later start"
 NOT_SCANNED = "the plan does not scan the table"
 SUBQUERY_REMOVED = "the plan omits a subquery on the table"
-CONDITIONS = (SERIAL, LATE, NOT_SCANNED, SUBQUERY_REMOVED)
+CONFLICT = "the other session has changed rows, and the failed one has left no trace"
+DEPENDENT = "the failed session depends on the other's change, and has left no trace"
+NULL_CONSTANT = "the rows differ only by nulls in the first column"
+UNUSED_NUMBERS = "a statement on several rows has failed, and only the last value differs"
+CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, NOT_SCANNED, SUBQUERY_REMOVED, NULL_CONSTANT, UNUSED_NUMBERS)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")

@@ -7,9 +7,10 @@ has to be what its table says. Manual: docs/guide/random_sql.md.
 
 import functools
 import random
+import re
 import sys
 import time
-from typing import Callable, NamedTuple, Optional, Sequence
+from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
 import client
 import known
@@ -38,6 +39,7 @@ WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks
 # Its first results must still be those that PostgreSQL has for one of the two starting times.
 SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
+CHANGE = re.compile(r"(INSERT 0|UPDATE|DELETE|MERGE) [1-9]")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
 
@@ -256,6 +258,10 @@ def _alike(ours: str, theirs: str) -> bool:
     return ours == theirs or ours[:5] == theirs[:5] in ("40001", "40P01", "23502", "23503")
 
 
+def _all_alike(ours: list[str], theirs: list[str]) -> bool:
+    return len(ours) == len(theirs) and all(map(_alike, ours, theirs))
+
+
 def unknown_difference(listed: known.Known, steps: list[Step], ours: list[str], theirs: list[str],
                        holds: Callable[[str], bool] = lambda _: False) -> str:
     """The look of the first difference; empty if there is none, or if it is a known one."""
@@ -263,8 +269,6 @@ def unknown_difference(listed: known.Known, steps: list[Step], ours: list[str], 
     if at < 0 and len(ours) == len(theirs):
         return ""
     at = at if at >= 0 else min(len(ours), len(theirs))
-    if at < len(steps) and theirs[at].startswith("40001"):  # what PostgreSQL cannot order may be in order here
-        return ""
     if any(ours[k][:5] in TIMEOUTS and theirs[k][:5] in TIMEOUTS for k in range(min(at + 1, len(steps)))):
         return ""  # both servers wait for a step that comes later
     left, right = ((one[at:at + 1] or [""])[0] for one in (ours, theirs))
@@ -311,9 +315,26 @@ class Judge(NamedTuple):
             waiter = next(k for k in order if self.steps[k].waits)
             order[waiter:waiter + 2] = waiter + 1, waiter
             return not unknown_difference(self.listed, self.steps, ours, self._theirs_in(order))
-        serial = (self._theirs_in(sorted(order, key=lambda k: self.steps[k].session == last)) for last in "ba")
-        return condition == known.SERIAL and any(
-            len(ours) == len(theirs) and all(map(_alike, ours, theirs)) for theirs in serial)
+        refused = [k for k, text in zip(order, ours) if text.startswith("40001")]
+        if refused:
+            return self._may_refuse(ours, refused[0]) and (condition != known.DEPENDENT or self._depends(refused[0]))
+        return condition == known.SERIAL and any(_all_alike(ours, theirs) for theirs in self._serially(order))
+
+    def _serially(self, chosen: list[int]) -> Iterator[list[str]]:
+        return (self._theirs_in(sorted(chosen, key=lambda k: self.steps[k].session == last)) for last in "ba")
+
+    def _may_refuse(self, ours: list[str], refused: int) -> bool:
+        """A step may fail with 40001 only after the other session's change, which then runs as if it were alone."""
+        others = [k for k, step in enumerate(self.steps) if step.session != self.steps[refused].session]
+        has_changed = any(CHANGE.match(ours[k]) for k in others if k < refused)
+        return has_changed and _all_alike([ours[k] for k in others] + ours[len(self.steps):], self._theirs_in(others))
+
+    def _depends(self, refused: int) -> bool:
+        """Whether the results up to the refused step depend on which session runs first."""
+        session = self.steps[refused].session
+        first, second = self._serially([k for k, step in enumerate(self.steps)
+                                        if k <= refused or step.session != session or step.text == "COMMIT"])
+        return first != second
 
     def _theirs_in(self, order: list[int]) -> list[str]:
         """Plays the steps in another order, in which none waits. Returns the outcomes in the original order."""

@@ -24,14 +24,17 @@ GROUP = 24  # blocks sent at once
 def differences(findings: Findings, block: Block, pairs: Sequence[tuple[Answer, Answer]], case: Case) -> bool:
     """Reports the first difference of a block: what comes behind it would differ for its sake. True, too, where the
     difference is a known one or PostgreSQL took too long to tell."""
+    failed: list[str] = []
     for statement, (ours, theirs) in zip(block.statements, pairs):
         if theirs.end or theirs.error.get("C") == TIMEOUT:
             return True
         kind = difference(statement.whole, ours, theirs, statement.ordered)
         if kind:
-            if not findings.is_known(kind, statement, ours, theirs):
+            if not findings.is_known(kind, statement, ours, theirs, failed):
                 findings.add(kind, statement, ours, theirs, case)
             return True
+        if ours.error:
+            failed.append(statement.text)
     return False
 
 

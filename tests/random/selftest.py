@@ -14,6 +14,7 @@ from grammar.schema import random_tables
 from known import Entry, Known
 from protocol_script import random_script
 from random_rivals import Judge, Step
+from row_conditions import rows_explain
 from shrink import fewer, shrink
 
 
@@ -72,12 +73,14 @@ class PlantedFaults(unittest.TestCase):
         return bool(self.known.find(texts, lambda condition: plan_explains(condition, texts, lambda _: [[plan]])))
 
     def accepts(self, level: str, ours: list[str], theirs: list[str], late: list[str],
-                replayed: Optional[list[str]] = None) -> bool:
+                replayed: Optional[list[str]] = None, first: str = "UPDATE 1") -> bool:
         """Results are b's outcome and the final rows. `late` are PostgreSQL's if b runs after a."""
-        steps = [Step("a", f"BEGIN ISOLATION LEVEL {level}"), Step("a", "first"), Step("b", "second", waits=True),
+        steps = [Step("a", f"BEGIN ISOLATION LEVEL {level}"), Step("a", first), Step("b", "second", waits=True),
                  Step("a", "COMMIT")]
 
         def results(order: list[Step], of_b: list[str]) -> list[str]:
+            if all(step.session == "a" for step in order):
+                return [step.text for step in order] + ["[of a]"]
             return [of_b[0] if step.session == "b" else step.text for step in order] + of_b[1:]
 
         judge = Judge(self.known, steps, lambda order: results(order, replayed or ours),
@@ -88,6 +91,39 @@ class PlantedFaults(unittest.TestCase):
         early, late = ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
         self.assertTrue(self.accepts("SERIALIZABLE", late, early, late))
         self.assertFalse(self.accepts("SERIALIZABLE", ["UPDATE 1", "[3]"], early, late))
+
+    def test_a_lost_update(self) -> None:
+        refused, lost, late = ["40001", "[of a]"], ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
+        self.assertFalse(self.accepts("REPEATABLE READ", lost, refused, late=lost))
+        self.assertFalse(self.accepts("SERIALIZABLE", lost, refused, late))
+        self.assertTrue(self.accepts("SERIALIZABLE", late, refused, late))
+
+    def test_a_needless_serialization_failure(self) -> None:
+        refused, early, late = ["40001", "[of a]"], ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
+        for level in "REPEATABLE READ", "SERIALIZABLE":
+            self.assertTrue(self.accepts(level, refused, early, late))
+            self.assertFalse(self.accepts(level, refused, early, late, first="UPDATE 0"))
+            self.assertFalse(self.accepts(level, ["40001", "[1]"], early, late))
+        self.assertFalse(self.accepts("REPEATABLE READ", refused, early, late=early))
+
+    def excuses_rows(self, statement: str, ours: list[bytes], theirs: list[bytes], failed: Sequence[str] = ()) -> bool:
+        columns = ("last_value", 20, -1), ("other", 20, -1)
+        left, right = Answer(columns, tuple(ours)), Answer(columns, tuple(theirs))
+        texts = {"kind": "rows", "look": "rows", "statement": statement, "ours": "", "theirs": ""}
+        return bool(self.known.find(texts, lambda condition: rows_explain(condition, left, right, failed)))
+
+    def test_a_wrong_sum_in_a_rollup(self) -> None:
+        statement = "SELECT 1, sum(a) FROM t0 GROUP BY ROLLUP (1) UNION ALL SELECT 2, 3"
+        null = struct.pack("!hi", 2, -1)
+        self.assertTrue(self.excuses_rows(statement, [null + row("5")[2:]], [row("1", "5")]))
+        self.assertFalse(self.excuses_rows(statement, [null + row("9")[2:]], [row("1", "5")]))
+        self.assertFalse(self.excuses_rows(statement, [row("1", "9")], [row("1", "5")]))
+
+    def test_a_wrong_sequence_value(self) -> None:
+        statement, failed = "SELECT last_value, is_called FROM q", ["INSERT INTO d (a) VALUES (1), (2)"]
+        self.assertTrue(self.excuses_rows(statement, [row("2", "t")], [row("1", "t")], failed))
+        self.assertFalse(self.excuses_rows(statement, [row("2", "t")], [row("1", "t")]))
+        self.assertFalse(self.excuses_rows(statement, [row("2", "f")], [row("1", "t")], failed))
 
     def test_an_orphan(self) -> None:
         inserted, refused = ["INSERT 0 1", "[7]"], ['23503 Key (parent)=(7) is not present in table "routes".']
