@@ -20,10 +20,13 @@ PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 
     RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES + DOCUMENTS)
 # Relations about replication, statistics and large objects of a single server that mean nothing here.
 LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|cluster|copy|vacuum)|pg_stat_(wal|slru|recovery|gssapi|xact)|_pg_)")
-CLASSES = (f"(opcmethod in (403, 405) and opcintype in {TYPES + JSON + ANY_RANGE + (2277, 2950, 3500)} "
-           "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops'))")
+CLASSES = (f"(opcmethod <> 2742 and opcintype in {TYPES + JSON + ANY_RANGE + (2277, 2950, 3500)} "
+           "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops') "
+           "or opcmethod = 783 and opcname = 'tsvector_ops')")
 # Of extensions, which number their rows anew in each database.
-MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10"], "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23"],
+MORE = {"pg_opfamily": ["14471|2742|gin_trgm_ops|11|10", "14473|783|gist_trgm_ops|11|10"],
+        "pg_opclass": ["14470|2742|gin_trgm_ops|11|10|14471|25|false|23",
+                       "14472|783|gist_trgm_ops|11|10|14473|25|false|0"],
         "pg_language": ["13567|plpgsql|10|true|true|0|0|0|~"]}
 CONSTANT = {  # relation: condition
     "pg_am": "true", "pg_language": "lanname <> 'plpgsql'", "pg_tablespace": "true",

@@ -1,1 +1,2 @@
-orrery_library(sql_catalog DEPS base runtime kv_api kv_client sql_types sql_parser LIBS absl::flat_hash_map absl::inlined_vector)
+orrery_library(sql_catalog DEPS base runtime kv_api kv_client sql_types sql_parser
+  LIBS absl::flat_hash_map absl::inlined_vector absl::strings)

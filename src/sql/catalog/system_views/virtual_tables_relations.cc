@@ -21,6 +21,7 @@
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/partitions/partition_rows.h"
 #include "sql/catalog/sequences/sequences.h"
+#include "sql/catalog/system_views/operator_classes.h"
 #include "sql/catalog/system_views/shown_privileges.h"
 #include "sql/catalog/system_views/shown_types.h"
 #include "sql/catalog/system_views/user_routines.h"
@@ -264,18 +265,6 @@ void Attrdef(const CatalogView& view, std::vector<Row>& rows) {
   });
 }
 
-Oid OperatorClassOf(const IndexPart& part, Oid type) {
-  if (part.operator_class == "text_pattern_ops") return 4217;
-  if (part.operator_class == "varchar_pattern_ops") return 4218;
-  if (part.operator_class == "bpchar_pattern_ops") return 4219;
-  if (part.operator_class == "cidr_ops") return 10009;
-  if (part.operator_class == "array_ops") return 10064;
-  if (part.operator_class == "jsonb_ops") return 10090;
-  if (part.operator_class == "jsonb_path_ops") return 10091;
-  if (part.operator_class == "gin_trgm_ops") return 14470;
-  return sql::OperatorClassOf(type);
-}
-
 // The expressions among the parts, as pg_get_expr shows them: with commas.
 Datum ExpressionsOf(const IndexDescriptor& index) {
   std::string list;
@@ -297,7 +286,8 @@ Row MakeIndexRow(const Table& table, const Table::Index& index) {
         d.parts[i].collation != 0 ? d.parts[i].collation
                           : ordinal < 0               ? d.parts[i].own_collation : table.columns()[size_t(ordinal)].collation;
     collations.push_back(!type || !type->has_collation ? 0 : asked_for != 0 ? asked_for : kDefaultCollation);
-    classes.push_back(OperatorClassOf(d.parts[i], TypeOfPart(table.descriptor, d.parts[i]).oid));
+    classes.push_back(
+        FindOperatorClass(MethodOf(d), d.parts[i].operator_class, TypeOfPart(table.descriptor, d.parts[i]).oid));
     options.push_back((descending ? kDescending : 0) + (descending != d.parts[i].nulls_moved ? kNullsFirst : 0));
   }
   const auto yes = Datum::Bool(true);
