@@ -59,7 +59,7 @@ def list_searches(build: pathlib.Path, only: str) -> list[Search]:
 
 
 def list_marks() -> set[str]:
-    mark = re.compile(r'(?:ORRERY_PROBE|ORRERY_BUGGIFY|Buggify)\([^";]*"([^"]+)"')
+    mark = re.compile(r'(?:ORRERY_PROBE|ORRERY_BUGGIFY|Buggify)\([^";]*"([^"]+)"[,)]')
     return {name for path in (ROOT / "src").rglob("*.cc") for name in mark.findall(path.read_text(encoding="utf-8"))}
 
 
