@@ -36,17 +36,19 @@ ExprPtr MakeConstant(Type type, Datum value) {
   return out;
 }
 
-ExprPtr MakeColumn(ColumnId column, Type type, std::string name) {
+ExprPtr MakeColumn(ColumnId column, Type type, std::string name, std::string qualifier) {
   type.collation &= ~kExplicitCollation;  // COLLATE was about the expression that the column stands for
   auto out = New(Expr::Kind::kColumn, type);
   out->column = column;
+  out->qualifier = std::move(qualifier);
   out->name = std::move(name);
   return out;
 }
 
-ExprPtr MakeSlot(uint32_t slot, Type type, std::string name) {
+ExprPtr MakeSlot(uint32_t slot, Type type, std::string name, std::string qualifier) {
   auto out = New(Expr::Kind::kSlot, type);
   out->index = slot;
+  out->qualifier = std::move(qualifier);
   out->name = std::move(name);
   return out;
 }

@@ -118,9 +118,7 @@ std::string ExprToSql(const Expr& expr) {
     case Kind::kColumn:
     case Kind::kSlot: {
       if (expr.name.empty()) return "?column?";
-      const size_t dot = expr.name.find('.');
-      if (dot == std::string::npos) return QuoteIdentifier(expr.name);
-      return QuoteIdentifier(expr.name.substr(0, dot)) + "." + QuoteIdentifier(expr.name.substr(dot + 1));
+      return (expr.qualifier.empty() ? "" : QuoteIdentifier(expr.qualifier) + ".") + QuoteIdentifier(expr.name);
     }
     case Kind::kFunction: return FunctionSql(expr);
     case Kind::kCast:

@@ -30,6 +30,8 @@ struct ScopeColumn {
   Reach access = Reach::kOpen;
   uint32_t mention = 0;     // of its table, in Requirements: reading it asks for a privilege
   ExprPtr value = nullptr;  // what a column is that a view computes, where rows are changed through it
+
+  ExprPtr Reference() const { return value ? value : MakeColumn(id, type, name, table); }
 };
 
 struct ScopeTable {

@@ -509,7 +509,7 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
   RETURN_IF_ERROR(CheckStackDepth());
   if (expr->kind == Expr::Kind::kColumn) {
     const auto slot = std::find(slots.begin(), slots.end(), expr->column);
-    if (slot != slots.end()) return MakeSlot(uint32_t(slot - slots.begin()), expr->type, expr->name);
+    if (slot != slots.end()) return MakeSlot(uint32_t(slot - slots.begin()), expr->type, expr->name, expr->qualifier);
     if (scopes_.empty()) return InternalError("optimizer: column " + expr->name + " is not in its row");
     Scope& scope = scopes_.back();
     const auto [it, added] = scope.variables.try_emplace(expr->column, plan_.variable_count);

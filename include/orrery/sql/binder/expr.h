@@ -78,13 +78,14 @@ struct Expr {
   std::vector<const Operator*> operators;
   std::shared_ptr<const Relation> query;  // kSubquery, before the physical stage
   std::string name;                       // to be shown: of a column; the words for a kFunction or kCast, CURRENT_DATE
+  std::string qualifier;                  // the table alias that is shown before a column's name; may be empty
   Status error;
 };
 
 // Makers. `position` is optional.
 ExprPtr MakeConstant(Type type, Datum value);
-ExprPtr MakeColumn(ColumnId column, Type type, std::string name);
-ExprPtr MakeSlot(uint32_t slot, Type type, std::string name = "");
+ExprPtr MakeColumn(ColumnId column, Type type, std::string name, std::string qualifier = "");
+ExprPtr MakeSlot(uint32_t slot, Type type, std::string name = "", std::string qualifier = "");
 ExprPtr MakeAnd(std::vector<ExprPtr> conjuncts);  // flattens; null for none; those that guard come first
 ExprPtr MakeNot(ExprPtr arg);
 ExprPtr MakeGuard(const ExprPtr& condition);  // the same with `guards` set

@@ -379,7 +379,7 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
       expr = ExprPtr(expr->args[0]);
     }
     if (expr->kind == Expr::Kind::kColumn) {  // (a) is a
-      part.column_id = ColumnNamed(table, expr->name.substr(expr->name.find('.') + 1))->id;
+      part.column_id = ColumnNamed(table, expr->name)->id;
     } else {
       part.expression_sql = DefinitionBinder::StoredSql(expr);
       part.type = type;

@@ -202,7 +202,7 @@ Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind
 // as in PostgreSQL. The outermost one is omitted, because assigning the value adds it again.
 std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
   const std::function<ExprPtr(const ExprPtr&)> bare = [&](const ExprPtr& e) -> ExprPtr {
-    if (e->kind == Expr::Kind::kColumn) return MakeColumn(e->column, e->type, e->name.substr(e->name.find('.') + 1));
+    if (e->kind == Expr::Kind::kColumn) return MakeColumn(e->column, e->type, e->name);
     if (const Expr& row = e->kind == Expr::Kind::kCast && e->cast->context != CastContext::kExplicit ? *e->args[0] : *e;
         IsWholeRow(row)) {
       const auto text = std::make_shared<Expr>(row);

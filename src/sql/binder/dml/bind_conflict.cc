@@ -76,7 +76,11 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
   scope.clause = "ON CONFLICT";
   for (const ParsedExprPtr& parsed : conflict.expressions) {
     ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*parsed, scope));
-    target.expressions.push_back(std::move(expr));
+    // As in an index, a column in parentheses is that column.
+    const auto column =
+        expr->kind == Expr::Kind::kColumn ? std::ranges::find(insert.new_row, expr->column) : insert.new_row.end();
+    if (column != insert.new_row.end()) target.columns.push_back(uint32_t(column - insert.new_row.begin()));
+    else target.expressions.push_back(std::move(expr));
   }
   if (conflict.target_where) {
     ASSIGN_OR_RETURN(const ExprPtr where, expressions_.Bind(*conflict.target_where, scope));

@@ -436,7 +436,7 @@ StatusOr<ExprPtr> ExpressionBinder::Between(const ParsedExpr& expr, const Scope&
     ASSIGN_OR_RETURN(args[i], Bind(*expr.args[i], scope));
   }
   // Tools divide a table by its number of pages in this way, and would miss rows.
-  if (!are_rows && args[0]->type.oid == oid::kTid && args[0]->name.ends_with(".ctid"))
+  if (!are_rows && args[0]->type.oid == oid::kTid && args[0]->name == "ctid")
     return context_.At(UnsupportedError("a range of ctid values"), expr.position);
   const auto compare = [&](std::string_view op, size_t bound) -> StatusOr<ExprPtr> {
     return are_rows ? CompareRows(op, *expr.args[0], *expr.args[bound], scope, expr.position)

@@ -39,15 +39,14 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
     if (columns.empty()) context_.required().Need(column.mention, privilege::kSelect, kNoColumn);
     columns.push_back(MakeColumn(column.id, column.type, column.name));
   }
-  const std::string full = of.alias + "." + name;
   ExprPtr value;
   if (name == "tableoid" && of.table->family) {
-    value = MakeColumn(of.present.id, of.present.type, full);
+    value = MakeColumn(of.present.id, of.present.type, name, of.alias);
   } else if (name == "tableoid") {
     value = MakeConstant({oid::kOid}, Datum::Int(int64_t(of.table->id().value())));
   } else if (name == "xmax" && of.writer != 0) {
     reads_writer_ = true;
-    value = MakeColumn(of.writer, {oid::kXid}, full);
+    value = MakeColumn(of.writer, {oid::kXid}, name, of.alias);
   } else if (name == "xmax" && !of.is_deleted) {
     value = MakeConstant({oid::kXid}, Datum::Int(0));
   } else if (name == "xmin" && of.table->virtual_table) {
@@ -59,7 +58,7 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
   } else if (name == "xmin" && !of.table->is_view()) {
     if (!context_.options().has_row_versions) return AwaitsUpgrade("the system column xmin");
     if (of.version != 0 || context_.mode().keeps)
-      value = MakeColumn(of.version != 0 ? of.version : context_.NewColumn(), {oid::kXid}, full);
+      value = MakeColumn(of.version != 0 ? of.version : context_.NewColumn(), {oid::kXid}, name, of.alias);
     else if (context_.row_versions() == RowVersions::kOmitted) context_.row_versions() = RowVersions::kWanted;
   } else if (name == "ctid" && !of.key.empty()) {
     value = AddressOfRow(of);

@@ -21,8 +21,7 @@ StatusOr<ExprPtr> ColumnResolver::Column(const ParsedExpr& expr, const Scope& sc
 
 ExprPtr ColumnResolver::ColumnExpr(const ScopeColumn& column, int position) {
   context_.required().Need(column.mention, privilege::kSelect, column.number);
-  const std::string full = column.table.empty() ? column.name : column.table + "." + column.name;
-  auto out = std::make_shared<Expr>(column.value ? *column.value : *MakeColumn(column.id, column.type, full));
+  auto out = std::make_shared<Expr>(*column.Reference());
   out->position = position;
   return out;
 }
@@ -109,9 +108,8 @@ ExprPtr ColumnResolver::RowOf(std::string_view table, const Scope& level, int po
   std::vector<std::string> names;
   for (const ScopeColumn& column : level.columns) {
     if (column.access != Reach::kOpen || (table.empty() ? column.merged : column.table != table)) continue;
-    const std::string name = column.table.empty() ? column.name : column.table + "." + column.name;
     context_.required().Need(column.mention, privilege::kSelect, column.number);
-    out->args.push_back(BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, name), position));
+    out->args.push_back(BeginningAt(column.Reference(), position));
     names.push_back(column.name);
   }
   out->value = PackFieldNames(names);
@@ -121,7 +119,7 @@ ExprPtr ColumnResolver::RowOf(std::string_view table, const Scope& level, int po
 // Returns an expression that is NULL where an outer join found no row of the table. `columns` are all its columns.
 ExprPtr ColumnResolver::PresenceOf(const ScopeTable& table, const std::vector<ExprPtr>& columns, int position) {
   if (table.present.id != 0) {
-    return MakeColumn(table.present.id, table.present.type, table.alias + "." + table.present.name);
+    return MakeColumn(table.present.id, table.present.type, table.present.name, table.alias);
   }
   std::vector<ExprPtr> nulls;  // any column that is not NULL will do
   for (const ExprPtr& column : columns) {

@@ -69,11 +69,12 @@ ExprPtr AddressOfRow(const ScopeTable& table) {
   std::vector<ExprPtr> key;
   key.reserve(table.key.size());
   for (const RelationColumn& column : table.key)
-    key.push_back(MakeColumn(column.id, column.type, table.alias + "." + column.name));
+    key.push_back(MakeColumn(column.id, column.type, column.name, table.alias));
   const Oid type = key[0]->type.oid;
   const bool is_number = key.size() == 1 && (type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8);
   const auto address = is_number ? std::make_shared<Expr>(*Represented(key[0], oid::kTid)) : HandleOf(key);
-  address->name = table.alias + ".ctid";
+  address->name = "ctid";
+  address->qualifier = table.alias;
   // Children may have other keys, whose columns are NULL in the rest of the family.
   if (!is_number && key.size() == table.table->key().size() && type != oid::kTid)
     address->function = &ReversibleHandleFunction();

@@ -320,8 +320,8 @@ StatusOr<RelationPtr> QueryBinder::JoinUsing(const ParsedFrom& item, RelationPtr
       context_.required().Need(side->mention, privilege::kSelect, side->number);
       if (context_.mode().notes) context_.mode().notes->Read(*side);
     }
-    const ExprPtr l = MakeColumn(a[0]->id, a[0]->type, a[0]->table + "." + name);
-    const ExprPtr r = MakeColumn(b[0]->id, b[0]->type, b[0]->table + "." + name);
+    const ExprPtr l = MakeColumn(a[0]->id, a[0]->type, name, a[0]->table);
+    const ExprPtr r = MakeColumn(b[0]->id, b[0]->type, name, b[0]->table);
     ASSIGN_OR_RETURN(const ExprPtr value, MergedColumn(item.join, l, r));
     ASSIGN_OR_RETURN(ExprPtr equal, functions_.ApplyOperator("=", l, r, item.position));
     conditions.push_back(std::move(equal));

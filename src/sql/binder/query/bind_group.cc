@@ -206,7 +206,7 @@ class UngroupedSearch {
   // A column may stand for a window function, which reads its arguments after the grouping.
   void Column(const Expr& expr, bool in_subquery) {
     if (!grouping_.Allows(expr.column))
-      found_ = {expr.column, IsSystemColumn(expr.name.substr(expr.name.rfind('.') + 1)) ? expr.name : "", expr.position,
+      found_ = {expr.column, IsSystemColumn(expr.name) ? expr.qualifier + "." + expr.name : "", expr.position,
                 in_subquery};
     for (const QueryState::Window& window : query_.windows)
       for (const WindowCall& call : window.calls) {

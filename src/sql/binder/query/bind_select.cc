@@ -158,8 +158,7 @@ Status QueryBinder::ExpandStar(Block& block, const ParsedExpr& star) {
     context_.required().Need(column.mention, privilege::kSelect, column.number);
     if (context_.mode().notes) context_.mode().notes->Star(star, column, block.scope);
     Target& target = block.targets.emplace_back();
-    const std::string full = column.table.empty() ? column.name : column.table + "." + column.name;
-    target.expr = BeginningAt(column.value ? column.value : MakeColumn(column.id, column.type, full), star.position);
+    target.expr = BeginningAt(column.Reference(), star.position);
     target.name = column.name;
     target.table_oid = column.table_oid;
     target.number = column.number;
@@ -174,12 +173,13 @@ Status QueryBinder::OuterStar(Block& block, const ParsedExpr& star) {
     for (const ScopeTable& candidate : level->tables) {
       if (candidate.alias != table || candidate.access == Reach::kHidden) continue;
       if (candidate.access == Reach::kBadLateral) return columns_.BadLateral(table, star.position);
-      for (const ScopeColumn& column : level->columns)
-        if (context_.mode().notes && column.access == Reach::kOpen && column.table == table)
-          context_.mode().notes->Star(star, column, *level);
       const ExprPtr row = columns_.RowOf(table, *level, star.position);
-      for (const ExprPtr& field : row->args)
-        block.targets.push_back({.expr = field, .name = field->name.substr(field->name.find('.') + 1)});
+      auto field = row->args.begin();
+      for (const ScopeColumn& column : level->columns) {
+        if (column.access != Reach::kOpen || column.table != table) continue;
+        if (context_.mode().notes) context_.mode().notes->Star(star, column, *level);
+        block.targets.push_back({.expr = *field++, .name = column.name});
+      }
       return OkStatus();
     }
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> fields, expressions_.FieldsOfVariable(star));

@@ -241,7 +241,7 @@ class ScalarJoins {
       const ExprPtr key = Plain(fixed);
       groups->exprs.insert(groups->exprs.begin(), key);
       groups->columns.insert(groups->columns.begin(), {normalizer_.NewColumn(), key->name, key->type});
-      e = Substitute(e, {{key->column, ColumnOf(groups->columns[0])}});
+      e = Substitute(e, {{key->column, MakeColumn(groups->columns[0].id, key->type, key->name, key->qualifier)}});
     }
     Substitution counts;
     for (const AggregateCall& call : groups->aggregates) {
