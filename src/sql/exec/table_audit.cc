@@ -18,12 +18,13 @@ constexpr uint64_t kAuditedPageBytes = uint64_t{1} << 20;
 // over in the other.
 class TableAudit {
  public:
-  TableAudit(const runtime::Context& context, kv::Txn& txn, const PhysicalInsert& plan, EvalContext& eval,
+  TableAudit(const runtime::Context& context, kv::Txn& txn, const PhysicalPlan& plan, EvalContext& eval,
              size_t faults_max)
       : context_(context),
         txn_(txn),
-        table_(*plan.table),
-        writer_(table_, plan.rules),
+        table_(*plan.root->As<PhysicalInsert>().table),
+        unread_columns_(plan.unread_columns),
+        writer_(table_, plan.root->As<PhysicalInsert>().rules),
         reader_(RowReader::Full(table_)),
         expr_{{.eval = eval}},
         faults_max_(faults_max) {}
@@ -50,9 +51,8 @@ class TableAudit {
   // Fetches the large values that index entries are made of.
   Status Read(kv::Batch& batch) {
     const auto run = [&](kv::Batch& read) { return txn_.Run(context_, read); };
-    const std::vector<RequiredPrivilege> as_deletion{{.object = table_.id(), .needed = privilege::kDelete}};
     RETURN_IF_ERROR(run(batch));
-    return FetchValuesApart(table_, {run, &as_deletion}, batch);
+    return FetchValuesApart(table_, {run, unread_columns_}, batch);
   }
 
   Status ReadPages(const std::string& prefix, const std::function<Status(const KvBlock&)>& use) {
@@ -138,6 +138,7 @@ class TableAudit {
   const runtime::Context& context_;
   kv::Txn& txn_;
   const Table& table_;
+  const std::span<const StoredColumn> unread_columns_;
   const TableWriter writer_;
   const RowReader reader_;
   ExprEnv expr_;
@@ -154,7 +155,7 @@ StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& contex
   const auto txn = database.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "audit"});
   constexpr int kAttemptsMax = 8;  // a clock's uncertainty asks for another snapshot
   for (int attempt = 0;; ++attempt) {
-    TableAudit audit(context, *txn, insert, eval, faults_max);
+    TableAudit audit(context, *txn, plan, eval, faults_max);
     const Status status = audit.Run();
     if (status.ok()) return audit.Take();
     if (!IsRetryable(status) || attempt == kAttemptsMax) return ToSqlError(status, insert.table.get());

@@ -1,6 +1,7 @@
 #include "orrery/sql/optimizer/optimizer.h"
 
 #include "sql/optimizer/changes.h"
+#include "sql/optimizer/column_reads.h"
 #include "sql/optimizer/direct.h"
 #include "sql/optimizer/rewrite/unread_columns.h"
 #include "sql/optimizer/verify.h"
@@ -106,6 +107,7 @@ StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const Optimi
   }
   for (const optimizer::Hint& hint : builder.planner().context().hints())
     if (!hint.is_used) plan->unused_hints.push_back(hint.text);
+  plan->unread_columns = optimizer::FindUnreadColumns(statement.node);
   if (!plan->direct) {
     optimizer::NoteWrittenLocks(*plan);
     if (builder.planner().context().Penalty(PlanMethod::kIndexOnlyScan) == 0) optimizer::DropUnreadColumns(*plan);

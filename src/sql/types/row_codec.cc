@@ -339,7 +339,8 @@ bool TakeWire(std::string_view& in, uint8_t wire, Oid type, Datum& out) {
     }
     case kWireBytes: {
       std::string_view bytes;
-      if (!TakeBytes(in, bytes) || !IsWellFormed(type, bytes)) return false;
+      if (!TakeBytes(in, bytes)) return false;
+      if (!IsWellFormed(type, bytes) && !bytes.starts_with(PlaceholderTag())) return false;
       out = Datum::Borrowed(bytes);
       return kind == Datum::Kind::kBytes;
     }

@@ -75,8 +75,8 @@ struct ExecEnv {
   const bool* keeps_open = nullptr;
   // A commit with the last write has to come before the holds on these end (T28). Null: none are held.
   const CatalogTxn* held_tables = nullptr;
-  // Names every column that the statement reads; large values of the others are not fetched. Null: all are fetched.
-  const std::vector<RequiredPrivilege>* columns_used = nullptr;
+  // PhysicalPlan::unread_columns, whose large values are not fetched. It must be empty if triggers can see the rows.
+  std::span<const StoredColumn> unread_columns = {};
   KeyMoves* key_moves = nullptr;  // null: the transaction has no cursor
   Traffic* traffic = nullptr;  // not null: all that is read and written is counted here
   RowHooks* hooks = nullptr;   // null: neither triggers nor routines are involved

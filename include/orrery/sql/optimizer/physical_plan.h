@@ -236,6 +236,12 @@ struct PhysicalSubplan {
   bool of_lock = false;     // of PhysicalLockRows::again: EXPLAIN leaves it out
 };
 
+struct StoredColumn {
+  DescriptorId table;
+  uint32_t column_id = 0;
+  friend auto operator<=>(const StoredColumn&, const StoredColumn&) = default;
+};
+
 struct PhysicalPlan {
   PhysicalNodePtr root;
   std::vector<PhysicalSubplan> subplans;
@@ -243,6 +249,8 @@ struct PhysicalPlan {
   std::vector<ResultColumn> result;
   std::vector<Type> parameter_types;
   std::vector<TableUse> uses;
+  // Sorted. No part of the plan uses the values of these columns, although a data change may store them again.
+  std::vector<StoredColumn> unread_columns;
   std::string_view command;              // command tag: "SELECT", "INSERT" …
   bool read_only = true;                 // changes and locks nothing
   // Parts of it read on while others write: plain reads see what was there before the statement.

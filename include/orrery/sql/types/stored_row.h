@@ -29,6 +29,10 @@ struct ValuePointer {
   }
 };
 
+// In memory, a value that was not fetched is this tag followed by its ValuePointer, whatever the column's type. The tag
+// is secret, so that no client can supply a value that passes for such a placeholder. It never leaves the process.
+const std::string& PlaceholderTag();
+
 struct MarkedRow {
   std::string tuple;  // with NULL for the values apart
   std::vector<ValuePointer> values;

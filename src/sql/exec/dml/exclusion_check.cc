@@ -125,7 +125,7 @@ class ExclusionCheck {
     constexpr int kAttemptsMax = 16;
     ExecEnv env = env_;
     env.own_writes_up_to = 0;
-    env.columns_used = nullptr;
+    env.unread_columns = {};
     for (int attempt = 1;; ++attempt) {
       auto view = env.txn->OpenLatestView(context_);
       if (!view.ok()) return ToSqlError(view.status());

@@ -1,13 +1,10 @@
 #include "sql/exec/dml/values_apart.h"
 
-#include <openssl/rand.h>
-
 #include <algorithm>
 #include <set>
 
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
-#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/exec/kv_errors.h"
 
@@ -16,22 +13,10 @@ namespace {
 
 constexpr size_t kInRowBytesMax = size_t{32} << 10;
 constexpr size_t kFetchedTogether = 4 * kValueChunkBytes;
-constexpr size_t kPlaceholderTagBytes = 16;
-
-// Secret, so that no client can supply a value that passes for a placeholder. It never leaves the process.
-const std::string& PlaceholderTag() {
-  static const auto* const kTag = [] {
-    auto* const tag = new std::string(kPlaceholderTagBytes, '\0');
-    const int result = RAND_bytes(reinterpret_cast<unsigned char*>(tag->data()), int(tag->size()));
-    ORRERY_ASSERT(result == 1, "the system provides random numbers");
-    return tag;
-  }();
-  return *kTag;
-}
 
 ValuePointer PointerIn(const Datum& placeholder) {
   ValuePointer pointer;
-  const Status decoded = wire::Decode(placeholder.as_bytes().substr(kPlaceholderTagBytes), pointer);
+  const Status decoded = wire::Decode(placeholder.as_bytes().substr(PlaceholderTag().size()), pointer);
   ORRERY_ASSERT(decoded.ok(), "a placeholder holds a pointer");
   return pointer;
 }
@@ -50,42 +35,6 @@ std::string ChunkKey(const Table& table, std::string_view row_key, uint32_t colu
   ordered::AppendUint(key, column_id);
   ordered::AppendUint(key, offset / kValueChunkBytes);
   return key;
-}
-
-// Whether writing a row evaluates the column.
-bool IsUsedByRules(const Table& table, const ColumnDescriptor& column) {
-  const auto names = [&](const std::string& sql) { return !sql.empty() && UsesColumn(sql, column.name); };
-  const auto has = [&](const std::vector<uint32_t>& ids) { return std::ranges::count(ids, column.id) > 0; };
-  const auto in_index = [&](const IndexDescriptor& index) {
-    return has(index.included) || names(index.predicate_sql) ||
-           std::ranges::any_of(index.parts, names, &IndexPart::expression_sql) ||
-           std::ranges::count(index.parts, column.id, &IndexPart::column_id) > 0;
-  };
-  const auto generates = [&](const ColumnDescriptor& other) {
-    const bool is_key = std::ranges::count(table.descriptor.primary_key, other.id, &KeyColumn::column_id) > 0;
-    return other.generated == Generated::kStored && (is_key || names(other.default_sql.value_or("")));
-  };
-  const TableDescriptor& d = table.descriptor;
-  return table.target || std::ranges::any_of(d.indexes, in_index) || std::ranges::any_of(d.columns, generates) ||
-         std::ranges::any_of(d.checks, names, &CheckDescriptor::sql) ||
-         std::ranges::any_of(d.foreign_keys, has, &ForeignKeyDescriptor::columns);
-}
-
-enum class ValueUse : uint8_t { kUnknown, kNone, kCarried, kRead };
-
-ValueUse UseOf(const Table& table, const ColumnDescriptor& column, const std::vector<RequiredPrivilege>* used) {
-  if (used == nullptr) return ValueUse::kRead;
-  const auto is_key = [&](uint32_t id) {
-    return std::ranges::count(table.descriptor.primary_key, id, &KeyColumn::column_id) > 0;
-  };
-  bool is_written = false;
-  for (const RequiredPrivilege& need : *used) {
-    if (need.object != table.id()) continue;
-    if (need.needed == privilege::kSelect && std::ranges::count(need.columns, column.id) > 0) return ValueUse::kRead;
-    if (need.needed == privilege::kUpdate && std::ranges::any_of(need.columns, is_key)) return ValueUse::kRead;
-    is_written = is_written || need.needed != privilege::kSelect;
-  }
-  return !is_written ? ValueUse::kNone : IsUsedByRules(table, column) ? ValueUse::kRead : ValueUse::kCarried;
 }
 
 bool IsMarked(const Table& table, std::string_view key, std::string_view value) {
@@ -109,12 +58,7 @@ bool HasMarkedRows(const Table& table, const kv::Batch& batch) {
 class ValueFetcher {
  public:
   ValueFetcher(const Table& table, const ValueSource& source, kv::Batch& batch)
-      : table_(table),
-        source_(source),
-        batch_(batch),
-        reader_(RowReader::Full(table)),
-        writer_(table),
-        uses_(table.columns().size()) {}
+      : table_(table), source_(source), batch_(batch), reader_(RowReader::Full(table)), writer_(table) {}
 
   Status Run() {
     for (size_t i = 0; i < batch_.responses.size(); ++i) {
@@ -161,11 +105,8 @@ class ValueFetcher {
     for (const ValuePointer& pointer : marked.values) {
       const int ordinal = table_.OrdinalOfId(pointer.column_id);
       if (ordinal < 0) continue;  // dropped
-      ValueUse& use = uses_[ordinal];
-      if (use == ValueUse::kUnknown) use = UseOf(table_, table_.columns()[ordinal], source_.columns_used);
-      if (use != ValueUse::kRead) {  // a reader that decodes the column after all fails on a Boolean
-        row[ordinal] =
-            use == ValueUse::kNone ? Datum::Bool(true) : Datum::Bytes(PlaceholderTag() + wire::Encode(pointer));
+      if (std::ranges::binary_search(source_.unread_columns, StoredColumn{table_.id(), pointer.column_id})) {
+        row[ordinal] = Datum::Bytes(PlaceholderTag() + wire::Encode(pointer));
         continue;
       }
       fetched_ += pointer.bytes;
@@ -205,7 +146,6 @@ class ValueFetcher {
   kv::Batch& batch_;
   const RowReader reader_;
   const RowWriter writer_;
-  std::vector<ValueUse> uses_;  // by ordinal
   uint64_t fetched_ = 0;
   bool is_cut_ = false;
 };
@@ -255,7 +195,12 @@ void ApartWriter::WriteChunks(std::string_view key, std::span<const Datum> befor
   for (const uint32_t ordinal : ordinals_) {
     const uint64_t old_bytes = BytesApart(before, ordinal);
     const uint64_t new_bytes = BytesApart(after, ordinal);
-    if (old_bytes + new_bytes == 0 || (new_bytes > 0 && IsPlaceholder(after[ordinal]))) continue;
+    if (old_bytes + new_bytes == 0) continue;
+    if (new_bytes > 0 && IsPlaceholder(after[ordinal])) {
+      ORRERY_ASSERT(old_bytes > 0 && before[ordinal].as_bytes() == after[ordinal].as_bytes(),
+                    "a value that was not fetched stays in its row and column");
+      continue;
+    }
     const ColumnDescriptor& column = table_.columns()[ordinal];
     // A row that predates its column has the default without any chunks.
     const bool is_stored = !column.missing || column.missing->size() < old_bytes;
@@ -290,7 +235,7 @@ Status FetchValuesApart(const runtime::Context& context, ExecEnv& env, const Tab
     const auto run = [&](kv::Batch& read) { return txn.Run(context, read); };
     // A scan that reads ahead must not touch the account, and has a limit.
     const uint64_t bytes_max = batch.max_bytes != 0 ? UINT64_MAX : env.memory.free_bytes();
-    return FetchValuesApart(table, {run, env.columns_used, bytes_max}, batch);
+    return FetchValuesApart(table, {run, env.unread_columns, bytes_max}, batch);
   };
   return ToSqlError(env.txn != nullptr ? fetch(*env.txn) : env.database.RunTxn(context, "large values", fetch), &table);
 }

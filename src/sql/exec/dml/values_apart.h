@@ -34,16 +34,16 @@ class ApartWriter {
   std::vector<uint32_t> ordinals_;  // of the columns that can be stored apart
 };
 
-// A placeholder stands for a value that a data change neither reads nor moves.
+// A placeholder stands for a value that a statement neither reads nor moves.
 bool IsPlaceholder(const Datum& value);
 
 // The tuple within a marked row. Unimplemented if one of these columns is stored apart.
 StatusOr<std::string> TupleOfMarkedRow(const Table& table, std::string_view stored, std::span<const uint32_t> ordinals);
 
 struct ValueSource {
-  absl::FunctionRef<Status(kv::Batch&)> run;                     // reads in the snapshot of the rows
-  const std::vector<RequiredPrivilege>* columns_used = nullptr;  // ExecEnv::columns_used
-  uint64_t bytes_max = UINT64_MAX;                               // more: 53200
+  absl::FunctionRef<Status(kv::Batch&)> run;          // reads in the snapshot of the rows
+  std::span<const StoredColumn> unread_columns = {};  // as in ExecEnv
+  uint64_t bytes_max = UINT64_MAX;                    // more: 53200
 };
 // Replaces the marked rows in the responses with ordinary ones. Scans that have a limit may end earlier, with a resume
 // span. DataLoss if a value does not match its row.

@@ -53,14 +53,6 @@ bool ReadsVirtualTables(const std::vector<TableUse>& uses) {
   return false;
 }
 
-// Views, policies and scans of descendants read columns for which the statement needs no privilege.
-bool NamesAllColumns(const std::vector<TableUse>& uses) {
-  return std::ranges::none_of(uses, [](const TableUse& use) {
-    return use.table &&
-           (use.table->is_view() || !use.table->descriptor.children.empty() || use.table->descriptor.row_security);
-  });
-}
-
 class DiscardedRows final : public RowSink {
  public:
   Status Row(std::span<const Datum> /*row*/) override { return OkStatus(); }
@@ -78,7 +70,7 @@ Status StatementRunner::RunPlanOnce(const CompiledStatement& compiled, std::span
   env.own_writes_up_to = limits.own_writes_up_to;
   const bool is_plain = !compiled.routines.runs_routines() && state_.routine_depth == 0;
   if (std::exchange(transaction_.is_first_run, false) && is_plain) env.leaves_locks = &transaction_.leaves_locks;
-  if (is_plain && NamesAllColumns(compiled.uses)) env.columns_used = &compiled.privileges;
+  if (is_plain) env.unread_columns = PlanOf(*compiled.plan).unread_columns;
   result = RunResult();
   Status outcome = RunWithTriggers(compiled, env, [&] {
     if (PlanOf(*compiled.plan).direct) {
