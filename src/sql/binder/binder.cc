@@ -79,10 +79,8 @@ StatusOr<Output> StatementBinder::Select(const ParsedSelect& select, const Scope
   return queries_.Select(select, parent, unknowns);
 }
 
-StatusOr<BoundNode> StatementBinder::Change(const ParsedNode& node, RuleRewriter::Place place) {
-  const bool fires_rules = ClausesOfChange(node).returning != nullptr;  // not so COPY and MERGE
-  StatusOr<BoundNode> change =
-      fires_rules ? RuleRewriter(context_, expressions_, queries_, dml_).Bind(node, place) : dml_.Node(node);
+StatusOr<BoundNode> StatementBinder::Change(const ParsedNode& node, ChangePlace place) {
+  StatusOr<BoundNode> change = dml_.Node(node, place);
   if (change.ok()) NoteTriggers(context_, *change);
   return change;
 }
@@ -126,7 +124,7 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
     return BoundNode(BoundUtility{});
   }
   if (IsUtility(node)) return BoundNode(BoundUtility{});
-  return Change(node, RuleRewriter::Place::kTop);
+  return Change(node, ChangePlace::kTop);
 }
 
 StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& statement) {

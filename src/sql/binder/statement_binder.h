@@ -17,7 +17,6 @@
 #include "sql/binder/expr/subquery_binder.h"
 #include "sql/binder/query/data_change_binder.h"
 #include "sql/binder/query/query_binder.h"
-#include "sql/binder/rules/rule_rewriter.h"
 #include "sql/binder/scopes.h"
 
 namespace orrery::sql {
@@ -41,8 +40,8 @@ class StatementBinder final : private SubqueryBinder, private DataChangeBinder {
 
  private:
   StatusOr<Output> Select(const ParsedSelect& select, const Scope* parent, Unknowns unknowns) override;
-  StatusOr<BoundNode> BindChange(const ParsedNode& node) override { return Change(node, RuleRewriter::Place::kInWith); }
-  StatusOr<BoundNode> Change(const ParsedNode& node, RuleRewriter::Place place);
+  StatusOr<BoundNode> BindChange(const ParsedNode& node) override { return Change(node, ChangePlace::kInWith); }
+  StatusOr<BoundNode> Change(const ParsedNode& node, ChangePlace place);
 
   StatusOr<BoundNode> Node(const ParsedStatement& statement);
   StatusOr<BoundNode> Explain(const ParsedExplain& explain);

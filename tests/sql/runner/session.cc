@@ -117,8 +117,10 @@ Answer Sessions::Await(const std::string& name) {
   Answer answer;
   while (Result result{PQgetResult(connection)}) {
     const auto status = PQresultStatus(result.get());
-    if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT) {
-      throw std::runtime_error("COPY is not for SQL logic files");
+    if (status == PGRES_COPY_IN) throw std::runtime_error("COPY FROM is not for SQL logic files");
+    if (status == PGRES_COPY_OUT) {  // only its effects and its command tag are compared
+      for (char* line = nullptr; PQgetCopyData(connection, &line, /*async=*/0) > 0;) PQfreemem(line);
+      continue;
     }
     if (!answer.error) AddResult(result.get(), answer);
   }

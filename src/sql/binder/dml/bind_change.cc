@@ -14,6 +14,7 @@
 #include "sql/binder/query/policy_binder.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/table_binder.h"
+#include "sql/binder/rules/rule_rewriter.h"
 #include "sql/binder/rules/rule_rows.h"
 
 namespace orrery::sql {
@@ -156,14 +157,18 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
   return rows_.FullRow(table, std::move(output.root), std::move(exprs));
 }
 
-StatusOr<BoundNode> DmlBinder::Node(const ParsedNode& node) {
+StatusOr<BoundNode> DmlBinder::WithoutRules(const ParsedNode& node) {
+  ORRERY_ASSERT(context_.nesting().rule.applied != nullptr, "every data change passes the rewriter");
   if (const auto* insert = std::get_if<ParsedInsert>(&node)) return Insert(*insert);
   if (const auto* update = std::get_if<ParsedUpdate>(&node)) return Update(*update);
-  if (const auto* deletion = std::get_if<ParsedDelete>(&node)) return Delete(*deletion);
+  return Delete(std::get<ParsedDelete>(node));
+}
+
+StatusOr<BoundNode> DmlBinder::Node(const ParsedNode& node, ChangePlace place) {
   if (const auto* merge = std::get_if<MergeStatementPtr>(&node)) return Merge(**merge);
   if (const auto* copy = std::get_if<ParsedCopy>(&node)) return Copy(*copy);
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&node)) return unsupported->status;
-  return InternalError("not a data-modifying statement");
+  return RuleRewriter(context_, expressions_, queries_, *this).Bind(node, place);
 }
 
 StatusOr<BoundNode> DmlBinder::Insert(const ParsedInsert& insert) {

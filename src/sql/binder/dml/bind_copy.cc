@@ -298,7 +298,7 @@ StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
   } else if (copy.change) {
     inner->command = CommandName(copy.change->node);
     queries_.set_top_ctes(TopCtes(copy.change->node));
-    ASSIGN_OR_RETURN(inner->node, Node(copy.change->node));
+    ASSIGN_OR_RETURN(inner->node, Node(copy.change->node, ChangePlace::kInCopy));
     if (inner->result().empty()) return context_.Error("0A000", "COPY query must have a RETURNING clause");
     for (const ResultColumn& column : inner->result()) {
       out.column_names.push_back(column.name);

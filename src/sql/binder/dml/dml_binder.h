@@ -46,7 +46,9 @@ class DmlBinder {
   DmlBinder& operator=(const DmlBinder&) = delete;
 
   // `node` is one of these statements, or ParsedUnsupported, whose error is returned.
-  StatusOr<BoundNode> Node(const ParsedNode& node);
+  StatusOr<BoundNode> Node(const ParsedNode& node, ChangePlace place);
+  // Binds an INSERT, UPDATE or DELETE as written. Precondition: the caller applies the rules (RuleState::applied).
+  StatusOr<BoundNode> WithoutRules(const ParsedNode& node);
 
   const TargetResolver& target() const { return target_; }
   RowBinder& rows() { return rows_; }

@@ -73,7 +73,7 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
     query = select->get();
     RETURN_IF_ERROR(binder.queries().Select(*query, nullptr, Unknowns::kToText).status());
   } else {
-    ASSIGN_OR_RETURN(BoundNode bound, binder.dml().Node(node));
+    ASSIGN_OR_RETURN(BoundNode bound, binder.dml().WithoutRules(node));
     out.has_returning = !ResultOfChange(bound).empty();
     if (out.has_returning) RETURN_IF_ERROR(CheckReturnedRow(ResultOfChange(bound), create, relation));
   }

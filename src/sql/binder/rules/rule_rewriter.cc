@@ -119,7 +119,7 @@ StatusOr<BoundNode> RuleRewriter::BindOne(const Change& change, bool only_reads)
     };
     nesting.rule = {&change.applied, only_reads, rows, rows != nullptr ? FromOfCommand(change.node) : nullptr};
     const auto* const query = std::get_if<ParsedSelectPtr>(&change.node);
-    if (query == nullptr) return dml_.Node(change.node);
+    if (query == nullptr) return dml_.WithoutRules(change.node);
     ASSIGN_OR_RETURN(Output output, queries_.Select(**query, nullptr, Unknowns::kToText));
     return BoundNode(BoundQuery{std::move(output.root), std::move(output.result)});
   };
@@ -249,7 +249,7 @@ StatusOr<BoundNode> RuleRewriter::Finish(const ParsedNode& statement, Products p
   return BoundNode(BoundQuery{RuleFilter(OneEmptyRow(), MakeConstant({oid::kBool}, Datum::Bool(false))), {}});
 }
 
-StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, Place place) {
+StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, ChangePlace place) {
   Change change{statement};
   ASSIGN_OR_RETURN(BoundNode bound, BindOne(change, false));
   if (context_.mode().keeps || RulesFor(change, bound).empty()) return bound;
@@ -259,9 +259,11 @@ StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, Place place)
   Products products;
   RETURN_IF_ERROR(Rewrite(change, std::move(bound), products));
   const bool is_one_change = products.size() == 1 && products[0].command != "SELECT";
-  if (place == Place::kInWith) {
+  if (place != ChangePlace::kTop) {
     if (is_one_change) return std::move(products[0].node);
-    return UnsupportedError("a data-modifying statement in WITH that rules do not rewrite into one statement");
+    return UnsupportedError(std::string("a data-modifying statement in ") +
+                            (place == ChangePlace::kInWith ? "WITH" : "COPY") +
+                            " that rules do not rewrite into one statement");
   }
   const auto changes_data = [](const ParsedCte& cte) { return cte.change != nullptr; };
   if ((products.size() > 1 && !clauses.ctes->empty()) ||

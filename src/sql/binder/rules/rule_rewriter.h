@@ -17,9 +17,8 @@ class RuleRewriter {
   RuleRewriter(BindContext& context, ExpressionBinder& expressions, QueryBinder& queries, DmlBinder& dml)
       : context_(context), expressions_(expressions), queries_(queries), dml_(dml) {}
 
-  enum class Place : uint8_t { kTop, kInWith };
   // Returns the statement whose result the client gets. The others go to RoutineUses::rules.
-  StatusOr<BoundNode> Bind(const ParsedNode& statement, Place place);
+  StatusOr<BoundNode> Bind(const ParsedNode& statement, ChangePlace place);
 
  private:
   // The client's statement, or a command of a rule that `cause` fires.

@@ -13,6 +13,9 @@ struct RuleRows {
   Scope scope;  // OLD and NEW
 };
 
+// Where a data change stands. Only at the top level may rules turn it into several statements.
+enum class ChangePlace : uint8_t { kTop, kInWith, kInCopy };
+
 struct RuleState {
   // Set for a statement that rules apply to. Its target is then the first relation, on the way through views, that has
   // rules for the event and is not listed here.
