@@ -1,6 +1,7 @@
 #include "sql/binder/rules/rule_rows.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/routine_binding.h"
+#include "sql/binder/expr/expr_nodes.h"
 
 namespace orrery::sql {
 namespace {
@@ -19,6 +21,19 @@ std::vector<ExprPtr> ColumnsAsValues(const Relation& relation) {
   for (const RelationColumn& column : relation.columns)
     values.push_back(MakeColumn(column.id, column.type, column.name));
   return values;
+}
+
+// Adds NEW, in which generated columns are computed from the other values. `ids` are those that `rules` refer to.
+void AddNewRow(const Table& table, const BoundRowRules& rules, const std::vector<ColumnId>& ids,
+               std::vector<ExprPtr> values, Scope& scope) {
+  const std::function<ExprPtr(const ExprPtr&)> over_values = [&](const ExprPtr& expr) {
+    if (expr->kind != Expr::Kind::kColumn) return MapChildren(expr, over_values);
+    const ExprPtr& value = values[size_t(std::ranges::find(ids, expr->column) - ids.begin())];
+    return value->type.oid == expr->type.oid ? value : Represented(value, expr->type.oid);
+  };
+  for (const BoundAssignment& generated : (rules.family ? rules.members[0] : rules).generated)
+    values[generated.ordinal] = over_values(generated.expr);
+  AddRuleRow(table, "new", values, scope);
 }
 
 }  // namespace
@@ -83,8 +98,8 @@ void AddRuleRow(const Table& relation, const std::string& alias, const std::vect
 RuleRows RowsOfChange(BoundNode& change) {
   const Table& table = *TargetOfChange(change);
   RuleRows rows{InputOfChange(change), {}};
-  if (std::holds_alternative<BoundInsert>(change)) {
-    AddRuleRow(table, "new", ColumnsAsValues(*rows.relation), rows.scope);
+  if (const auto* const insert = std::get_if<BoundInsert>(&change)) {
+    AddNewRow(table, insert->rules, insert->new_row, ColumnsAsValues(*rows.relation), rows.scope);
     return rows;
   }
   const auto* const update = std::get_if<BoundUpdate>(&change);
@@ -96,12 +111,13 @@ RuleRows RowsOfChange(BoundNode& change) {
   AddRuleRow(table, "old", values, rows.scope);
   if (update == nullptr) return rows;
   for (const BoundAssignment& assignment : update->set) values[assignment.ordinal] = assignment.expr;
-  AddRuleRow(table, "new", values, rows.scope);
+  AddNewRow(table, update->rules, update->new_row, std::move(values), rows.scope);
   return rows;
 }
 
 RuleRows TakeRowsOfChange(BoundNode& change) {
-  if (!std::holds_alternative<BoundInsert>(change)) return RowsOfChange(change);
+  const auto* const insert = std::get_if<BoundInsert>(&change);
+  if (insert == nullptr) return RowsOfChange(change);
   RuleRows rows{InputOfChange(change), {}};
   std::vector<ExprPtr> values = ColumnsAsValues(*rows.relation);
   Relation& source = rows.relation->kind == Relation::Kind::kWith ? *rows.relation->inputs[0] : *rows.relation;
@@ -115,7 +131,7 @@ RuleRows TakeRowsOfChange(BoundNode& change) {
     values[i] = first;
     for (std::vector<ExprPtr>& list : lists) list[i] = MakeConstant(first->type, Datum());
   }
-  AddRuleRow(*TargetOfChange(change), "new", values, rows.scope);
+  AddNewRow(*insert->table, insert->rules, insert->new_row, std::move(values), rows.scope);
   return rows;
 }
 
