@@ -17,6 +17,7 @@ struct RuleCommand {
   std::string payload;
   bool reads_rows = false;  // it refers to OLD or NEW
   bool has_returning = false;
+  std::vector<uint32_t> returned_columns = {};  // the IDs of the columns that RETURNING computes; may be unknown
   template <class V>
   void Visit(V& v) {
     v(1, sql);
@@ -24,6 +25,7 @@ struct RuleCommand {
     v(3, payload);
     v(4, reads_rows);
     v(5, has_returning);
+    v(6, returned_columns);
   }
 };
 

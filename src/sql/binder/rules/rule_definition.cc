@@ -76,6 +76,7 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
     ASSIGN_OR_RETURN(BoundNode bound, binder.dml().WithoutRules(node));
     out.has_returning = !ResultOfChange(bound).empty();
     if (out.has_returning) RETURN_IF_ERROR(CheckReturnedRow(ResultOfChange(bound), create, relation));
+    if (out.has_returning) out.returned_columns = VisibleColumnIds(relation);
   }
   if (query != nullptr && query->left)
     return UnsupportedError("UNION, INTERSECT or EXCEPT as the command of a rule").WithHint("Put it in a subquery.");

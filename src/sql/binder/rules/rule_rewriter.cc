@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <variant>
@@ -60,11 +61,30 @@ RelationPtr OneEmptyRow() {
   return values;
 }
 
+// Arranges the values of a command's RETURNING by the relation's present ordinals. A column that has since been added
+// or changed its type gets none.
+std::vector<ExprPtr> ReturnedByOrdinal(const Table& relation, const RuleCommand& command,
+                                       const std::vector<ExprPtr>& values) {
+  // Older releases did not store the IDs. If a column was dropped, the list is taken to be of the original columns.
+  std::vector<uint32_t> ids = command.returned_columns.empty() ? VisibleColumnIds(relation) : command.returned_columns;
+  if (ids.size() < values.size()) {
+    ids.resize(values.size());
+    std::iota(ids.begin(), ids.end(), 1);
+  }
+  std::vector<ExprPtr> row(relation.columns().size());
+  for (size_t i = 0; i < values.size(); ++i) {
+    const int ordinal = relation.OrdinalOfId(ids[i]);
+    if (ordinal >= 0 && relation.columns()[ordinal].type == values[i]->type.oid) row[ordinal] = values[i];
+  }
+  return row;
+}
+
 // A command's RETURNING computes a row of the rule's relation, over which that of its cause is evaluated.
-Status PassReturning(BoundNode& cause, BoundNode& command) {
-  const std::vector<ExprPtr> row = std::exchange(ReturningOfChange(command), {});
+Status PassReturning(BoundNode& cause, const RuleCommand& stored, BoundNode& command) {
+  const std::vector<ExprPtr> values = std::exchange(ReturningOfChange(command), {});
   ResultOfChange(command).clear();
-  if (row.empty()) return OkStatus();
+  if (values.empty()) return OkStatus();
+  const std::vector<ExprPtr> row = ReturnedByOrdinal(*TargetOfChange(cause), stored, values);
   const auto* const insert = std::get_if<BoundInsert>(&cause);
   const auto* const update = std::get_if<BoundUpdate>(&cause);
   const std::vector<ColumnId>& ids = insert   ? insert->new_row
@@ -76,7 +96,7 @@ Status PassReturning(BoundNode& cause, BoundNode& command) {
       status = UnsupportedError("a correlated subquery in RETURNING with an INSTEAD rule");
     if (expr->kind != Expr::Kind::kColumn) return MapChildren(expr, replace);
     const auto ordinal = size_t(std::ranges::find(ids, expr->column) - ids.begin());
-    if (ordinal < row.size()) return row[ordinal];
+    if (ordinal < row.size() && row[ordinal]) return row[ordinal];
     if (ordinal < ids.size() || std::holds_alternative<BoundInsert>(command))
       status = UnsupportedError("RETURNING a column that the rule does not return");
     return expr;
@@ -136,7 +156,7 @@ StatusOr<BoundNode> RuleRewriter::BindOne(const Change& change, bool only_reads)
   }
   const InRule in_rule(context_, *change.relation);
   ASSIGN_OR_RETURN(BoundNode bound, bind(&rows));
-  if (!std::holds_alternative<BoundQuery>(bound)) RETURN_IF_ERROR(PassReturning(cause, bound));
+  if (!std::holds_alternative<BoundQuery>(bound)) RETURN_IF_ERROR(PassReturning(cause, *change.command, bound));
   return bound;
 }
 

@@ -78,6 +78,13 @@ std::vector<ResultColumn>& ResultOfChange(BoundNode& change) {
   return std::get<BoundDelete>(change).result;
 }
 
+std::vector<uint32_t> VisibleColumnIds(const Table& relation) {
+  std::vector<uint32_t> ids;
+  for (const ColumnDescriptor& column : relation.columns())
+    if (!column.hidden) ids.push_back(column.id);
+  return ids;
+}
+
 void AddRuleRow(const Table& relation, const std::string& alias, const std::vector<ExprPtr>& values, Scope& scope) {
   scope.tables.push_back({.alias = alias, .schema = relation.schema_name, .table_name = relation.name()});
   for (size_t i = 0; i < relation.columns().size(); ++i) {

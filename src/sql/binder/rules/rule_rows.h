@@ -17,6 +17,7 @@ RelationPtr& InputOfChange(BoundNode& change);
 std::vector<ExprPtr>& ReturningOfChange(BoundNode& change);
 std::vector<ResultColumn>& ResultOfChange(BoundNode& change);
 
+std::vector<uint32_t> VisibleColumnIds(const Table& relation);
 // Adds OLD or NEW with a value for each ordinal. Only qualified names find its columns.
 void AddRuleRow(const Table& relation, const std::string& alias, const std::vector<ExprPtr>& values, Scope& scope);
 // Over the input of the change.
