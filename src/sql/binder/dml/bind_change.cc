@@ -296,6 +296,29 @@ std::vector<ColumnId> IdsOf(const Relation& relation) {
 }
 }  // namespace
 
+StatusOr<RelationPtr> DmlBinder::RowsToChange(const ChangedTarget& target, const std::vector<ParsedFromPtr>& from,
+                                              const ParsedExprPtr& where, Scope& scope) {
+  RelationPtr joined;
+  if (!from.empty() || context_.nesting().rule.rows != nullptr) {
+    Scope others;  // FROM items do not see the target
+    others.tables = scope.tables;
+    ASSIGN_OR_RETURN(joined, queries_.From(from, others));
+    scope.tables = others.tables;
+    scope.columns.insert(scope.columns.end(), others.columns.begin(), others.columns.end());
+  }
+  ExprPtr condition;
+  if (where) {
+    scope.clause = "WHERE";
+    ASSIGN_OR_RETURN(condition, ConditionOfChange(*where, scope, target.table, target.old_row));
+  }
+  const auto filtered = [&](const RelationPtr& rows) { return condition ? Filtered(rows, condition) : rows; };
+  if (context_.nesting().rule.use == ChangeUse::kCountsRows) {  // PostgreSQL omits a target that nothing refers to
+    RelationPtr without_target = filtered(joined ? joined : OneEmptyRow());
+    if (OuterColumns(*without_target).empty()) return without_target;
+  }
+  return filtered(joined ? Joined(target.rows, joined) : target.rows);
+}
+
 StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
   CteFrames frames;
   RETURN_IF_ERROR(queries_.EnterWith(update.ctes, nullptr, frames));
@@ -315,23 +338,11 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
   const size_t own_columns = scope.columns.size();
-  if (!update.from.empty() || context_.nesting().rule.rows != nullptr) {
-    // FROM items do not see the target.
-    Scope others;
-    others.tables = scope.tables;
-    ASSIGN_OR_RETURN(RelationPtr relation, queries_.From(update.from, others));
-    scope.tables = others.tables;
-    scope.columns.insert(scope.columns.end(), others.columns.begin(), others.columns.end());
-    input = Joined(std::move(input), std::move(relation));
-  }
-  if (update.where) {
-    scope.clause = "WHERE";
-    ASSIGN_OR_RETURN(ExprPtr condition, ConditionOfChange(*update.where, scope, *table, out.old_row));
-    input = Filtered(std::move(input), std::move(condition));
-  }
+  ASSIGN_OR_RETURN(input, RowsToChange({*table, input, out.old_row}, update.from, update.where, scope));
   AssignmentBinder::AssignedRows rows;
   ASSIGN_OR_RETURN(out.set, assignments_.Assignments(update.set, *table, scope, rows));
-  if (!rows.exprs.empty()) input = WithColumns(std::move(input), std::move(rows.columns), std::move(rows.exprs));
+  if (!rows.exprs.empty() && context_.nesting().rule.use != ChangeUse::kCountsRows)
+    input = WithColumns(std::move(input), std::move(rows.columns), std::move(rows.exprs));
   out.input = std::move(input);
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
@@ -370,20 +381,7 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
   if (target_.through()) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
-  if (!statement.from.empty() || context_.nesting().rule.rows != nullptr) {
-    Scope others;
-    others.tables = scope.tables;
-    ASSIGN_OR_RETURN(RelationPtr relation, queries_.From(statement.from, others));
-    scope.tables = others.tables;
-    scope.columns.insert(scope.columns.end(), others.columns.begin(), others.columns.end());
-    input = Joined(std::move(input), std::move(relation));
-  }
-  if (statement.where) {
-    scope.clause = "WHERE";
-    ASSIGN_OR_RETURN(ExprPtr condition, ConditionOfChange(*statement.where, scope, *table, out.old_row));
-    input = Filtered(std::move(input), std::move(condition));
-  }
-  out.input = std::move(input);
+  ASSIGN_OR_RETURN(out.input, RowsToChange({*table, input, out.old_row}, statement.from, statement.where, scope));
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.old_row, RowBinder::RowChange::kDelete));
   scope.tables.front().is_deleted = true;
   RETURN_IF_ERROR(queries_.Returning(statement.returning, scope, out.returning, out.result));
@@ -397,7 +395,7 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
 StatusOr<RelationPtr> DmlBinder::TargetRows(const TablePtr& table, const std::string& alias, RowLock lock,
                                             Scope& scope) {
   ASSIGN_OR_RETURN(const RelationPtr scan, tables_.ScanOf(table, alias, context_.required().target(), scope));
-  if (!context_.nesting().rule.only_reads) scan->lock = {lock, RowWait::kBlock};
+  if (context_.nesting().rule.use == ChangeUse::kRuns) scan->lock = {lock, RowWait::kBlock};
   if (!table->is_view()) return scan;
   ASSIGN_OR_RETURN(const Output rows, queries_.ViewOutput(*table, {}));
   const auto barrier = std::make_shared<Relation>();

@@ -57,6 +57,14 @@ class DmlBinder {
   // The rows of the table that UPDATE or DELETE changes, or of a view with an INSTEAD OF trigger.
   StatusOr<RelationPtr> TargetRows(const TablePtr& table, const std::string& alias, RowLock lock, Scope& scope);
   // bind_change.cc
+  struct ChangedTarget {
+    const Table& table;
+    RelationPtr rows;
+    std::span<const ColumnId> old_row;
+  };
+  // Joins the target of an UPDATE or DELETE with FROM, whose names are added to `scope`, and applies WHERE.
+  StatusOr<RelationPtr> RowsToChange(const ChangedTarget& target, const std::vector<ParsedFromPtr>& from,
+                                     const ParsedExprPtr& where, Scope& scope);
   StatusOr<BoundNode> Insert(const ParsedInsert& insert);
   StatusOr<BoundNode> Update(const ParsedUpdate& update);
   StatusOr<BoundNode> Delete(const ParsedDelete& statement);

@@ -65,7 +65,7 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
   const uint32_t new_row = has_new || !is_condition ? AddDeclaredRow(context, relation, "new", rows) : 0;
   for (ScopeColumn& column : rows.scope.columns) column.merged = !is_condition;
   const std::vector<DescriptorId> none;
-  context.nesting().rule = {&none, false, &rows, FromOfCommand(node)};
+  context.nesting().rule = {&none, ChangeUse::kRuns, &rows, FromOfCommand(node)};
   RuleCommand out;
   const auto* const insert = std::get_if<ParsedInsert>(&node);
   const ParsedSelect* query = insert != nullptr ? insert->source.get() : nullptr;

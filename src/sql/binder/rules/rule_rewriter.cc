@@ -55,12 +55,6 @@ Privileges PrivilegeOfChange(const ParsedNode& change) {
   return std::holds_alternative<ParsedUpdate>(change) ? privilege::kUpdate : privilege::kDelete;
 }
 
-RelationPtr OneEmptyRow() {
-  auto values = std::make_shared<Relation>();
-  values->rows.emplace_back();
-  return values;
-}
-
 // Arranges the values of a command's RETURNING by the relation's present ordinals. A column that has since been added
 // or changed its type gets none.
 std::vector<ExprPtr> ReturnedByOrdinal(const Table& relation, const RuleCommand& command,
@@ -130,29 +124,38 @@ StatusOr<ExprPtr> RuleRewriter::Condition(const RuleDescriptor& rule, const Tabl
   return expressions_.coercer().CoerceBool(condition, "WHERE");
 }
 
-StatusOr<BoundNode> RuleRewriter::BindOne(const Change& change, bool only_reads) {
+StatusOr<bool> RuleRewriter::UsesRows(const Change& command) {
+  if (command.command->reads_rows || command.rule->condition_sql.empty()) return command.command->reads_rows;
+  std::vector<ExprPtr> values;
+  for (const ColumnDescriptor& column : command.relation->columns())
+    values.push_back(MakeColumn(context_.NewColumn(), column.full_type(), column.name));
+  Scope rows;
+  for (const char* const alias : {"old", "new"}) AddRuleRow(*command.relation, alias, values, rows);
+  ASSIGN_OR_RETURN(const ExprPtr condition, Condition(*command.rule, *command.relation, rows));
+  return !OuterColumns(*RuleFilter(OneEmptyRow(), condition)).empty();
+}
+
+StatusOr<BoundNode> RuleRewriter::BindOne(const Change& change, ChangeUse use) {
   const auto bind = [&](const RuleRows* rows) -> StatusOr<BoundNode> {
     BindNesting& nesting = context_.nesting();
     const absl::Cleanup restore = [&, rule = nesting.rule, ctes = nesting.ctes] {
       nesting.rule = rule;
       nesting.ctes = ctes;
     };
-    nesting.rule = {&change.applied, only_reads, rows, rows != nullptr ? FromOfCommand(change.node) : nullptr};
+    nesting.rule = {&change.applied, use, rows, rows != nullptr ? FromOfCommand(change.node) : nullptr};
     const auto* const query = std::get_if<ParsedSelectPtr>(&change.node);
     if (query == nullptr) return dml_.WithoutRules(change.node);
     ASSIGN_OR_RETURN(Output output, queries_.Select(**query, nullptr, Unknowns::kToText));
     return BoundNode(BoundQuery{std::move(output.root), std::move(output.result)});
   };
   if (change.cause == nullptr) return bind(nullptr);
-  ASSIGN_OR_RETURN(BoundNode cause, BindOne(*change.cause, true));
+  ASSIGN_OR_RETURN(const bool uses_rows, UsesRows(change));
+  ASSIGN_OR_RETURN(BoundNode cause,
+                   BindOne(*change.cause, uses_rows ? ChangeUse::kProvidesRows : ChangeUse::kCountsRows));
   RuleRows rows = TakeRowsOfChange(cause);
-  const ChangeClauses clauses = ClausesOfChange(change.cause->node);
   if (!change.rule->condition_sql.empty()) {
     ASSIGN_OR_RETURN(const ExprPtr condition, Condition(*change.rule, *change.relation, rows.scope));
     rows.relation = RuleFilter(rows.relation, condition);
-  } else if (!change.command->reads_rows && !clauses.insert && !*clauses.condition && clauses.from.empty() &&
-             clauses.ctes->empty()) {
-    rows = {OneEmptyRow(), {}};  // nothing refers to the target, so PostgreSQL does not read it
   }
   const InRule in_rule(context_, *change.relation);
   ASSIGN_OR_RETURN(BoundNode bound, bind(&rows));
@@ -192,7 +195,7 @@ Status RuleRewriter::AddCommands(const Change& change, const TablePtr& relation,
     }
     ASSIGN_OR_RETURN(const ParsedStatement stored, ReadStoredStatement(command.sql, lookup, relation->id()));
     Change next{stored.node, &change, relation, &rule, &command};
-    ASSIGN_OR_RETURN(BoundNode bound, BindOne(next, false));
+    ASSIGN_OR_RETURN(BoundNode bound, BindOne(next, ChangeUse::kRuns));
     RETURN_IF_ERROR(Rewrite(next, std::move(bound), out));
   }
   return OkStatus();
@@ -208,7 +211,7 @@ Status RuleRewriter::AddRemainder(Change& change, BoundNode bound, const Rules& 
     if (std::ranges::any_of(rules, &RuleDescriptor::is_instead))
       return dml_.target().NotChangeable(*relation, needed,
                                          "Views with conditional DO INSTEAD rules are not automatically updatable.");
-    ASSIGN_OR_RETURN(bound, BindOne(change, false));
+    ASSIGN_OR_RETURN(bound, BindOne(change, ChangeUse::kRuns));
   }
   std::vector<ExprPtr> tests;
   for (const RuleDescriptor* const rule : rules) {
@@ -271,7 +274,7 @@ StatusOr<BoundNode> RuleRewriter::Finish(const ParsedNode& statement, Products p
 
 StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, ChangePlace place) {
   Change change{statement};
-  ASSIGN_OR_RETURN(BoundNode bound, BindOne(change, false));
+  ASSIGN_OR_RETURN(BoundNode bound, BindOne(change, ChangeUse::kRuns));
   if (context_.mode().keeps || RulesFor(change, bound).empty()) return bound;
   const ChangeClauses clauses = ClausesOfChange(statement);
   if (clauses.condition != nullptr && *clauses.condition && IsWord(**clauses.condition, kCurrentOf))

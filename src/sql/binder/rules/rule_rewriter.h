@@ -39,7 +39,9 @@ class RuleRewriter {
   using Products = std::vector<Product>;
   using Rules = std::vector<const RuleDescriptor*>;
 
-  StatusOr<BoundNode> BindOne(const Change& change, bool only_reads);
+  StatusOr<BoundNode> BindOne(const Change& change, ChangeUse use);
+  // Whether the command of a rule, or the rule's condition, refers to OLD or NEW.
+  StatusOr<bool> UsesRows(const Change& command);
   StatusOr<ExprPtr> Condition(const RuleDescriptor& rule, const Table& relation, Scope rows);
   Rules RulesFor(const Change& change, const BoundNode& bound);
   Status Rewrite(Change& change, BoundNode bound, Products& out);

@@ -142,6 +142,12 @@ RuleRows TakeRowsOfChange(BoundNode& change) {
   return rows;
 }
 
+RelationPtr OneEmptyRow() {
+  auto values = std::make_shared<Relation>();
+  values->rows.emplace_back();
+  return values;
+}
+
 RelationPtr RuleFilter(RelationPtr input, ExprPtr condition) {
   auto filter = std::make_shared<Relation>();
   filter->kind = Relation::Kind::kFilter;

@@ -26,6 +26,7 @@ RuleRows RowsOfChange(BoundNode& change);
 // to it, and nowhere else.
 RuleRows TakeRowsOfChange(BoundNode& change);
 
+RelationPtr OneEmptyRow();
 RelationPtr RuleFilter(RelationPtr input, ExprPtr condition);
 // `values` for each of the rows, whose columns they may refer to.
 RelationPtr ValuesForRows(const RuleRows& rows, const RelationPtr& values);
