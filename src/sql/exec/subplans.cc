@@ -4,6 +4,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 
@@ -97,7 +98,8 @@ Status Subplans::Run(const Expr& e, Subplan& subplan) {
 
 // What is compared by hash is kept once: a million rows may have a handful of values.
 Status Subplans::Keep(const Expr& e, Subplan& subplan, std::span<const Datum> row) {
-  const bool is_hashed = subplan.rows.size() >= kFewRows && IsMembership(e);
+  const size_t few_rows = SeededLimit(state_->env.workspace, SeededChoice::kAdaptiveRows, kFewRows);
+  const bool is_hashed = subplan.rows.size() >= few_rows && IsMembership(e);
   if (is_hashed) {
     while (subplan.index.size() < subplan.rows.size()) {
       const OwnedRow& before = subplan.rows[subplan.index.size()];

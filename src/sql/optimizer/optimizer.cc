@@ -13,6 +13,8 @@ namespace {
 using optimizer::Builder;
 using optimizer::Built;
 
+bool UsesDirectPath(Builder& builder) { return builder.planner().context().controls().uses_direct_path; }
+
 Status PlanQuery(const BoundQuery& query, Builder& builder, PhysicalPlan& plan) {
   ASSIGN_OR_RETURN(const RelationPtr root, optimizer::Prepare(builder, query.root));
   std::vector<ColumnId> columns;
@@ -20,7 +22,7 @@ Status PlanQuery(const BoundQuery& query, Builder& builder, PhysicalPlan& plan) 
   builder.Need(columns);
   plan.result = query.result;
   optimizer::PlanningContext& context = builder.planner().context();
-  if (context.hints().empty() && context.Penalty(PlanMethod::kIndexScan) == 0) {
+  if (UsesDirectPath(builder) && context.hints().empty() && context.Penalty(PlanMethod::kIndexScan) == 0) {
     ASSIGN_OR_RETURN(plan.root, optimizer::TryPointGet(builder, *root, plan));
   }
   plan.direct = plan.root != nullptr;
@@ -35,7 +37,7 @@ Status PlanInsert(const BoundInsert& insert, Builder& builder, PhysicalPlan& pla
   plan.result = insert.result;
   plan.read_only = false;
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, insert.input));
-  if (!plan.calls_volatile) {
+  if (!plan.calls_volatile && UsesDirectPath(builder)) {
     ASSIGN_OR_RETURN(plan.root, optimizer::TryPointInsert(builder, insert));
   }
   plan.direct = plan.root != nullptr;
@@ -50,7 +52,7 @@ Status PlanUpdate(const BoundUpdate& update, Builder& builder, PhysicalPlan& pla
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, update.input));
   BoundUpdate normalized = update;
   normalized.input = input;
-  if (!plan.calls_volatile) {
+  if (!plan.calls_volatile && UsesDirectPath(builder)) {
     ASSIGN_OR_RETURN(plan.root, optimizer::TryPointUpdate(builder, normalized));
   }
   plan.direct = plan.root != nullptr;
@@ -65,7 +67,7 @@ Status PlanDelete(const BoundDelete& del, Builder& builder, PhysicalPlan& plan) 
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, del.input));
   BoundDelete normalized = del;
   normalized.input = input;
-  if (!plan.calls_volatile) {
+  if (!plan.calls_volatile && UsesDirectPath(builder)) {
     ASSIGN_OR_RETURN(plan.root, optimizer::TryPointDelete(builder, normalized));
   }
   plan.direct = plan.root != nullptr;

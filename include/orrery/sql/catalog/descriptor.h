@@ -129,6 +129,7 @@ struct TableDescriptor {
   // These only from cluster version 18 on.
   std::optional<PendingChange> change;
   bool values_apart = false;  // large values have keys of their own; fixed for the life of a storage ID
+  bool small_values_apart = false;  // for tests: values over two bytes count as large; likewise fixed
   // These only from cluster version 19 on.
   PartitionStrategy strategy = PartitionStrategy::kNone;  // a partitioned table stores no rows
   std::vector<IndexPart> partition_key;
@@ -154,7 +155,9 @@ struct TableDescriptor {
     v(34, triggers);
     v(35, ignores_foreign_keys);
     v(36, statistics);
-    v(40, change); v(41, values_apart);
+    v(40, change);
+    v(41, values_apart);
+    v(42, small_values_apart);
     v(50, strategy); v(51, partition_key); v(52, children); v(53, parents); v(54, is_partition); v(55, unlogged);
     v(56, primary_key_included); v(57, primary_key_marks.parent); v(58, primary_key_marks.incomplete);
     v(59, storage_changes);

@@ -108,7 +108,8 @@ bool MakesRowsAlone(const ExecutablePlan& plan);
 inline constexpr uint64_t kManyRows = 1024;
 // Writes rows of the table that a run has loaded, in the transaction. `lock_timeout`: as in ExecEnv. Several
 // tasks may do so at once (kv::Txn::RunBeside).
-Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, const Table& table, KvBlock rows);
+Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, const Table& table,
+                  KvBlock rows, uint64_t many_rows = kManyRows);
 // SQL's error for kv's of writing such rows; others unchanged.
 // `value`: of the key that was written, if it is known.
 Status InsertError(const Status& status, const Table& table, const FormatContext& format, std::string_view value = {});

@@ -36,6 +36,8 @@ struct PlannerControls {
   uint32_t seed = 0;              // if not 0, costs are distorted at random, so that tests reach unusual plans
   enum class Columnar : uint8_t { kByCost, kNever, kAlways };
   Columnar columnar = Columnar::kByCost;
+  bool uses_direct_path = true;
+  bool forces_late_subqueries = false;
   friend bool operator==(const PlannerControls&, const PlannerControls&) = default;
 };
 

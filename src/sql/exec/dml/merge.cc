@@ -4,6 +4,7 @@
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
@@ -45,13 +46,15 @@ class MergeOperator final : public RowOperator {
   Status Next(ExecState& state, RowBatch& out) override {
     out.Reset(0);
     while (true) {
+      in_.set_rows_wanted(
+          SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
       Status status = input_->Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
       RETURN_IF_ERROR(state.context->Check());
       if (in_.empty()) return writes_.Flush(state, updater_);
       status = MergeBatch(state);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      if (writes_.full()) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
+      if (writes_.full(state.env)) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
     }
   }
 

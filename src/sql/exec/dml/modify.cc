@@ -6,6 +6,7 @@
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/exec/row_store.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/family_writer.h"
@@ -126,7 +127,8 @@ class ModifyOperator : public RowOperator {
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    if (!returned_ && (holds_writes_ || (may_defer_ && streamed_count_ >= kManyRows))) RETURN_IF_ERROR(RunToEnd(state));
+    const uint64_t many_rows = SeededLimit(state.env.workspace, SeededChoice::kWriteBlocks, kManyRows);
+    if (!returned_ && (holds_writes_ || (may_defer_ && streamed_count_ >= many_rows))) RETURN_IF_ERROR(RunToEnd(state));
     if (!returned_) {
       const Status status = NextRows(state, out);
       RETURN_IF_ERROR(writes_.Await(*state.context, writer_.table()));
@@ -211,6 +213,8 @@ class ModifyOperator : public RowOperator {
 
   Status NextRows(ExecState& state, RowBatch& out) {
     while (true) {
+      in_.set_rows_wanted(
+          SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
       if (node_.kind == PhysicalKind::kInsert && state.env.hooks != nullptr && state.env.hooks->calls_volatile())
         in_.set_rows_wanted(1);
       out.Reset(returning_.size());
@@ -220,7 +224,7 @@ class ModifyOperator : public RowOperator {
       if (in_.empty()) return writes_.Flush(state, writer_);
       status = ModifyBatch(state, in_, out);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      if (streams_rows() || writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      if (streams_rows() || writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
       if (!out.empty()) return OkStatus();
     }
   }
@@ -277,7 +281,7 @@ class InsertOperator final : public ModifyOperator {
       RETURN_IF_ERROR(writer_.Insert(state.expr, in.row(i), writes_.batch()));
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(in.row(i))));
       writes_.Count();
-      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));  // large rows: a command has its limit
+      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));  // large rows: a command has its limit
       RETURN_IF_ERROR(Return(state, in.row(i), out));
     }
     return OkStatus();
@@ -371,7 +375,7 @@ class UpdateOperator final : public ModifyOperator {
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
     for (size_t i = 0; i < in.count(); ++i) {
       RETURN_IF_ERROR(UpdateRow(state, in.row(i), out));
-      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
     }
     return OkStatus();
   }
@@ -435,7 +439,7 @@ class DeleteOperator final : public ModifyOperator {
         RETURN_IF_ERROR(NoteChanged(state, key));
         writes_.Count();
       }
-      if (writes_.full()) RETURN_IF_ERROR(SendWrites(state));
+      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
       RETURN_IF_ERROR(Return(state, in.row(i), out));
     }
     return OkStatus();
@@ -462,9 +466,9 @@ bool MakesRowsAlone(const ExecutablePlan& executable) {
 
 // Few rows one by one, so that they may wait in the transaction's write buffer; many as one request an index.
 Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, const Table& table,
-                  KvBlock rows) {
+                  KvBlock rows, uint64_t many_rows) {
   kv::Batch batch;
-  if (rows.count() < kManyRows) {
+  if (rows.count() < many_rows) {
     for (auto row = rows.Begin(); row.Next();) batch.Insert(row.key(), row.value());
     return SendInTxn(context, txn, lock_timeout, batch, &table, &kv::Txn::RunBeside);
   }

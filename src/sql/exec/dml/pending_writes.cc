@@ -9,6 +9,7 @@
 #include "orrery/base/kv_block.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 
 namespace orrery::sql {
 namespace {
@@ -47,8 +48,8 @@ std::optional<NewPair> NewPairOf(const kv::Request& request) {
 }
 
 // An INSERT's many rows and their index entries as a block, unless a key occurs twice.
-std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table) {
-  if (batch.requests.size() < kManyRows || table.family) return std::nullopt;
+std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table, uint64_t many_rows) {
+  if (batch.requests.size() < many_rows || table.family) return std::nullopt;
   std::vector<NewPair> pairs;
   pairs.reserve(batch.requests.size());
   for (const kv::Request& request : batch.requests) {
@@ -102,11 +103,12 @@ void PendingWrites::SortByKey(kv::Batch& batch) {
 
 Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch) {
   if (batch.requests.empty()) return OkStatus();
-  if (std::optional<KvBlock> rows = BlockOf(batch, writer.table())) {
+  const uint64_t many_rows = SeededLimit(env.workspace, SeededChoice::kWriteBlocks, kManyRows);
+  if (std::optional<KvBlock> rows = BlockOf(batch, writer.table(), many_rows)) {
     Traffic* const traffic = env.traffic;
     if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
     const uint32_t before = env.txn->CreateSavepoint(kv::SavepointUse::kStatement);
-    Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows));
+    Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows), many_rows);
     // The error must name the first row with a duplicate key, so the block is undone and the rows are sent in order.
     const bool has_duplicate = kv::GetError<kv::ConditionFailedError>(status) != nullptr;
     if (has_duplicate) status = ToSqlError(env.txn->RollbackTo(context, before, kv::SavepointUse::kStatement));
@@ -158,6 +160,7 @@ StatusOr<bool> PendingWrites::CollectDeletion(ExecState& state, const TableWrite
     (is_entry ? entries_ : rows_).Add(key, {});
     bytes_ += key.size();
     ++collected_;
+    ++written_;
   }));
   return true;
 }
@@ -197,14 +200,15 @@ bool PendingWrites::MayDefer(const ExecEnv& env, const TableWriter& writer) {
 Status PendingWrites::FlushRows(ExecState& state, const TableWriter& writer) {
   constexpr uint64_t kEntryBytesMax = uint64_t{64} << 20;
   constexpr size_t kRowsMax = 32'000;
-  const bool is_large = has_collected_ || batch_.requests.size() >= kSortedMin;
+  const auto limit = [&](size_t usual) { return SeededLimit(state.env.workspace, SeededChoice::kWriteBlocks, usual); };
+  const bool is_large = has_collected_ || batch_.requests.size() >= limit(kSortedMin);
   if (!is_large || !MayDefer(state.env, writer)) return Flush(state, writer);
   bytes_ = counted_ = 0;
   Collect(writer.table());
   MemoryAccount& memory = state.env.memory;
   const bool entries_fit = entries_.bytes() < std::min(kEntryBytesMax, memory.free_bytes() / 4) &&
                            memory.Resize(charged_, entries_.bytes()).ok();
-  if (entries_fit && deferred_.rows && rows_.count() < rows_max_ && rows_.bytes() < kBytesMax) return OkStatus();
+  if (entries_fit && deferred_.rows && rows_.count() < limit(rows_max_) && rows_.bytes() < kBytesMax) return OkStatus();
   rows_max_ = std::min(2 * rows_max_, kRowsMax);
   RETURN_IF_ERROR(SendRows(*state.context, state.env, writer));
   return entries_fit ? OkStatus() : SendEntries(*state.context, state.env, writer.table());

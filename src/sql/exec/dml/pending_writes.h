@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/dml/sorted_writes.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/operator.h"
@@ -24,14 +25,16 @@ class PendingWrites {
   // Whoever adds to it calls Count afterwards.
   kv::Batch& batch() { return batch_; }
   void Count() {
-    for (; counted_ < batch_.requests.size(); ++counted_) bytes_ += BytesOf(batch_.requests[counted_]);
+    for (; counted_ < batch_.requests.size(); ++counted_, ++written_) bytes_ += BytesOf(batch_.requests[counted_]);
   }
   // Once a DELETE has proved large, its keys are collected without requests. False: the row must be deleted through
   // batch(), and nothing was done.
   StatusOr<bool> CollectDeletion(ExecState& state, const TableWriter& writer, std::span<const Datum> row);
-  bool full() const {
+  bool full(const ExecEnv& env) const {
     const size_t requests_max = deferred_.rows ? kCollectedAtOnce : (entries_.empty() ? 1 : 2) * kRequestsMax;
-    return batch_.requests.size() + collected_ >= requests_max || bytes_ >= kBytesMax;
+    return batch_.requests.size() + collected_ >=
+               SeededLimit(env.workspace, SeededChoice::kWriteBlocks, requests_max, written_) ||
+           bytes_ >= kBytesMax;
   }
   Status Flush(ExecState& state, const TableWriter& writer) { return Flush(*state.context, state.env, writer); }
   Status Flush(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);
@@ -44,7 +47,7 @@ class PendingWrites {
   Status Await(const runtime::Context& context, const Table& table) { return rows_.Await(context, table); }
   // Keeps what Flush would send, as full batches.
   Status Hold(ExecState& state) {
-    if (!full()) return OkStatus();
+    if (!full(state.env)) return OkStatus();
     RETURN_IF_ERROR(state.Charge(bytes_ + batch_.requests.size() * sizeof(kv::Request)));
     held_.push_back(std::exchange(batch_, {}));
     bytes_ = 0;
@@ -75,6 +78,7 @@ class PendingWrites {
   bool has_collected_ = false;
   std::string key_buffer_;
   size_t collected_ = 0;  // keys, by CollectDeletion since the last Collect
+  size_t written_ = 0;    // keys, since the statement began
   size_t bytes_ = 0;
   size_t counted_ = 0;  // requests of batch_ that are in bytes_
 };

@@ -8,6 +8,7 @@
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/client/block_pipeline.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -46,12 +47,12 @@ void SortedWrites::Sort() {
 }
 
 // A block has keys of one index. Blocks are of equal size, so that the last is not too small to be ingested.
-KvBlock SortedWrites::TakeBlock(std::span<const Write>& rest) const {
+KvBlock SortedWrites::TakeBlock(std::span<const Write>& rest, size_t changes_max) const {
   constexpr size_t kAhead = 16;
   const std::string_view index = kv::IndexOfKey(KeyOf(rest[0]));
   const auto is_of_index = [&](const Write& write) { return KeyOf(write).starts_with(index); };
   const auto left = size_t(std::ranges::partition_point(rest, is_of_index) - rest.begin());
-  const size_t count = left / ((left + kChangesOfBlockMax - 1) / kChangesOfBlockMax);
+  const size_t count = left / ((left + changes_max - 1) / changes_max);
   KvBlock block;
   for (size_t i = 0; i < count && block.bytes() < kChangeBytesOfBlockMax; ++i, rest = rest.subspan(1)) {
     if (rest.size() > kAhead) __builtin_prefetch(KeyOf(rest[kAhead]).data());
@@ -65,7 +66,8 @@ KvBlock SortedWrites::TakeBlock(std::span<const Write>& rest) const {
 Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block,
                           LockOrder order) {
   kv::BlockPipeline* const pipeline = env.txn->pipeline();
-  if (pipeline != nullptr && block.count() >= kChangesOfBlockMin && !LocksExclusionEntries(*env.txn, table)) {
+  const size_t changes_min = SeededLimit(env.workspace, SeededChoice::kWriteBlocks, kChangesOfBlockMin);
+  if (pipeline != nullptr && block.count() >= changes_min && !LocksExclusionEntries(*env.txn, table)) {
     pipeline_ = pipeline;
     if (env.traffic != nullptr) *env.traffic += {.writes = block.count(), .bytes_written = block.bytes()};
     const size_t in_flight_max = of_ == Of::kRows ? kRowBlocksInFlightMax : kEntryBlocksInFlightMax;
@@ -87,9 +89,10 @@ Status SortedWrites::Send(const runtime::Context& context, ExecEnv& env, const T
 
 Status SortedWrites::Start(const runtime::Context& context, ExecEnv& env, const Table& table, LockOrder order) {
   Sort();
+  const size_t changes_max = SeededLimit(env.workspace, SeededChoice::kWriteBlocks, kChangesOfBlockMax, writes_.size());
   Status status;
   for (std::span<const Write> rest = writes_; !rest.empty() && status.ok();) {
-    status = Send(context, env, table, TakeBlock(rest), order);
+    status = Send(context, env, table, TakeBlock(rest, changes_max), order);
     if (status.ok()) status = context.Check();
   }
   writes_.clear();

@@ -39,7 +39,7 @@ class SortedWrites {
   };
   std::string_view KeyOf(const Write& write) const { return {bytes_.data() + write.offset, write.key_bytes}; }
   void Sort();
-  KvBlock TakeBlock(std::span<const Write>& rest) const;
+  KvBlock TakeBlock(std::span<const Write>& rest, size_t changes_max) const;
   Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block, LockOrder order);
 
   Of of_;

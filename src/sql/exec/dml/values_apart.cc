@@ -12,6 +12,7 @@ namespace orrery::sql {
 namespace {
 
 constexpr size_t kInRowBytesMax = size_t{32} << 10;
+constexpr size_t kSmallInRowBytesMax = 2;
 constexpr size_t kFetchedTogether = 4 * kValueChunkBytes;
 
 ValuePointer PointerIn(const Datum& placeholder) {
@@ -19,13 +20,6 @@ ValuePointer PointerIn(const Datum& placeholder) {
   const Status decoded = wire::Decode(placeholder.as_bytes().substr(PlaceholderTag().size()), pointer);
   ORRERY_ASSERT(decoded.ok(), "a placeholder holds a pointer");
   return pointer;
-}
-
-// Zero if the value stays in its row.
-uint64_t BytesApart(std::span<const Datum> row, uint32_t ordinal) {
-  if (row.empty() || row[ordinal].kind() != Datum::Kind::kBytes) return 0;
-  if (const size_t bytes = row[ordinal].as_bytes().size(); bytes > kInRowBytesMax) return bytes;
-  return IsPlaceholder(row[ordinal]) ? PointerIn(row[ordinal]).bytes : 0;
 }
 
 std::string ChunkKey(const Table& table, std::string_view row_key, uint32_t column_id, uint64_t offset) {
@@ -150,6 +144,11 @@ class ValueFetcher {
   bool is_cut_ = false;
 };
 
+bool HasVariableLength(Oid type) {
+  const TypeInfo* const info = type < kFirstUserOid ? FindType(type) : nullptr;
+  return info == nullptr || info->length < 0;
+}
+
 }  // namespace
 
 bool IsPlaceholder(const Datum& value) {
@@ -169,6 +168,15 @@ StatusOr<std::string> TupleOfMarkedRow(const Table& table, std::string_view stor
 
 ApartWriter::ApartWriter(const Table& table) : table_(table) {
   if (table.descriptor.values_apart) ordinals_ = table.value_ordinals;
+}
+
+uint64_t ApartWriter::BytesApart(std::span<const Datum> row, uint32_t ordinal) const {
+  if (row.empty() || row[ordinal].kind() != Datum::Kind::kBytes) return 0;
+  if (IsPlaceholder(row[ordinal])) return PointerIn(row[ordinal]).bytes;
+  const size_t bytes = row[ordinal].as_bytes().size();
+  const bool is_forced = table_.descriptor.small_values_apart && table_.KeyPosition(ordinal) < 0 &&
+                         HasVariableLength(table_.columns()[ordinal].type);
+  return bytes > (is_forced ? kSmallInRowBytesMax : kInRowBytesMax) ? bytes : 0;
 }
 
 bool ApartWriter::Applies(std::span<const Datum> row) const {

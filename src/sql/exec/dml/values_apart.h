@@ -30,6 +30,9 @@ class ApartWriter {
                    WriteChunk write) const;
 
  private:
+  // Zero if the value stays in its row.
+  uint64_t BytesApart(std::span<const Datum> row, uint32_t ordinal) const;
+
   const Table& table_;
   std::vector<uint32_t> ordinals_;  // of the columns that can be stored apart
 };

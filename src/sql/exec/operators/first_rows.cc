@@ -1,5 +1,6 @@
 // The first rows of an order, where a condition is answered by one index and the order given by another. Which is
 // quicker depends on how many rows pass, which nobody knows: so it is tried out, for a while each.
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -31,7 +32,8 @@ class FirstRowsOperator final : public RowOperator {
   Status Choose(ExecState& state) {
     emitter_.Start();
     if (node_.in_order_first == 0) {
-      ASSIGN_OR_RETURN(const bool few, Collect(state, *sorted_, kFewFound));
+      const uint64_t few_found = SeededLimit(state.env.workspace, SeededChoice::kAdaptiveRows, kFewFound);
+      ASSIGN_OR_RETURN(const bool few, Collect(state, *sorted_, few_found));
       if (few) return OkStatus();
     }
     const uint64_t allowed = node_.in_order_first == 0 ? kSoonRows : node_.in_order_first;

@@ -3,6 +3,7 @@
 // has all of it. Work and memory are thus within a small factor of what the better of the two needs.
 #include <algorithm>
 
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -78,7 +79,7 @@ class GrowingJoinOperator final : public RowOperator {
 
   Status Open(ExecState& state) override {
     bytes_max_ = state.env.memory.free_bytes() / 2;
-    work_max_ = kFirstWork;
+    work_max_ = SeededLimit(state.env.workspace, SeededChoice::kAdaptiveRows, kFirstWork);
     found_ = 0;
     right_ = HashJoin::Right::kPart;
     come_ = {};

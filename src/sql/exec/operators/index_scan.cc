@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
@@ -55,7 +56,8 @@ class IndexScanOperator final : public RowOperator {
     RETURN_IF_ERROR(state.env.memory.Resize(span_bytes_, bytes));
     RETURN_IF_ERROR(state.env.memory.Resize(page_bytes_, 0));
     const uint64_t hint = std::clamp<uint64_t>(node_.row_hint.value_or(RowBatch::kRowsMax), 1, RowBatch::kRowsMax);
-    page_entries_ = node_.filter ? kFirstEntries : std::min(hint, kFirstEntries);
+    const uint64_t first_entries = SeededLimit(state.env.workspace, SeededChoice::kFirstPage, kFirstEntries);
+    page_entries_ = node_.filter ? first_entries : std::min(hint, first_entries);
     // Of rows that do not pass, some more are looked at than are wanted; without a hint all may be wanted.
     fetched_rows_ = node_.row_hint ? std::max<size_t>(hint, node_.filter ? kFirstFetched : 1) : RowBatch::kRowsMax;
     return OkStatus();

@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
@@ -72,6 +73,7 @@ class LockRowsOperator final : public RowOperator {
     for (auto& keys : held_) keys.clear();
     locked_count_ = 0;
     read_ahead_ = kAskedForOne;
+    locked_first_ = SeededLimit(state.env.workspace, SeededChoice::kLockedFirst, kLockedFirst);
     may_leave_locks_ = state.env.leaves_locks != nullptr && node_.purpose == LockPurpose::kWrite &&
                        node_.targets.size() == 1 && node_.targets[0].lock.wait == RowWait::kBlock &&
                        FeedsChangeAlone(state.plan, node_);
@@ -150,7 +152,7 @@ class LockRowsOperator final : public RowOperator {
   // Locks taken row by row cost more than the writes that follow. So a change of many rows that has met nobody else's
   // leaves them to its writes: these wait for who is in the way, and fail with a retry error if a row is not any more
   // what the statement has read. Then it runs again, with the same snapshot, and locks each row first.
-  bool LeavesLocks() const { return may_leave_locks_ && locked_count_ >= kLockedFirst; }
+  bool LeavesLocks() const { return may_leave_locks_ && locked_count_ >= locked_first_; }
 
   Status LockNext(ExecState& state, std::vector<size_t>& rows, RowBatch& out) {
     std::vector<Candidate> candidates;
@@ -382,6 +384,7 @@ class LockRowsOperator final : public RowOperator {
   size_t next_ = 0;
   size_t read_ahead_ = kAskedForOne;
   bool may_leave_locks_ = false;
+  size_t locked_first_ = kLockedFirst;
   size_t locked_count_ = 0;
   std::vector<Datum> key_values_;
   absl::flat_hash_set<std::string> changed_;  // keys of rows given out to be written; looked up only

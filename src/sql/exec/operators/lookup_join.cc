@@ -2,6 +2,7 @@
 // values. The look-ups of many left rows travel in one KV batch, which gives a page of their rows; what does not fit into
 // the page comes with the next. The rows of a page of entries are fetched together.
 #include "orrery/kv/api/batch.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
@@ -30,8 +31,8 @@ class LookupJoinOperator final : public RowOperator {
     left_next_ = 0;
     left_batch_.Reset(0);
     lookups_.clear();
-    lookups_max_ = kFirstLookups;
-    page_rows_ = kFirstPageRows;
+    lookups_max_ = SeededLimit(state.env.workspace, SeededChoice::kFirstPage, kFirstLookups);
+    page_rows_ = SeededLimit(state.env.workspace, SeededChoice::kFirstPage, kFirstPageRows);
     return left_->Open(state);
   }
 

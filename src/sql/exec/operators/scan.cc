@@ -7,6 +7,7 @@
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/types/array.h"
 #include "sql/exec/bulk_pages.h"
 #include "sql/exec/dml/changed_rows.h"
@@ -133,7 +134,7 @@ class ScanOperator final : public RowOperator {
     ahead_.reset();
     page_.reset();
     RETURN_IF_ERROR(state.env.memory.Resize(page_bytes_, 0));
-    page_rows_ = kFirstPageRows;
+    page_rows_ = SeededLimit(state.env.workspace, SeededChoice::kFirstPage, kFirstPageRows);
     if (node_.row_hint && !node_.filter) page_rows_ = std::clamp<uint64_t>(*node_.row_hint, 1, RowBatch::kRowsMax);
     rest_.reset();
     ASSIGN_OR_RETURN(std::vector<kv::Span> spans, SpansOf(node_, state, node_.table->key_prefix()));  // one, or none

@@ -48,11 +48,13 @@ Candidates Planner::PlanJoinsAndFilters(const RelationPtr& joins, const Goal& go
   constexpr double kSecondSearchCostMin = 5'000;
   Candidates out = PlanJoins(*this, joins, goal);
   const bool is_cheap = Cheapest(out)->cost.total < kSecondSearchCostMin && context_.controls().seed == 0;
-  if (is_cheap || context_.is_exhausted()) return out;
+  const bool is_forced = context_.controls().forces_late_subqueries;
+  if ((is_cheap && !is_forced) || context_.is_exhausted()) return out;
   Conjuncts late;
   const RelationPtr early = WithoutCorrelatedFilters(joins, late);
   if (early == joins) return out;
   const double rows = out[0].path->rows;
+  if (is_forced) out.clear();
   for (const auto& [path, sorted] : PlanFilter(early, late, goal)) {
     Path same_rows = *path;
     same_rows.rows = rows;

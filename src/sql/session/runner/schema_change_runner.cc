@@ -27,6 +27,7 @@
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/exec/refresh_view.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/exec/table_jobs.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_changes.h"
@@ -85,6 +86,12 @@ Status CheckNoColdReindex(const DdlResult& result) {
 }
 
 constexpr uint64_t kFilledBlockBytes = uint64_t{4} << 20;
+
+// All writers of a table must agree on which values are stored apart, so the seed has no effect during an upgrade.
+bool StoresAllApart(const SessionState& state) {
+  return SeedChooses(state.settings.hot().execution.seed, SeededChoice::kInRowBytes) &&
+         state.IsActive(kv::Feature{kv::kNewestClusterVersion});
+}
 
 class NoResult final : public RowSink {
  public:
@@ -408,6 +415,10 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
     RETURN_IF_ERROR(RunRoutineDdl(**routine, ddl_result));
   } else if (const auto* replication = std::get_if<ReplicationStatementPtr>(&ddl.command)) {
     RETURN_IF_ERROR(RunReplicationDdl(*replication, ddl_result));
+  } else if (const auto* create = std::get_if<CreateTableCommand>(&ddl.command); create && StoresAllApart(state_)) {
+    CreateTableCommand seeded = *create;
+    seeded.descriptor.small_values_apart = true;
+    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::move(seeded), ddl_result));
   } else if (const auto* truncate = std::get_if<TruncateTablesCommand>(&ddl.command)) {
     RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunTruncate(*truncate, [&] {
       return catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <string>
 
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/session/settings/setting_values.h"
 #include "sql/session/settings/settings.h"
 
@@ -70,9 +71,12 @@ void Settings::RefreshPlanner() {
   planner.seed = number("orrery.plan_seed");
   if (hot_.execution.seed != 0) planner.columnar = PlannerControls::Columnar::kAlways;
   if (Get("orrery.columnar") == "off") planner.columnar = PlannerControls::Columnar::kNever;
+  planner.uses_direct_path = !SeedChooses(hot_.execution.seed, SeededChoice::kNoDirectPath);
+  planner.forces_late_subqueries = SeedChooses(hot_.execution.seed, SeededChoice::kLateSubqueries);
   if (planner == PlannerControls()) return;
   hot_.plan_key += '\0' + std::to_string(planner.disabled) + (planner.keeps_join_order ? 'k' : ' ') +
-                   std::to_string(planner.seed) + char('a' + int(planner.columnar)) + '\0';
+                   std::to_string(planner.seed) + char('a' + int(planner.columnar)) +
+                   (planner.uses_direct_path ? 'd' : ' ') + (planner.forces_late_subqueries ? 'l' : ' ') + '\0';
 }
 
 }  // namespace orrery::sql
