@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/types/collation.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/pipeline.h"
@@ -58,8 +59,8 @@ bool IsFedByColumns(const PhysicalNode& node, const PhysicalNode* root, int dept
   return IsAppend(node) ? std::ranges::any_of(node.inputs, is_fed) : is_fed(node.inputs[0]);
 }
 
-// Whether any task can order such values.
-bool IsPlainSortKey(const ExprPtr& key) { return HashedType(key->type.oid) == key->type.oid; }
+// Whether any task can order such values. A partition key has its collation only in Type::collation.
+bool IsPlainSortKey(const ExprPtr& key) { return HashedType(EqualityType(key->type)) == key->type.oid; }
 
 // None unless it is a full sort or a window that a step can compute.
 std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
