@@ -172,6 +172,8 @@ struct CommonQuery {
 };
 OperatorPtr MakeWith(const PhysicalWith& node, OperatorPtr input, std::vector<CommonQuery> commons);  // common_table.cc
 OperatorPtr MakeCommonScan(const PhysicalCommonScan& node);
+// Grows whenever a recursive step gives one of these common tables other rows. What was derived from them is stale.
+uint64_t VersionOfCommons(const ExecState& state, std::span<const uint32_t> commons);
 // The data changes inside WITH run to their end, whoever has read how much: the last one first, which may read others.
 Status FinishChanges(ExecState& state);
 bool ChangesData(PhysicalKind kind);  // executor.cc

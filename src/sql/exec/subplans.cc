@@ -1,6 +1,7 @@
 #include "sql/exec/subplans.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/base/stack_limit.h"
@@ -55,6 +56,7 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
     types[i] = value.type.oid;
   }
   const auto left = std::span<const Datum>(values).subspan(variables);
+  if (VersionOfCommons(*state_, plan.commons) != subplan.commons_version) ForgetAnswers(subplan);
   if (variables == 0) {
     if (!subplan.known) RETURN_IF_ERROR(Run(e, subplan));
     subplan.known = true;
@@ -72,6 +74,13 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
   RETURN_IF_ERROR(Run(e, subplan));
   RETURN_IF_ERROR(Answer(e, subplan, left, out));
   return plan.repeatable ? Remember(subplan, values, hash, *out) : OkStatus();
+}
+
+void Subplans::ForgetAnswers(Subplan& subplan) {
+  subplan.known = false;
+  subplan.memo.Clear();
+  subplan.answers.clear();
+  state_->env.memory.Release(std::exchange(subplan.memo_bytes, 0));
 }
 
 Status Subplans::Run(const Expr& e, Subplan& subplan) {
@@ -93,6 +102,7 @@ Status Subplans::Run(const Expr& e, Subplan& subplan) {
       RETURN_IF_ERROR(Keep(e, subplan, subplan.batch.row(i)));
     }
   } while (subplan.rows.size() < wanted);
+  subplan.commons_version = VersionOfCommons(*state_, state_->plan.subplans[e.index].commons);
   return state_->context->Check();
 }
 

@@ -31,8 +31,10 @@ class Subplans final : public SubplanRunner {
     ValueMemo memo;
     std::vector<Datum> answers;
     uint64_t memo_bytes = 0;
+    uint64_t commons_version = 0;  // VersionOfCommons after the last run
   };
 
+  void ForgetAnswers(Subplan& subplan);
   Status Run(const Expr& e, Subplan& subplan);
   Status Keep(const Expr& e, Subplan& subplan, std::span<const Datum> row);
   uint64_t HashOf(const Expr& e, std::span<const Datum> row) const;

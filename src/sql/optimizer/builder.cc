@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -279,7 +280,13 @@ StatusOr<Built> Builder::BuildProjectSet(const Path& path, double demand) {
 
 // ---- inner nodes -------------------------------------------------------------------------------------------
 
+std::vector<uint32_t> Builder::CommonsSince(size_t position) const {
+  const std::set<uint32_t> distinct(common_scans_.begin() + ptrdiff_t(position), common_scans_.end());
+  return {distinct.begin(), distinct.end()};
+}
+
 StatusOr<Built> Builder::BuildFilter(const Path& path, double demand) {
+  const size_t common_scans = common_scans_.size();
   const Varying before = VaryingSoFar();
   ASSIGN_OR_RETURN(Built input, BuildInput(path, path.step == Path::Step::kFilter ? demand : 0));
   const bool hashes = path.step == Path::Step::kHashedFilter && VaryingSoFar() == before;
@@ -299,6 +306,7 @@ StatusOr<Built> Builder::BuildFilter(const Path& path, double demand) {
     ASSIGN_OR_RETURN(node->keys.emplace_back(), Translate(equality->own, input.slots));
     ASSIGN_OR_RETURN(node->values.emplace_back(), Translate(equality->outer, {}));
   }
+  node->commons = CommonsSince(common_scans);
   return Stacked(std::move(node), std::move(input));
 }
 
@@ -474,7 +482,7 @@ StatusOr<Built> Builder::BuildWith(const Path& path, double demand) {
 }
 
 StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
-  ++common_scans_;
+  common_scans_.push_back(r.commons[0]);
   auto node = std::make_unique<PhysicalCommonScan>();
   Built built;
   node->common = r.commons[0];
@@ -558,11 +566,13 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   for (const SharedSubplan& shared : shared_subplans_) {
     if (shared.query != expr->query || shared.all_rows != all_rows) continue;
     copy->index = shared.number;
+    for (const uint32_t common : plan_.subplans[shared.number].commons) common_scans_.push_back(common);
     ASSIGN_OR_RETURN(copy->args, TranslateAll(expr->args, slots));
     return ExprPtr(copy);
   }
   scopes_.emplace_back();
   const uint32_t volatile_parts = volatile_parts_;
+  const size_t common_scans = common_scans_.size();
   const PathPtr path = planner_.PlanSubquery(*expr, evaluations_);
   const double runs = std::exchange(runs_, SubqueryReads(expr).empty() ? 1 : evaluations_);
   const bool is_exists = expr->subquery_kind == Expr::SubqueryKind::kExists;
@@ -570,6 +580,7 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   runs_ = runs;
   PhysicalSubplan subplan;
   subplan.root = std::move(built.node);
+  subplan.commons = CommonsSince(common_scans);
   subplan.repeatable = volatile_parts_ == volatile_parts;
   ASSIGN_OR_RETURN(subplan.variables, CloseScope(slots));
   copy->index = uint32_t(plan_.subplans.size());

@@ -53,6 +53,9 @@ class Builder {
   };
   Varying VaryingSoFar() const { return {scopes_.empty() ? 0 : scopes_.back().variable_reads, volatile_parts_}; }
 
+  // The distinct entries of common_scans_ from this position on.
+  std::vector<uint32_t> CommonsSince(size_t position) const;
+
   // `demand` is the number of rows that will probably be read; 0 if all. It sizes the first pages of scans.
   StatusOr<Built> BuildPath(const Path& path, double demand);
   StatusOr<Built> BuildStep(const Path& path, double demand);
@@ -109,7 +112,7 @@ class Builder {
   double evaluations_ = 1;  // of its expressions, in all runs
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
-  uint32_t common_scans_ = 0;
+  std::vector<uint32_t> common_scans_;  // the common table of each scan so far
   // Subqueries that read no outer columns, by whether only some of their rows are looked at: such a one runs once,
   // however often its expression stands in the plan. The pointers keep the keys from being used again.
   struct SharedSubplan {

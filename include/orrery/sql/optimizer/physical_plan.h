@@ -97,6 +97,7 @@ struct PhysicalHashedFilter : PhysicalNode {
   std::vector<ExprPtr> values;  // over nothing; pairwise of types that hash alike
   ExprPtr condition;            // over the input row: all of it
   bool runs_often = false;      // the input is hashed on the first run
+  std::vector<uint32_t> commons;  // the common tables that the input reads
 };
 struct PhysicalProject : PhysicalNode {
   PhysicalProject() : PhysicalNode(PhysicalKind::kProject) {}
@@ -234,6 +235,7 @@ struct PhysicalSubplan {
   std::vector<VariableBinding> variables;
   bool repeatable = false;  // the same variables give the same answer: nothing volatile, no locks
   bool of_lock = false;     // of PhysicalLockRows::again: EXPLAIN leaves it out
+  std::vector<uint32_t> commons = {};  // the common tables that it reads, which a recursive step may compute again
 };
 
 struct StoredColumn {

@@ -19,7 +19,11 @@ class CommonTable {
  public:
   explicit CommonTable(CommonQuery query) : query_(std::move(query)) {}
 
+  // While its step runs, the table is the working table, which has other rows in each round.
+  uint64_t version() const { return restarts_ + (reading_ ? rounds_ : 0); }
+
   void Restart(ExecState& state) {
+    if (state.recursions > 0) ++restarts_;
     batches_.reset();
     rows_.reset();
     seen_.clear();
@@ -97,6 +101,7 @@ class CommonTable {
   }
 
   void EndRound() {
+    ++rounds_;
     round_begin_ = std::exchange(round_end_, rows_->size());
     ended_ = query_.step == nullptr || round_begin_ == round_end_;
     opened_ = false;
@@ -128,6 +133,8 @@ class CommonTable {
   size_t round_begin_ = 0;                          // the rows that the step reads; it runs once there are any
   size_t round_end_ = 0;
   uint64_t charged_bytes_ = 0;
+  uint64_t restarts_ = 0;  // inside recursive steps
+  uint64_t rounds_ = 0;
   bool opened_ = false;
   bool reading_ = false;
   bool ended_ = false;
@@ -207,6 +214,13 @@ class CommonScanOperator final : public RowOperator, public columnar::BatchSourc
 };
 
 }  // namespace
+
+uint64_t VersionOfCommons(const ExecState& state, std::span<const uint32_t> commons) {
+  uint64_t version = 0;
+  for (const uint32_t number : commons)
+    if (number < state.commons.size() && state.commons[number] != nullptr) version += state.commons[number]->version();
+  return version;
+}
 
 Status FinishChanges(ExecState& state) {
   for (size_t i = state.changes.size(); i-- > 0;) RETURN_IF_ERROR(state.changes[i]->RunToEnd(state));

@@ -24,6 +24,7 @@ class HashedFilterOperator final : public RowOperator {
   }
 
   Status Open(ExecState& state) override {
+    if (mode_ == Mode::kKept && VersionOfCommons(state, node_.commons) != commons_version_) Forget(state);
     const uint32_t plain_runs = narrowing_ ? kNarrowRuns : node_.runs_often ? 0 : kPlainRuns;
     if (mode_ == Mode::kPlain && ++runs_ > plain_runs) RETURN_IF_ERROR(Keep(state));
     if (mode_ != Mode::kKept) {
@@ -105,7 +106,17 @@ class HashedFilterOperator final : public RowOperator {
         return OkStatus();
       }
     }
+    commons_version_ = VersionOfCommons(state, node_.commons);
+    charged_bytes_ = bytes;
     return state.Charge(bytes);
+  }
+
+  void Forget(ExecState& state) {
+    cells_.clear();
+    index_.Clear();
+    state.env.memory.Release(charged_bytes_);
+    mode_ = Mode::kPlain;
+    runs_ = 0;
   }
 
   const PhysicalHashedFilter& node_;
@@ -113,6 +124,8 @@ class HashedFilterOperator final : public RowOperator {
   const size_t width_;
   Mode mode_ = Mode::kPlain;
   uint32_t runs_ = 0;
+  uint64_t commons_version_ = 0;  // when the rows were read
+  uint64_t charged_bytes_ = 0;
   std::vector<Datum> cells_;  // row by row
   HashIndex index_;           // of the rows, by their keys
   int32_t at_ = HashIndex::kNone;
