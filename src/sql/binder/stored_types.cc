@@ -40,6 +40,10 @@ std::string ValueText(Oid type, const Datum& value) {
 
 // The text of an expression whose own collation, operator or function is stored by id; empty for others.
 std::string WithObjectId(const Expr& expr) {
+  if (const std::string mark = MarkOfCast(expr); !mark.empty()) {
+    return QuoteIdentifier(mark) + "." + QuoteIdentifier(kCastCall) + "(" + ExprToSql(*expr.args[0]) +
+           ")::" + StoredTypeName(expr.type);
+  }
   if (expr.kind == Expr::Kind::kCast) {
     const uint32_t collation = expr.cast->target.collation;
     if (IsCollated(expr.type.oid) || collation < (kExplicitCollation | kFirstUserOid)) return "";
@@ -89,6 +93,18 @@ std::string StoredAttribute(const Expr& field) {
   if (field.function != &RecordField() || !IsConstant(*field.args[1])) return "";
   const UserType* const type = FindUserType(BaseTypeOf(field.args[0]->type.oid));
   return type == nullptr ? "" : PartName({type->info.oid, uint32_t(field.args[1]->value.as_int() + 1)});
+}
+
+std::string MarkOfCast(const Expr& expr) {
+  const Function* const function = expr.kind == Expr::Kind::kCast ? expr.cast->function : nullptr;
+  const bool is_call = function != nullptr && function->oid >= kFirstUserOid && function->arguments.size() == 1;
+  return is_call ? ExtensionMarkOf(function->oid) : "";
+}
+
+bool IsUserDefinedCast(const Expr& expr) {
+  if (expr.kind != Expr::Kind::kCast || expr.cast->method != CastPath::Method::kText) return !MarkOfCast(expr).empty();
+  const auto is_string = [](Oid type) { return FindType(type) != nullptr && FindType(type)->category == 'S'; };
+  return is_string(expr.cast->source) && !is_string(expr.type.oid);
 }
 
 ExprPtr WithStoredType(const ExprPtr& expr) {

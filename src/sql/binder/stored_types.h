@@ -16,6 +16,10 @@ std::string StoredTypeName(Type type);
 std::string StoredConstant(const Expr& constant);
 // The PartName of the attribute that the expression selects; empty if it is no such expression.
 std::string StoredAttribute(const Expr& field);
+// The mark of the user-defined function that a cast is stored as (kCastCall); empty for any other expression.
+std::string MarkOfCast(const Expr& expr);
+// Whether the expression is a cast that an assignment adds only while a user's CREATE CAST is in effect.
+bool IsUserDefinedCast(const Expr& expr);
 // A constant, row, attribute or cast of such a type in that form; other expressions as they are.
 ExprPtr WithStoredType(const ExprPtr& expr);
 

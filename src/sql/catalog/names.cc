@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/stored_objects.h"
 
 namespace orrery::sql {
 
@@ -117,7 +118,8 @@ std::vector<std::string> IndexColumnNames(const TableDescriptor& table, const In
       continue;
     }
     int strength = 0;
-    const auto parsed = ParseExpression(WithTypeNames(part.expression_sql));
+    const std::string unmarked = WithObjectNames(part.expression_sql, {.routine = [](Oid) { return std::string(); }});
+    const auto parsed = ParseExpression(WithTypeNames(unmarked));
     const std::string name = parsed.ok() ? NameOfExpression(**parsed, strength, nullptr) : "";
     add(strength > 0 ? name : "expr");
   }

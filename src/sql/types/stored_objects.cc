@@ -89,6 +89,7 @@ class ObjectScanner {
     const Oid routine = MarkedRoutine(TakeQuoted());
     if (!Take(".") || !naming_.routine) return std::nullopt;
     Name name = naming_.routine(routine);
+    if (name && Take(QuoteIdent(kCastCall))) return "";
     if (name == "") return is_operator ? std::nullopt : name;  // only the mark is removed
     if (is_operator) rest_.remove_prefix(std::min(rest_.find(')'), rest_.size()));
     TakeToken();

@@ -21,6 +21,9 @@ std::string ExtensionMarkOf(Oid function);
 std::string_view MarkedExtension(std::string_view schema);
 // A user-defined function or operator has its OID in place of its schema: "#16400".f(x). 0 if `schema` is no such mark.
 Oid MarkedRoutine(std::string_view schema);
+// A user-defined cast is stored as a call of its function under this name: "#16400"."::"(x)::integer. Only the mark
+// selects the function, so releases that do not know the name compute the same value.
+inline constexpr std::string_view kCastCall = "::";
 std::vector<Oid> RoutinesNamedBy(std::string_view sql);
 
 // A reference stays as it is if its member is null or returns nullopt.

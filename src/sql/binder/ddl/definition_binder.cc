@@ -111,6 +111,9 @@ StatusOr<std::string> DefinitionBinder::DefaultSql(const ParsedExprPtr& expr, co
       return context_.Error("0A000", "cannot use subquery in DEFAULT expression", expr->position);
     if (expr->kind == ParsedExpr::Kind::kRow && HoldsComposite(bound->type.oid))
       return std::string(kUncastRow) + StoredSql(bound);
+    ASSIGN_OR_RETURN(const ExprPtr assigned,
+                     coercer_.Coerce(bound, {BaseTypeOf(column.type)}, CastContext::kAssignment));
+    if (IsUserDefinedCast(*assigned)) bound = assigned;
     const std::function<ExprPtr(const ExprPtr&)> stored = [&](const ExprPtr& e) {
       return WithStoredType(MapChildren(e, stored));
     };
@@ -199,7 +202,7 @@ Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind
 }
 
 // Column names are unqualified, so that renaming the table needs no rewriting. Implicit casts are shown in arguments,
-// as in PostgreSQL. The outermost one is omitted, because assigning the value adds it again.
+// as in PostgreSQL. The outermost one is omitted if it is built in, because assigning the value adds it again.
 std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
   const std::function<ExprPtr(const ExprPtr&)> bare = [&](const ExprPtr& e) -> ExprPtr {
     if (e->kind == Expr::Kind::kColumn) return MakeColumn(e->column, e->type, e->name);
@@ -219,7 +222,8 @@ std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
     return written;
   };
   const Expr* outermost = expr.get();
-  while (outermost->kind == Expr::Kind::kCast && outermost->cast->context != CastContext::kExplicit)
+  while (outermost->kind == Expr::Kind::kCast && outermost->cast->context != CastContext::kExplicit &&
+         !IsUserDefinedCast(*outermost))
     outermost = outermost->args[0].get();
   return ExprToSql(*bare(std::make_shared<Expr>(*outermost)));
 }

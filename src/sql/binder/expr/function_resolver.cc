@@ -204,6 +204,10 @@ Status FunctionResolver::NoSuchFunction(const ParsedExpr& expr, std::span<const 
       .WithHint("No function matches the given name and argument types. You might need to add explicit type casts.");
 }
 
+StatusOr<ResolvedFunction> FunctionResolver::ChooseFunction(std::string_view name, std::span<const Oid> types) const {
+  return RoutineResolver(context_).ChooseBuiltIn(name, types);
+}
+
 StatusOr<ResolvedOperator> FunctionResolver::ChooseOperator(std::string_view name, Oid left, Oid right) const {
   const RoutineResolver resolver(context_);
   if (resolver.routines() == nullptr) return ResolveOperator(context_.options().functions, name, left, right);

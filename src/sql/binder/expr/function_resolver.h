@@ -26,9 +26,7 @@ class FunctionResolver {
   std::span<const Function* const> Overloads(std::string_view name) const {
     return context_.options().functions.Overloads(name);
   }
-  StatusOr<ResolvedFunction> ChooseFunction(std::string_view name, std::span<const Oid> types) const {
-    return ResolveFunction(context_.options().functions, name, types);
-  }
+  StatusOr<ResolvedFunction> ChooseFunction(std::string_view name, std::span<const Oid> types) const;
   StatusOr<ResolvedOperator> ChooseOperator(std::string_view name, Oid left, Oid right) const;
 
   StatusOr<ExprPtr> ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position);

@@ -48,8 +48,19 @@ ParsedExprPtr ColumnByNames(std::vector<std::string> names) {
 constexpr int kQueriesMax = 1000;
 constexpr size_t kCopiedBytesMax = size_t{4} << 20;
 
-Status WrapInCast(ParsedExprPtr& expr, Type type) {
-  ASSIGN_OR_RETURN(ParsedExprPtr cast, ParseExpression("NULL::" + StoredTypeName(type)));
+// Wraps the operand of a user-defined cast in a call of the cast's function.
+void WrapInCastCall(ParsedExprPtr& operand, const Expr& cast) {
+  const std::string mark = MarkOfCast(cast);
+  if (mark.empty()) return;
+  auto call = std::make_unique<ParsedExpr>(ExprKind::kFunction);
+  call->names = {mark, std::string(kCastCall)};
+  call->args.push_back(std::move(operand));
+  operand = std::move(call);
+}
+
+Status WrapInCast(ParsedExprPtr& expr, const Expr& bound) {
+  WrapInCastCall(expr, bound);
+  ASSIGN_OR_RETURN(ParsedExprPtr cast, ParseExpression("NULL::" + StoredTypeName(bound.type)));
   cast->args[0] = std::move(expr);
   expr = std::move(cast);
   return OkStatus();
@@ -528,7 +539,11 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     RETURN_IF_ERROR(Literal(expr, *note));
   } else {
     if (!note->names.empty()) expr->names = note->names;
+    const Note* const operand = expr->kind == ExprKind::kCast ? Find(*expr->args[0]) : nullptr;
     RETURN_IF_ERROR(Parts(*expr));
+    for (const Expr* e = bound.get(); operand && e->cast && e->type.oid != operand->bound->type.oid;
+         e = e->args[0].get())
+      WrapInCastCall(expr->args[0], *e);
     if (expr->kind == ExprKind::kCast) UseTypeId(bound->type.oid, expr->type);
     const bool is_row_cast = expr->kind == ExprKind::kCast && expr->args[0]->kind == ExprKind::kFunction &&
                              expr->args[0]->names == expr->type.names && expr->type.array_dimensions == 0;
@@ -545,10 +560,10 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     ASSIGN_OR_RETURN(expr->args.back(), ParseExpression("NULL::" + StoredTypeName({bound->type.oid, -1})));
   }
   if (casts == Casts::kHidden) return OkStatus();
-  std::vector<Type> types;  // from the last to the first
+  std::vector<const Expr*> added;  // from the last to the first
   for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
-    if (e->type.oid != oid::kRecord) types.push_back(e->type);
-  for (auto type = types.rbegin(); type != types.rend(); ++type) RETURN_IF_ERROR(WrapInCast(expr, *type));
+    if (e->type.oid != oid::kRecord) added.push_back(e);
+  for (auto cast = added.rbegin(); cast != added.rend(); ++cast) RETURN_IF_ERROR(WrapInCast(expr, **cast));
   return OkStatus();
 }
 

@@ -12,6 +12,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/routines/routine_resolver.h"
@@ -222,6 +223,13 @@ StatusOr<ExprPtr> ExpressionBinder::Call(const ParsedExpr& expr, const Scope& sc
   }
   RETURN_IF_ERROR(functions_.NoAggregateSyntax(expr));
   if (bound.call->routine->returns_set) return PlaceSet(expr, scope, RowsOfCall(expr, std::move(bound)));
+  if (expr.names.back() == kCastCall && bound.args.size() == 1) {  // the same cast in a query must match an index
+    return coercer_.Fold(CastExpr(bound.args[0], {.method = CastPath::Method::kFunction,
+                                                  .source = bound.args[0]->type.oid,
+                                                  .target = {function.result},
+                                                  .context = CastContext::kExplicit,
+                                                  .function = &function}));
+  }
   if (ExprPtr body = InlineCall(context_, *this, *bound.call, bound.args)) return body;
   const auto out = New(Expr::Kind::kFunction, {function.result}, expr.position);
   out->function = &function;

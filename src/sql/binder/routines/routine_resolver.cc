@@ -103,14 +103,32 @@ std::string CallText(std::span<const std::string> name, const CallShape& call) {
   return out + ")";
 }
 
+bool RoutineResolver::IsStored() const {
+  const BindNesting& nesting = context_.nesting();
+  const bool is_in_query = !nesting.views.empty() || !context_.policies().guarded.empty();
+  return nesting.expr != nullptr ? nesting.expr->is_stored || (is_in_query && !nesting.expr->in_routine) : is_in_query;
+}
+
+// A stored definition spells out the casts of its arguments, so a cast that was created later must not add candidates.
+// Only defaults that older releases have stored can need the second attempt.
+template <class Resolve>
+auto RoutineResolver::AmongBuiltIns(const Resolve& resolve) const {
+  const FunctionCatalog& functions = context_.options().functions;
+  if (!functions.additions().casts.empty() && IsStored()) {
+    if (auto chosen = resolve(*functions.With({})); chosen.ok()) return chosen;
+  }
+  return resolve(functions);
+}
+
+StatusOr<ResolvedFunction> RoutineResolver::ChooseBuiltIn(std::string_view name, std::span<const Oid> types) const {
+  return AmongBuiltIns([&](const FunctionCatalog& among) { return ResolveFunction(among, name, types); });
+}
+
 StatusOr<std::vector<RoutinePtr>> RoutineResolver::Visible(std::span<const std::string> name) const {
   std::vector<RoutinePtr> out;
   if (routines() == nullptr) return out;
   // A routine on the reader's search path must not change the meaning of a stored definition.
-  const BindNesting& nesting = context_.nesting();
-  const bool is_in_query = !nesting.views.empty() || !context_.policies().guarded.empty();
-  const bool is_stored =
-      nesting.expr != nullptr ? nesting.expr->is_stored || (is_in_query && !nesting.expr->in_routine) : is_in_query;
+  const bool is_stored = IsStored();
   const bool is_qualified = name.size() > 1;
   if (const Oid marked = is_qualified ? MarkedRoutine(name[0]) : 0) {
     const RoutinePtr routine = routines()->Find(marked);
@@ -164,7 +182,9 @@ StatusOr<ResolvedOperator> RoutineResolver::ChooseOperator(std::span<const std::
   const FunctionCatalog& functions = context_.options().functions;
   ASSIGN_OR_RETURN(std::vector<RoutinePtr> visible, Visible(name));
   std::erase_if(visible, [](const RoutinePtr& routine) { return routine->kind != RoutineKind::kOperator; });
-  if (visible.empty()) return ResolveOperator(functions, name.back(), left, right);
+  if (visible.empty())
+    return AmongBuiltIns(
+        [&](const FunctionCatalog& among) { return ResolveOperator(among, name.back(), left, right); });
   const auto operands = [](Oid a, Oid b) { return a == oid::kInvalid ? std::vector{b} : std::vector{a, b}; };
   std::vector<std::vector<Oid>> built_in;
   for (const Operator* const op : functions.OperatorOverloads(name.size() == 1 ? name[0] : "")) {

@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "orrery/sql/catalog/routine_calls.h"
@@ -39,10 +40,16 @@ class RoutineResolver {
                                  const CallShape& call) const;
   // Built-in or user-defined.
   StatusOr<ResolvedOperator> ChooseOperator(std::span<const std::string> name, Oid left, Oid right) const;
+  StatusOr<ResolvedFunction> ChooseBuiltIn(std::string_view name, std::span<const Oid> types) const;
   StatusOr<const RoutineCall*> Instantiate(const RoutinePtr& routine, std::span<const Oid> inputs,
                                            uint32_t collation = 0) const;
 
  private:
+  // Whether the expression being bound is part of a stored definition.
+  bool IsStored() const;
+  template <class Resolve>
+  auto AmongBuiltIns(const Resolve& resolve) const;
+
   BindContext& context_;
 };
 

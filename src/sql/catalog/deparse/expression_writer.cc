@@ -372,8 +372,11 @@ void QueryWriter::Cast(const P& e) {
   if (IsTypedLiteral(e)) {
     Expression(*e.args[0]);
   } else {
+    const P& value = *e.args[0];
+    const bool hides_call =
+        !style_.kept && value.kind == ExprKind::kFunction && value.args.size() == 1 && value.names.back() == kCastCall;
     Open();
-    Inner(*e.args[0], e);
+    Inner(hides_call ? *value.args[0] : value, e);
     Close();
   }
   out_ += "::" + TypeText(e.type);
