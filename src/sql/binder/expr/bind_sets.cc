@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_search.h"
@@ -103,37 +104,25 @@ StatusOr<ExprPtr> FunctionResolver::Series(const ParsedExpr& expr, std::vector<E
   if (args.size() != 2 && args.size() != 3) return NoSuchFunction(expr, args);
   std::vector<Oid> types;
   for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  auto common = CommonType(context_.options().functions, std::span(types).first(2), "generate_series");
-  if (!common.ok()) return NoSuchFunction(expr, args);
-  Oid type = *common;
-  Oid step = type;
-  if (type == oid::kDate) type = oid::kTimestamptz;
-  if (type == oid::kTimestamp || type == oid::kTimestamptz) {
-    step = oid::kInterval;
-    if (args.size() == 2) return NoSuchFunction(expr, args);
-  } else if (args.size() == 3) {
-    common = CommonType(context_.options().functions, types, "generate_series");
-    if (!common.ok()) return NoSuchFunction(expr, args);
-    type = step = *common;
-  }
-  const bool open =
-      std::all_of(types.begin(), types.end(), [](Oid t) { return t == oid::kUnknown || t == oid::kInt2; });
-  if (open) {
+  std::vector<std::vector<Oid>> signatures;
+  for (const Oid number : {oid::kInt4, oid::kInt8, oid::kNumeric}) signatures.emplace_back(args.size(), number);
+  for (const Oid time : {oid::kTimestamp, oid::kTimestamptz})
+    if (args.size() == 3) signatures.push_back({time, time, oid::kInterval});
+  const std::vector<size_t> best = BestSignatures(context_.options().functions, signatures, types);
+  if (best.empty()) return NoSuchFunction(expr, args);
+  if (best.size() > 1) {
     std::string list;
     for (const Oid t : types) list += (list.empty() ? "" : ", ") + std::string(TypeName(t));
     return context_.Error("42725", "function generate_series(" + list + ") is not unique", expr.position)
         .WithHint("Could not choose a best candidate function. You might need to add explicit type casts.");
   }
-  if (step != oid::kInterval && type != oid::kInt4 && type != oid::kInt8 && type != oid::kNumeric)
-    return NoSuchFunction(expr, args);
+  const std::vector<Oid>& chosen = signatures[best[0]];
   for (size_t i = 0; i < args.size(); ++i) {
-    if (!CanCast(context_.options().functions, types[i], i == 2 ? step : type, CastContext::kImplicit) &&
-        types[i] != oid::kUnknown)
-      return NoSuchFunction(expr, args);
-    ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {i == 2 ? step : type}, CastContext::kImplicit));
+    ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {chosen[i]}, CastContext::kImplicit));
   }
+  const Oid type = chosen[0];
   auto out = SetExpr(SetFunction::kSeries, {type}, std::move(args), expr);
-  if (step == oid::kInterval) {
+  if (chosen.back() == oid::kInterval) {
     const sql::Operator* plus = context_.options().functions.ExactOperator("+", type, oid::kInterval);
     if (!plus) return context_.At(UnsupportedError("generate_series of " + std::string(TypeName(type))), expr.position);
     out->function = plus->function;
