@@ -79,7 +79,7 @@ StatusOr<ExprPtr> FunctionResolver::SetFunctionOf(const ParsedExpr& expr, std::v
         .WithHint("Could not choose a best candidate function. You might need to add explicit type casts.");
   // The rows of regexp_matches are arrays themselves.
   const bool rows_are_arrays = name == "regexp_matches";
-  const Type type{rows_are_arrays ? array->type.oid : ElementTypeOf(array->type.oid)};
+  const Type type{rows_are_arrays ? array->type.oid : ElementTypeOf(array->type.oid), -1, array->type.collation};
   if (type.oid == oid::kInvalid) return NoSuchFunction(expr, args);
   return SetExpr(SetFunction::kElements, type, {std::move(array)}, expr);
 }
