@@ -521,6 +521,28 @@ StatusOr<ExprPtr> ExpressionBinder::CompareRowWithSubquery(const ParsedExpr& exp
   return ExprPtr(std::move(out));
 }
 
+// Replaces strings of a nondeterministic collation, on both sides of an equality, with keys that can be hashed.
+Status ExpressionBinder::UseCollationKeys(std::string_view name, std::vector<ExprPtr>& left, Output& output) {
+  const auto keys = std::make_shared<Relation>();
+  keys->kind = Relation::Kind::kProject;
+  keys->columns = output.root->columns;
+  keys->inputs = {output.root};
+  for (size_t i = 0; i < left.size(); ++i) {
+    RelationColumn& column = keys->columns[i];
+    const ExprPtr sides[] = {left[i], keys->exprs.emplace_back(MakeColumn(column.id, column.type, column.name))};
+    if (NondeterministicCollation(collations_.MergedCollation(sides)) == 0) continue;
+    ASSIGN_OR_RETURN(const ExprPtr test, functions_.ApplyOperator(name, sides[0], sides[1], sides[0]->position));
+    const Oid type = test->args[0]->type.oid;
+    if (!IsNondeterministic(type) || !IsStringType(PlainType(type)) || type != test->args[1]->type.oid) continue;
+    left[i] = CollationKey(test->args[0]);
+    keys->exprs[i] = CollationKey(test->args[1]);
+    column = {context_.NewColumn(), column.name, left[i]->type};
+    output.result[i].type = column.type;
+    output.root = keys;
+  }
+  return OkStatus();
+}
+
 StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, const Scope& scope, Output output) {
   std::vector<ExprPtr> left;
   const ParsedExpr& test = *expr.args[0];
@@ -541,6 +563,7 @@ StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, c
   const bool turned = left.size() > 1 && name == "<>" && expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
   const ExprPtr pair[] = {left[0], MakeColumn(0, output.result[0].type, "")};
   bool by_rules = name != "=" && name != "<>" && SortsByRules(collations_.Effective(collations_.MergedCollation(pair)));
+  if (context_.mode().folds && (name == "=" || name == "<>")) RETURN_IF_ERROR(UseCollationKeys(name, left, output));
   for (size_t i = 0; i < left.size(); ++i) {  // without a collation the comparison fails, so it cannot be hashed
     const ExprPtr sides[] = {left[i], MakeColumn(0, output.result[i].type, "")};
     const uint32_t merged = collations_.MergedCollation(sides);

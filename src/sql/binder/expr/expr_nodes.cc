@@ -6,6 +6,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/row_codec.h"
 #include "sql/binder/expr/collations.h"
 
 namespace orrery::sql {
@@ -30,6 +31,31 @@ const Function& UniqueRowIdFunction() {
     return f;
   }();
   return kFunction;
+}
+
+ExprPtr CollationKey(ExprPtr value) {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "collation_key";
+    f.arguments = {oid::kAny};
+    f.result = oid::kBytea;
+    f.strict = true;
+    f.needs_argument_types = true;
+    f.evaluate = [](EvalContext& context, std::span<const Datum> args, Datum* out) {
+      std::string key;
+      AppendKeyColumn(key, context.argument_types[0], args[0]);
+      *out = Datum::Bytes(key);
+      return OkStatus();
+    };
+    return f;
+  }();
+  auto out = std::make_shared<Expr>();
+  out->kind = Expr::Kind::kFunction;
+  out->type = {oid::kBytea};
+  out->function = &kFunction;
+  out->position = value->position;
+  out->args = {std::move(value)};
+  return out;
 }
 
 ExprPtr CastExpr(ExprPtr arg, CastPath path) {

@@ -125,6 +125,7 @@ class ExpressionBinder {
   StatusOr<ExprPtr> WindowExpr(const ParsedExpr& expr, const Scope& scope);
   StatusOr<ExprPtr> GroupingExpr(const ParsedExpr& expr, const Scope& scope);
   StatusOr<ExprPtr> Subquery(const ParsedExpr& expr, const Scope& scope);
+  Status UseCollationKeys(std::string_view name, std::vector<ExprPtr>& left, Output& output);
   StatusOr<ExprPtr> QuantifiedSubquery(const ParsedExpr& expr, const Scope& scope, Output output);
   StatusOr<ExprPtr> CompareRowWithSubquery(const ParsedExpr& expr, const Scope& scope);
   Status CompareInside(std::string_view name, std::span<const ExprPtr> left, int position, Output& output);
