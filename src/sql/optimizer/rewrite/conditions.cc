@@ -77,12 +77,44 @@ ExprPtr ListAsAlternatives(const ExprPtr& e) {
   return MakeOr(arms);
 }
 
+// Converts a date or timestamp to a wider type. A value outside that type's range equals none of its values, so it
+// becomes NULL where the cast would fail.
+ExprPtr WidenedTime(const FunctionCatalog& functions, const ExprPtr& value, Oid source, Oid target) {
+  constexpr int64_t kFirstTimestamp = -211'813'488'000'000'000, kLastTimestamp = 9'223'371'331'199'999'999;
+  if (source == target) return value;
+  const auto is = [&](std::string_view name, int64_t bound) {
+    return MakeOperator(*functions.ExactOperator(name, source, target), value,
+                        MakeConstant({target}, Datum::Int(bound)));
+  };
+  const auto cast = std::make_shared<Expr>();
+  cast->kind = Expr::Kind::kCast;
+  cast->type = {target};
+  cast->cast = std::make_shared<CastPath>(*FindCast(functions, source, {target}, CastContext::kImplicit));
+  cast->args = {value};
+  const auto out = std::make_shared<Expr>();
+  out->kind = Expr::Kind::kCase;
+  out->type = {target};
+  const ExprPtr fits = MakeOr(
+      {MakeAnd({is(">=", kFirstTimestamp), is("<=", kLastTimestamp)}), is(">=", INT64_MAX), is("<=", INT64_MIN)});
+  out->args = {fits, cast, MakeConstant({target}, Datum())};
+  return out;
+}
+
+// An index can serve the range. Between columns, an equality in the wider type is added for hash joins.
 ExprPtr TimeEqualityAsRange(const FunctionCatalog& functions, const ExprPtr& e) {
   if (!IsOperator(*e, "=")) return e;
   const Operator& op = *e->op;
   if (op.left == op.right || !IsDateOrTimestamp(op.left) || !CanSubstitute(e)) return e;
-  return MakeAnd({MakeOperator(*functions.ExactOperator(">=", op.left, op.right), e->args[0], e->args[1]),
-                  MakeOperator(*functions.ExactOperator("<=", op.left, op.right), e->args[0], e->args[1])});
+  Conjuncts all = {MakeOperator(*functions.ExactOperator(">=", op.left, op.right), e->args[0], e->args[1]),
+                   MakeOperator(*functions.ExactOperator("<=", op.left, op.right), e->args[0], e->args[1])};
+  if (!Reads(e->args[0]).empty() && !Reads(e->args[1]).empty()) {
+    const Oid wider =
+        op.left == oid::kTimestamptz || op.right == oid::kTimestamptz ? oid::kTimestamptz : oid::kTimestamp;
+    all.push_back(MakeOperator(*functions.ExactOperator("=", wider, wider),
+                               WidenedTime(functions, e->args[0], op.left, wider),
+                               WidenedTime(functions, e->args[1], op.right, wider)));
+  }
+  return MakeAnd(std::move(all));
 }
 
 // Whether an error, if there is one, does not depend on the row.

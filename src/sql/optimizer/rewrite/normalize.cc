@@ -53,7 +53,7 @@ ColumnSet PartitionColumns(const Relation& window) {
 // Conjuncts that stay above a relation. Subqueries become joins of the rows that passed the rest, if they can.
 RelationPtr Normalizer::WithRest(const RelationPtr& input, Conjuncts conjuncts) {
   if (is_restricting_) return WithFilter(input, std::move(conjuncts));
-  std::vector<SemiJoin> joins = ExtractSemiJoins(*input, conjuncts);
+  std::vector<SemiJoin> joins = ExtractSemiJoins(functions_, *input, conjuncts);
   RelationPtr out = WithFilter(input, std::move(conjuncts));
   for (SemiJoin& join : joins) {
     Conjuncts on = ConjunctsOf(Canonical(functions_, MakeAnd(std::move(join.on))));

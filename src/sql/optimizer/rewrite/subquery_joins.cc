@@ -6,6 +6,7 @@
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/properties.h"
+#include "sql/optimizer/rewrite/conditions.h"
 #include "sql/optimizer/rewrite/normalize.h"
 
 namespace orrery::sql::optimizer {
@@ -146,7 +147,7 @@ RelationPtr ComparedRows(const Expr& subquery, Conjuncts& on) {
   return plain ? query->inputs[0] : query;
 }
 
-std::optional<SemiJoin> TrySemiJoin(const Relation& left, const ExprPtr& e) {
+std::optional<SemiJoin> TrySemiJoin(const FunctionCatalog& functions, const Relation& left, const ExprPtr& e) {
   const auto asked = AsRowsAsked(e);
   if (!asked || e->guards) return std::nullopt;
   const Expr& subquery = *asked->subquery;
@@ -161,7 +162,9 @@ std::optional<SemiJoin> TrySemiJoin(const Relation& left, const ExprPtr& e) {
   };
   if (!asked->exists && !std::ranges::all_of(join.on, is_never_null)) return std::nullopt;
   join.right = PullOuterConditions(query, join.on);
-  if (!join.right || Locks(*join.right) || !AreConnected(left, *join.right, join.on)) return std::nullopt;
+  if (!join.right) return std::nullopt;
+  if (!AreConnected(left, *join.right, join.on)) join.on = ConjunctsOf(Canonical(functions, MakeAnd(join.on)));
+  if (Locks(*join.right) || !AreConnected(left, *join.right, join.on)) return std::nullopt;
   return join;
 }
 
@@ -284,11 +287,11 @@ std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, cons
   return std::nullopt;
 }
 
-std::vector<SemiJoin> ExtractSemiJoins(const Relation& left, Conjuncts& conjuncts) {
+std::vector<SemiJoin> ExtractSemiJoins(const FunctionCatalog& functions, const Relation& left, Conjuncts& conjuncts) {
   constexpr size_t kJoinsMax = 100;  // each makes the tree deeper
   std::vector<SemiJoin> joins;
   std::erase_if(conjuncts, [&](const ExprPtr& e) {
-    const auto join = joins.size() < kJoinsMax ? TrySemiJoin(left, e) : std::nullopt;
+    const auto join = joins.size() < kJoinsMax ? TrySemiJoin(functions, left, e) : std::nullopt;
     if (join) joins.push_back(*join);
     return join.has_value();
   });

@@ -20,7 +20,7 @@ struct SemiJoin {
 // Takes those EXISTS and IN subqueries and their negations out of `conjuncts` that an equality connects with `left`.
 // Counter-examples: NOT IN is no anti join if either side can be NULL, and a policy's subquery must stay below the
 // conditions that it guards.
-std::vector<SemiJoin> ExtractSemiJoins(const Relation& left, Conjuncts& conjuncts);
+std::vector<SemiJoin> ExtractSemiJoins(const FunctionCatalog& functions, const Relation& left, Conjuncts& conjuncts);
 
 // Turns scalar subqueries in `exprs`, which are over `r`, into left joins of the relation returned: those that look up
 // a row by a unique key, and aggregates that are correlated by equalities. Counter-examples: a second match must raise
