@@ -1,5 +1,6 @@
 #include "sql/optimizer/rewrite/late_subqueries.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -15,8 +16,12 @@ RelationPtr WithoutCorrelatedFilters(const RelationPtr& joins, Conjuncts& late) 
   Conjuncts own = ConjunctsOf(joins->condition);
   if (HasGuard(own) || !IsMovable(joins->condition)) return joins;
   std::vector<RelationPtr> inputs = joins->inputs;
-  inputs[0] = WithoutCorrelatedFilters(inputs[0], late);
-  if (!is_filter && joins->join != JoinType::kLeft)
+  const auto may_fail_on = [&](const RelationPtr& input) {
+    return std::ranges::any_of(
+        own, [&](const ExprPtr& e) { return !IsLeakproof(*e) && Intersects(Reads(e), Outputs(*input)); });
+  };
+  if (!may_fail_on(inputs[0])) inputs[0] = WithoutCorrelatedFilters(inputs[0], late);
+  if (!is_filter && joins->join != JoinType::kLeft && !may_fail_on(inputs[1]))
     inputs[1] = WithoutCorrelatedFilters(inputs[1], ReturnsLeftOnly(joins->join) ? own : late);
   const Conjuncts correlated = Extract(own, [&](const ExprPtr& e) {
     return is_filter && HasSubquery(*e) && Intersects(SubqueryReads(e), Outputs(*inputs[0]));

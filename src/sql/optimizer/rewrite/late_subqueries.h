@@ -9,6 +9,7 @@ namespace orrery::sql::optimizer {
 // Those of the right side of a semi or anti join become conditions of that join. If there are none, it returns `joins`.
 // Counter-examples: a condition on the nullable side of an outer join decides which rows are padded, a policy must stay
 // below the conditions that it guards, and a volatile condition must be evaluated once for each row of its table.
+// A condition also stays below any other that could fail on the rows that it removes.
 RelationPtr WithoutCorrelatedFilters(const RelationPtr& joins, Conjuncts& late);
 
 }  // namespace orrery::sql::optimizer
