@@ -29,6 +29,18 @@ bool ComputesOfParameters(const Expr& expr) {
   return is_given && has_parameter;
 }
 
+bool ContainsParameter(const ExprPtr& expr) {
+  return expr && (expr->kind == Kind::kParameter || std::ranges::any_of(expr->args, ContainsParameter));
+}
+
+// Whether parameters may decide that a part of the expression is not evaluated.
+bool HasParameterGuard(const ExprPtr& expr) {
+  if (!expr) return false;
+  const bool is_lazy =
+      expr->kind == Kind::kCase || expr->kind == Kind::kCoalesce || expr->kind == Kind::kAnd || expr->kind == Kind::kOr;
+  return is_lazy ? ContainsParameter(expr) : std::ranges::any_of(expr->args, HasParameterGuard);
+}
+
 // Goes over a query; columns that nobody reads are left out, as PostgreSQL does.
 class Search {
  public:
@@ -38,8 +50,9 @@ class Search {
 
   Status Look(const ExprPtr& expr) {
     if (!expr) return OkStatus();
-    RETURN_IF_ERROR(evaluation_.Of(*expr).status());
-    if (ComputesOfParameters(*expr)) with_parameters_.push_back(expr);
+    Status status = evaluation_.Of(*expr).status();
+    if (!status.ok() && !HasParameterGuard(expr)) return status;
+    if (!status.ok() || ComputesOfParameters(*expr)) with_parameters_.push_back(expr);
     return Subqueries(*expr);
   }
 

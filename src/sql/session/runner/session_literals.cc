@@ -127,6 +127,8 @@ CompiledStatementPtr LiteralPlans::Find(std::string_view text, std::vector<Datum
     if (!value.ok()) return nullptr;
     values.push_back(value->Owned());
   }
+  // The statement as written decides whether there is an error.
+  if (!ErrorOfConstants((*compiled)->constant_errors, state_.eval.format, values).ok()) return nullptr;
   parameters = std::move(values);
   return *compiled;
 }
