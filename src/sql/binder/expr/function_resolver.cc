@@ -1,6 +1,7 @@
 #include "sql/binder/expr/function_resolver.h"
 
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/system_types.h"
 #include "sql/binder/bind_context.h"
@@ -21,6 +23,26 @@
 #include "sql/binder/routines/routine_resolver.h"
 
 namespace orrery::sql {
+namespace {
+
+// Moves the operands that have side effects into a row, which is returned as the value for a kLet, and replaces them
+// with its fields. Returns null if there are none.
+ExprPtr ShareVolatile(std::span<ExprPtr> operands) {
+  const auto row = New(Expr::Kind::kFunction, {oid::kRecord}, -1);
+  const auto reference = std::make_shared<Expr>(*row);
+  row->function = &RecordConstructor();
+  reference->function = &LetValue();
+  for (ExprPtr& operand : operands) {
+    if (!HasSideEffects(*operand)) continue;
+    const auto field = New(Expr::Kind::kFunction, operand->type, operand->position);
+    field->function = &RecordField();
+    field->args = {reference, MakeConstant({oid::kInt4}, Datum::Int(int64_t(row->args.size())))};
+    row->args.push_back(std::exchange(operand, field));
+  }
+  return row->args.empty() ? nullptr : row;
+}
+
+}  // namespace
 
 StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position) {
   auto resolved = ChooseOperator(name, left ? left->type.oid : oid::kInvalid, right->type.oid);
@@ -68,14 +90,18 @@ StatusOr<ExprPtr> FunctionResolver::CompareRow(std::string_view name, std::span<
     }
     return coercer_.Fold(std::move(out));
   }
-  const std::string_view strict = name.substr(0, 1);
-  ASSIGN_OR_RETURN(ExprPtr first, ApplyOperator(strict, left[0], right[0], position));
-  ASSIGN_OR_RETURN(ExprPtr same, ApplyOperator("=", left[0], right[0], position));
+  ExprPtr pair[] = {left[0], right[0]};
+  const ExprPtr shared = context_.mode().folds ? ShareVolatile(pair) : nullptr;
+  ASSIGN_OR_RETURN(ExprPtr first, ApplyOperator(name.substr(0, 1), pair[0], pair[1], position));
+  ASSIGN_OR_RETURN(ExprPtr same, ApplyOperator("=", pair[0], pair[1], position));
   ASSIGN_OR_RETURN(ExprPtr rest, CompareRow(name, left.subspan(1), right.subspan(1), position));
   auto out = New(Expr::Kind::kOr, {oid::kBool}, position);
   out->index = kOrdersRows;
   out->args = {std::move(first), MakeAnd({std::move(same), std::move(rest)})};
-  return coercer_.Fold(std::move(out));
+  if (!shared) return coercer_.Fold(std::move(out));
+  const auto let = New(Expr::Kind::kLet, {oid::kBool}, position);
+  let->args = {shared, std::move(out)};
+  return ExprPtr(let);
 }
 
 StatusOr<ExprPtr> FunctionResolver::CallFunction(std::string_view name, std::vector<ExprPtr> args, int position) {
