@@ -25,6 +25,8 @@ class RowHooks {
                              std::span<const Datum> after) = 0;
   // The next updates assign these columns of `table`. Each part of a statement has its own, which outlive the run.
   virtual void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) = 0;
+  // While set, deletions and insertions are the halves of an update that moves a row to another partition.
+  virtual void SetMovesRow(bool moves) = 0;
   // The statement is about to read its next row with all of the transaction's writes.
   virtual void ForgetNestedChanges() = 0;
   // `flush` sends the writes that an operator has collected. It is called before a routine could miss them, and only

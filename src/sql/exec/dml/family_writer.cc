@@ -154,6 +154,7 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   if (from == to) return WriterOf(to).Update(expr, key, old_row, new_row, batch);
   // Row triggers see a deletion and an insertion; foreign keys and transition tables see an update.
   if (expr.hooks != nullptr) {
+    expr.hooks->SetMovesRow(true);
     const TableFamily::Member& root = family_.members[0];
     RETURN_IF_ERROR(expr.hooks->AfterChange(*family_.members[from].table, key, old_row, {}));
     RETURN_IF_ERROR(expr.hooks->AfterChange(*root.table, key, root.Own(before), root.Own(after)));
@@ -163,7 +164,9 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   if (expr.journal != nullptr) expr.journal->Add(*family_.members[from].table, JournalStep::Kind::kDelete, key);
   batch.DeleteMoved(key, WriterOf(to).Key(new_row));
   RETURN_IF_ERROR(WriterOf(from).DeleteEntries(expr, old_row, batch));
-  return WriterOf(to).Insert(expr, new_row, batch);
+  RETURN_IF_ERROR(WriterOf(to).Insert(expr, new_row, batch));
+  if (expr.hooks != nullptr) expr.hooks->SetMovesRow(false);
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -226,7 +226,7 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
       }
       RETURN_IF_ERROR(owner_.Queue(std::move(call)));
     }
-    if (!keeps_rows) continue;
+    if (!keeps_rows || (moves_row_ && change.event != TriggerEvent::kUpdate)) continue;
     RETURN_IF_ERROR(KeepTransition({change.table, nullptr, change.event, AsRowOf(*change.table, table, before),
                                     AsRowOf(*change.table, table, after)}));
   }

@@ -64,6 +64,7 @@ class StatementHooks final : public RowHooks {
   void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) override {
     assigned_ = {&table, &set};
   }
+  void SetMovesRow(bool moves) override { moves_row_ = moves; }
   void ForgetNestedChanges() override { nested_changes_.clear(); }
   void AddWriter(const Table& table, std::function<Status()> flush) override {
     writers_.emplace_back(table.id(), std::move(flush));
@@ -100,6 +101,7 @@ class StatementHooks final : public RowHooks {
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
   size_t fired_ = 0;                                                     // entries of queue_
   bool has_early_triggers_ = false;
+  bool moves_row_ = false;
   std::map<std::vector<DescriptorId>, std::function<Status()>> postponed_;
 };
 
