@@ -257,10 +257,6 @@ Status StatementHooks::Queue(TriggerCall call) {
   return memory_.Charge(BytesOfCall(queue_.emplace_back(std::move(call))));
 }
 
-bool StatementHooks::Interleaves(bool has_actions) const {
-  return fired_ < queue_.size() && queue_[fired_].number != UINT64_MAX && (has_actions || has_early_triggers_);
-}
-
 Status StatementHooks::FireBefore(uint64_t number) {
   DeferredKeys& deferred = transaction_.deferred;
   while (fired_ < queue_.size() && queue_[fired_].number <= number) {

@@ -40,9 +40,10 @@ class StatementHooks final : public RowHooks {
   Status Run(ExecEnv* env, Step plan);
   // Calls `settle`, which enforces foreign keys, and fires or defers the AFTER triggers.
   Status Finish(Step settle);
-  // For `settle`: whether row triggers could tell that foreign keys were enforced for all rows first. If so, it calls
-  // FireBefore with the number of each key change.
-  bool Interleaves(bool has_actions) const;
+  // If row triggers could tell that foreign keys were enforced for all rows first, `settle` calls FireBefore with the
+  // number of each key change. An early trigger precedes the foreign keys of its own row.
+  bool HasQueuedRowTriggers() const { return fired_ < queue_.size() && queue_[fired_].number != UINT64_MAX; }
+  bool has_early_triggers() const { return has_early_triggers_; }
   Status FireBefore(uint64_t number);
 
   // Sends this statement's collected writes that `nested` could miss; all if it is null.

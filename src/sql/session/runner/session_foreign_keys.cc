@@ -494,15 +494,18 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
       return work.kind != WorkKind::kChildWritten && work.kind != WorkKind::kKeyWritten &&
              work.action() >= ForeignKeyAction::kCascade;
     });
-    if (!of_actions && state_.hooks != nullptr && state_.hooks->Interleaves(has_actions)) {
+    const bool has_triggers = !of_actions && state_.hooks != nullptr && state_.hooks->HasQueuedRowTriggers();
+    if (!has_triggers || !(has_actions || state_.hooks->has_early_triggers())) {
+      ASSIGN_OR_RETURN(const bool is_settled, HaveParentsOfAll(all));
+      if (is_settled) continue;
+    }
+    if (has_triggers) {  // the trigger of one row may supply the parent of the next
       for (const ForeignKeyWork& work : RowByRow(all)) {
         RETURN_IF_ERROR(state_.hooks->FireBefore(work.changes[0].number));
         RETURN_IF_ERROR(SettleOneByOne({work}, changes));
       }
       continue;
     }
-    ASSIGN_OR_RETURN(const bool is_settled, HaveParentsOfAll(all));
-    if (is_settled) continue;
     RETURN_IF_ERROR(SettleOneByOne(DependsOnOrder(all) ? RowByRow(all) : std::move(all), changes));
   }
   return OkStatus();
