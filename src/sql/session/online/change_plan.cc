@@ -38,6 +38,15 @@ bool IsWidenedInteger(const Table& from, const ColumnDescriptor& column, const E
          value.args[0]->kind == Expr::Kind::kColumn && value.args[0]->name == column.name;
 }
 
+// Whether the column may be part of a constraint that writing its index entries does not enforce.
+bool HasValidatedIndex(const TableDescriptor& table, const ColumnDescriptor& column) {
+  const auto may_use = [&](const IndexPart& part) { return part.column_id == column.id || part.column_id == 0; };
+  return std::ranges::any_of(table.indexes, [&](const IndexDescriptor& index) {
+    return (index.is_deferrable() || index.is_exclusion()) &&
+           (!index.predicate_sql.empty() || std::ranges::any_of(index.parts, may_use));
+  });
+}
+
 // The job itself changes the sequences of identity columns, and a table that only gets a new version needs none.
 bool ChangesOthers(const ChangeTrial& trial, DescriptorId table) {
   return std::ranges::any_of(trial.changes, [&](const CatalogTxn::RelationChange& change) {
@@ -84,6 +93,9 @@ StatusOr<std::string_view> PlanConversions(const OnlineParts& parts, const Table
       return std::string_view("the new values depend on the session, a sequence or a routine");
     if (!trial.result.unchecked.empty() && !IsWidenedInteger(*job.from, job.to->columns()[ordinal], value))
       return std::string_view("a foreign key must be checked again");
+    if (HasValidatedIndex(job.to->descriptor, job.to->columns()[ordinal]) &&
+        !IsWidenedInteger(*job.from, job.to->columns()[ordinal], value))
+      return std::string_view("a deferrable or exclusion constraint must be checked again");
     change.computed.push_back({computed.column_id, computed.sql});
   }
   return std::string_view();
