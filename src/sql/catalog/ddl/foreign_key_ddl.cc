@@ -111,9 +111,9 @@ bool KeyTypesFit(Oid child, Oid parent) {
       default: return kOther;
     }
   };
-  if (child == parent || (BaseTypeOf(child) == BaseTypeOf(parent) && !IsKeyType(parent))) return true;
-  const Family from = family(child);
-  const Family to = family(parent);
+  if (BaseTypeOf(child) == BaseTypeOf(parent)) return true;
+  const Family from = family(BaseTypeOf(child));
+  const Family to = family(BaseTypeOf(parent));
   if (from == kOther || to == kOther) return false;
   return from == to || (from < to && to <= kFloat);
 }
