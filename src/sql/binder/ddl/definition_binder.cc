@@ -9,6 +9,7 @@
 
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
@@ -19,6 +20,7 @@
 #include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/routines/sql_functions.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
@@ -39,15 +41,23 @@ std::shared_ptr<const CastPath> WithoutDomainChecks(const std::shared_ptr<const 
   return bare;
 }
 
-// As in PostgreSQL, the constraints of a domain do not count: they can fail, but never change a value.
-bool IsImmutableDefinition(const Expr& expr) {
+}  // namespace
+
+// As in PostgreSQL, the constraints of a domain do not count: they can fail, but never change a value. An SQL function
+// that can be inlined counts as its body.
+bool DefinitionBinder::IsImmutableDefinition(const Expr& expr) const {
+  if (!std::ranges::all_of(expr.args, [this](const ExprPtr& arg) { return !arg || IsImmutableDefinition(*arg); }))
+    return false;
   Expr own = expr;
   own.cast = WithoutDomainChecks(expr.cast);
-  return OwnVolatility(own) == Volatility::kImmutable &&
-         std::ranges::all_of(expr.args, [](const ExprPtr& arg) { return !arg || IsImmutableDefinition(*arg); });
+  if (OwnVolatility(own) == Volatility::kImmutable) return true;
+  const RoutineCall* const call = expr.function != nullptr && !expr.op ? expr.function->evaluate.routine() : nullptr;
+  if (call == nullptr || expr.args.size() != call->scalar.arguments.size()) return false;
+  const BindMode mode = std::exchange(context_.mode(), {.places = false});
+  const ExprPtr body = InlineCall(context_, expressions_, *call, expr.args);
+  context_.mode() = mode;
+  return body && VolatilityOf(*body) == Volatility::kImmutable;
 }
-
-}  // namespace
 
 StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefinition& parsed, std::string_view table) {
   if (IsSystemColumn(parsed.name))

@@ -67,6 +67,8 @@ class DefinitionBinder {
   static std::string StoredSql(const ExprPtr& expr);
 
  private:
+  bool IsImmutableDefinition(const Expr& expr) const;
+
   BindContext& context_;
   CatalogResolver& catalog_;
   TypeCoercer& coercer_;
