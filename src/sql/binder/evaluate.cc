@@ -232,7 +232,9 @@ Status EvaluateForm(const Expr& e, ScalarEnv& env, std::span<const Datum> row, D
     case Kind::kCast: {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*e.args[0], env, row, &value));
-      RETURN_IF_ERROR(EvaluateCast(env.eval, *e.cast, value, out));
+      const auto unchecked =
+          !env.checks_domains && (e.cast->domain || e.cast->element) ? WithoutDomainChecks(e.cast) : nullptr;
+      RETURN_IF_ERROR(EvaluateCast(env.eval, unchecked ? *unchecked : *e.cast, value, out));
       if (out->borrows() && !IsLeaf(*e.args[0])) *out = out->Owned();
       return OkStatus();
     }

@@ -124,6 +124,14 @@ Volatility FunctionVolatility(const Expr& expr) {
 
 }  // namespace
 
+std::shared_ptr<const CastPath> WithoutDomainChecks(const std::shared_ptr<const CastPath>& cast) {
+  if (!cast) return nullptr;
+  auto bare = std::make_shared<CastPath>(*cast);
+  bare->domain = nullptr;
+  bare->element = WithoutDomainChecks(cast->element);
+  return bare;
+}
+
 Volatility OwnVolatility(const Expr& expr) {
   Volatility worst = expr.function ? FunctionVolatility(expr) : Volatility::kImmutable;
   if (expr.cast) worst = std::max(worst, CastVolatility(*expr.cast));

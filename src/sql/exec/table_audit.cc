@@ -26,7 +26,7 @@ class TableAudit {
         unread_columns_(plan.unread_columns),
         writer_(table_, plan.root->As<PhysicalInsert>().rules),
         reader_(RowReader::Full(table_)),
-        expr_{{.eval = eval}},
+        expr_{{.eval = eval, .checks_domains = false}},
         faults_max_(faults_max) {}
 
   Status Run() {

@@ -29,6 +29,7 @@ struct ScalarEnv {
   SubplanRunner* subplans = nullptr;       // null: there are none
   std::shared_ptr<ValueLists> lists = {};  // created by the first expression that has one
   bool is_single_use = false;              // hashing a list would cost more than searching it
+  bool checks_domains = true;
 };
 
 // While it lives, a function or aggregate that asks for the types of its arguments finds them in the context.

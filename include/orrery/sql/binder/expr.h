@@ -89,6 +89,7 @@ ExprPtr MakeSlot(uint32_t slot, Type type, std::string name = "", std::string qu
 ExprPtr MakeAnd(std::vector<ExprPtr> conjuncts);  // flattens; null for none; those that guard come first
 ExprPtr MakeNot(ExprPtr arg);
 ExprPtr MakeGuard(const ExprPtr& condition);  // the same with `guards` set
+std::shared_ptr<const CastPath> WithoutDomainChecks(const std::shared_ptr<const CastPath>& cast);  // null for null
 
 // Inside a kLet. It is volatile, so that no rewrite moves it out.
 const Function& LetValue();

@@ -33,14 +33,6 @@ bool HasWholeRow(const Expr& expr) {
          std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && HasWholeRow(*arg); });
 }
 
-std::shared_ptr<const CastPath> WithoutDomainChecks(const std::shared_ptr<const CastPath>& cast) {
-  if (!cast) return nullptr;
-  auto bare = std::make_shared<CastPath>(*cast);
-  bare->domain = nullptr;
-  bare->element = WithoutDomainChecks(cast->element);
-  return bare;
-}
-
 }  // namespace
 
 // As in PostgreSQL, the constraints of a domain do not count: they can fail, but never change a value. An SQL function

@@ -62,6 +62,21 @@ Status KeyCameMeanwhile(const ExecEnv& env) {
 
 namespace {
 
+// Runs `compute`, which finds the index entries of a stored row. That row may violate constraints that a domain has
+// gained since, and must remain removable.
+template <class Compute>
+auto OfStoredRow(ExprEnv& expr, const Compute& compute) {
+  expr.checks_domains = false;
+  auto result = compute();
+  expr.checks_domains = true;
+  return result;
+}
+
+StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> row,
+                                             std::string& key) {
+  return OfStoredRow(expr, [&] { return entries.AppendKey(expr, row, key); });
+}
+
 Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
   return Status(Code::kInvalidArgument, "23502",
                 "null value in column \"" + column.name + "\" of relation \"" + table.name() +
@@ -249,7 +264,7 @@ Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, s
   std::string old_value;
   std::string new_value;
   if (!before.empty()) {
-    ASSIGN_OR_RETURN(old_keys, entries.KeysOf(expr, before, old_value));
+    ASSIGN_OR_RETURN(old_keys, OfStoredRow(expr, [&] { return entries.KeysOf(expr, before, old_value); }));
   }
   if (!after.empty()) {
     ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after, new_value));
@@ -270,7 +285,7 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
   if (entries.is_inverted()) return UpdateInverted(entries, expr, before, after, batch);
   std::string old_key;
   std::string new_key;
-  ASSIGN_OR_RETURN(const Form old_form, entries.AppendKey(expr, before, old_key));
+  ASSIGN_OR_RETURN(const Form old_form, AppendStoredKey(entries, expr, before, old_key));
   ASSIGN_OR_RETURN(const Form new_form, entries.AppendKey(expr, after, new_key));
   std::string value;
   if (new_form != Form::kNone) entries.AppendValue(after, value);
@@ -313,7 +328,7 @@ Status TableWriter::DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::s
   on_key(buffer, false);
   for (const IndexEntries& entries : entries_) {
     buffer.clear();
-    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, buffer));
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, buffer));
     if (form != IndexEntries::Form::kNone) on_key(buffer, true);
   }
   return OkStatus();
@@ -327,7 +342,7 @@ Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv:
       continue;
     }
     std::string entry;
-    ASSIGN_OR_RETURN(const IndexEntries::Form form, entries.AppendKey(expr, row, entry));
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, entry));
     if (form == IndexEntries::Form::kShared) batch.DeleteEntry(entry);
     if (form == IndexEntries::Form::kUnique) DeleteUnique(entries, row, std::move(entry), batch);
   }
