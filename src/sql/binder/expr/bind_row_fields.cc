@@ -10,6 +10,12 @@ namespace orrery::sql {
 
 namespace {
 
+std::vector<RowColumn> OutputsOf(const sql::Function& function) {
+  std::vector<RowColumn> out;
+  for (const sql::Function::Output& output : function.outputs) out.push_back({std::string(output.name), {output.type}});
+  return out;
+}
+
 bool IsNullConstant(const Expr& expr) { return expr.kind == Expr::Kind::kConstant && expr.value.is_null(); }
 
 bool SameColumns(std::span<const RowColumn> a, std::span<const RowColumn> b) {
@@ -19,12 +25,8 @@ bool SameColumns(std::span<const RowColumn> a, std::span<const RowColumn> b) {
 
 // Of what is written out, or comes from a function.
 std::vector<RowColumn> ColumnsOfMadeRow(const Expr& row) {
+  if (row.function && (row.kind == Expr::Kind::kSet || !row.function->outputs.empty())) return OutputsOf(*row.function);
   std::vector<RowColumn> out;
-  if (row.function && (row.kind == Expr::Kind::kSet || !row.function->outputs.empty())) {
-    for (const sql::Function::Output& output : row.function->outputs)
-      out.push_back({std::string(output.name), {output.type}});
-    return out;
-  }
   std::vector<RowField> fields;
   if (row.type.oid == oid::kRecord && IsConstant(row) && !row.value.is_null()) {
     fields = FieldsOf(row.value);
@@ -94,6 +96,10 @@ std::vector<RowColumn> ColumnResolver::ColumnsOfRowIn(const Relation& query, Col
       if (i >= at->exprs.size()) return {};  // an aggregate
       if (at->exprs[i]->kind != Expr::Kind::kColumn) return ColumnsOfRow(*at->exprs[i]);
       column = at->exprs[i]->column;
+    }
+    for (const SetCall& call : at->sets) {
+      if (call.function == nullptr || call.outputs.size() != 1 || call.outputs[0].id != column) continue;
+      return OutputsOf(*call.function);
     }
     next = nullptr;
     for (const auto& input : at->inputs)

@@ -130,12 +130,11 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::FieldsOfValue(const ParsedExpr&
     return context_.Error("42809", "type " + std::string(TypeName(row->type.oid)) + " is not composite", -1);
   if (type == nullptr && columns.empty())
     return context_.At(UnsupportedError("expansion of composite values"), expr.position);
-  if (context_.mode().notes && type == nullptr)
-    return context_.At(UnsupportedError("(…).* of a record in a view"), expr.position);
   std::vector<ExprPtr> out;
   for (size_t i = 0; i < columns.size() && type == nullptr; ++i) {
     const auto field = std::make_shared<Expr>(*FieldOfRecord(row, i, columns[i].type, expr.position));
     field->name = columns[i].name;
+    if (context_.mode().notes) context_.mode().notes->RecordField(expr, field->name);
     out.push_back(field);
   }
   if (type == nullptr) return out;

@@ -157,6 +157,7 @@ void QueryNotes::Bound(const ParsedExpr& expr, const ExprPtr& bound, const Scope
   Note& note = notes_[&expr];
   if (note.bound) kept_.insert(kept_.end(), {note.bound, note.last});
   note.bound = note.last = bound;
+  note.fields.clear();
   origins_[bound.get()] = &expr;
   if (expr.kind != ExprKind::kColumn || bound->kind != Expr::Kind::kColumn) return;
   const std::string table = expr.names.size() > 1 ? expr.names[expr.names.size() - 2] : "";
@@ -476,16 +477,20 @@ Status QueryNotes::TypedRow(ParsedExprPtr& row, Oid type) const {
 // (value).* stands for the attributes that its type has now.
 Status QueryNotes::ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const {
   const Note* const note = Find(star->args.empty() ? *star : *star->args[0]);
-  const UserType* const type = note ? FindUserType(BaseTypeOf(note->bound->type.oid)) : nullptr;
-  if (type == nullptr) return InternalError("the type of a value with attributes was not noted");
+  if (note == nullptr) return InternalError("the type of a value with attributes was not noted");
+  std::vector<std::string> names = note->fields;
+  if (std::set(names.begin(), names.end()).size() < names.size())
+    return UnsupportedError("(…).* of a record with duplicate field names in a stored query");
+  const UserType* const type = FindUserType(BaseTypeOf(note->bound->type.oid));
+  for (uint32_t i = 0; type != nullptr && i < type->fields.size(); ++i)
+    if (!type->fields[i].dropped) names.push_back(PartName({type->info.oid, i + 1}));
   ParsedExprPtr& value = star->args.empty() ? star : star->args[0];
   RETURN_IF_ERROR(Expression(value));
   const std::string text = "(" + ExpressionText(*value, {.kept = true}) + ").";
-  for (uint32_t i = 0; i < type->fields.size(); ++i) {
-    if (type->fields[i].dropped) continue;
+  for (const std::string& name : names) {
     copied_bytes_ += text.size();
     if (copied_bytes_ > kCopiedBytesMax) return {Code::kResourceExhausted, "54001", "statement too complex"};
-    ASSIGN_OR_RETURN(out.emplace_back(), ParseExpression(text + QuoteIdentifier(PartName({type->info.oid, i + 1}))));
+    ASSIGN_OR_RETURN(out.emplace_back(), ParseExpression(text + QuoteIdentifier(name)));
   }
   return OkStatus();
 }

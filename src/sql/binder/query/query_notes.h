@@ -35,6 +35,8 @@ class QueryNotes {
   void Called(const ParsedExpr& call, const Function* function) { calls_[&call] = function; }
   // `written` is stored as `meaning`, such as t.f as f(t.*). Returns the expression to bind.
   const ParsedExpr& Respell(const ParsedExpr& written, ParsedExprPtr meaning);
+  // (record).* includes this field. Precondition: `record` has just been bound.
+  void RecordField(const ParsedExpr& record, const std::string& name) { notes_[&record].fields.push_back(name); }
   // The query needs the column, whether or not it says so.
   void Read(const ScopeColumn& column);
   // It reads the column without being grouped by it, but by its table's primary key.
@@ -52,8 +54,9 @@ class QueryNotes {
 
  private:
   struct Note {
-    ExprPtr bound, last;             // as it was bound, and with the casts that nobody wrote
-    std::vector<std::string> names;  // of a column: its table's alias and its own
+    ExprPtr bound, last;              // as it was bound, and with the casts that nobody wrote
+    std::vector<std::string> names;   // of a column: its table's alias and its own
+    std::vector<std::string> fields;  // what (record).* stands for
   };
   struct TableNote {
     ParsedTableName name;
