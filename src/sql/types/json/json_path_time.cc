@@ -67,6 +67,13 @@ class PathTimeReader {
     civil_.hour = int(hour);
     civil_.minute = int(minute);
     civil_.second = int(second);
+    if (!Sign('.')) return true;
+    constexpr size_t kDigitsMax = 6;
+    const size_t before = text_.size();
+    int64_t micros = 0;
+    if (!Number(kDigitsMax, kMicrosPerSecond, micros)) return false;
+    for (size_t digits = before - text_.size(); digits < kDigitsMax; ++digits) micros *= 10;
+    civil_.micros = int(micros);
     return true;
   }
   bool Zone(int32_t& seconds) {
