@@ -74,8 +74,8 @@ struct BoundRules {
   };
   std::vector<Command> before, after;  // the bound statement itself
   std::optional<bool> is_replica;      // the setting that applied; absent if no target has rules
-  bool has_instead = false;
-  bool counts_rows = true;  // for the command tag
+  bool has_instead = false;            // an unconditional INSTEAD rule replaces the statement
+  bool counts_rows = true;             // for the command tag
 };
 
 struct RoutineUses {

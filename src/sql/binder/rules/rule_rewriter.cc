@@ -233,7 +233,7 @@ Status RuleRewriter::Rewrite(Change& change, BoundNode bound, Products& out) {
   }
   const TablePtr relation = TargetOfChange(bound);  // owns the rules
   if (!ResultOfChange(bound).empty()) RETURN_IF_ERROR(CheckRulesReturn(rules, *relation));
-  has_instead_ |= change.cause == nullptr && std::ranges::any_of(rules, &RuleDescriptor::is_instead);
+  has_instead_ |= change.cause == nullptr && std::ranges::any_of(rules, &RuleDescriptor::replaces_statement);
   // Commands see inserted rows, and rows that have yet to be updated or deleted.
   Products later;
   for (const RuleDescriptor* const rule : rules)

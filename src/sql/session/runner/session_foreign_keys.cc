@@ -188,9 +188,11 @@ class ForeignKeyEnforcer::Round {
       const Changes some = all.subspan(begin, std::min(at_once, all.size() - begin));
       const bool acts = work.action() >= ForeignKeyAction::kCascade;
       if (acts) RETURN_IF_ERROR(ChangeChildren(work, some));
-      // A default may be the very key that has gone.
+      // A default may be the very key that has gone, and a rule may exempt rows from the action.
+      const bool may_remain = !acts || work.action() == ForeignKeyAction::kSetDefault ||
+                              std::ranges::any_of(work.use.child->descriptor.rules, &RuleDescriptor::is_instead);
       Status checked;
-      if (!acts || work.action() == ForeignKeyAction::kSetDefault) checked = CheckChildren(work, some);
+      if (may_remain) checked = CheckChildren(work, some);
       // A child that came just after the snapshot may be too close to tell (T11). It is in the way all the same.
       if (!checked.ok() && !IsRetryable(checked)) return checked;
       RETURN_IF_ERROR(LookForLatest(work, some));

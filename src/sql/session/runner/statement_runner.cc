@@ -134,7 +134,7 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
                    compiler_.CompileText(statement.text, statement.parameter_types));
   if (compiled->routines.rules.has_instead)
-    return UnsupportedError("the action of a foreign key on a table with an INSTEAD rule");
+    return UnsupportedError("the action of a foreign key on a table with an unconditional INSTEAD rule");
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
