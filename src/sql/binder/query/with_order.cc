@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/sql/catalog/stored_statements.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -29,6 +31,12 @@ class References {
   static std::vector<Reference> Of(const ParsedSelect& query) {
     References found;
     found.Select(query, Place::kPlain);
+    return std::move(found.found_);
+  }
+  static std::vector<Reference> Of(const ParsedCte& cte) {
+    if (cte.query) return Of(*cte.query);
+    References found;
+    found.Change(ClausesOfChange(cte.change->node));
     return std::move(found.found_);
   }
 
@@ -69,6 +77,21 @@ class References {
     for (const ParsedCte& cte : ctes) {
       if (cte.query) Select(*cte.query, Place::kPlain);
       if (!is_recursive) inner_.push_back(cte.name);
+    }
+  }
+
+  void Change(const ChangeClauses& change) {
+    if (change.returning == nullptr) return;
+    With(*change.ctes);
+    for (const ParsedFromPtr& item : change.from) From(*item, Place::kPlain);
+    if (change.condition != nullptr) Expression(*change.condition, Place::kPlain);
+    for (const ParsedAssignment& assignment : change.set) Expression(assignment.expr, Place::kPlain);
+    for (const ParsedTarget& target : *change.returning) Expression(target.expr, Place::kPlain);
+    if (change.insert == nullptr) return;
+    if (change.insert->source) Select(*change.insert->source, Place::kPlain);
+    if (const auto& conflict = change.insert->on_conflict) {
+      for (const ParsedAssignment& assignment : conflict->set) Expression(assignment.expr, Place::kPlain);
+      Expression(conflict->where, Place::kPlain);
     }
   }
 
@@ -174,8 +197,7 @@ WithOrder OrderOf(const std::vector<ParsedCte>& ctes) {
   std::vector<std::vector<size_t>> readers(ctes.size());
   std::set<size_t> ready;
   for (size_t i = 0; i < ctes.size(); ++i) {
-    const bool sees_all = ctes[i].recursive && ctes[i].query;
-    for (const Reference& reference : sees_all ? References::Of(*ctes[i].query) : std::vector<Reference>()) {
+    for (const Reference& reference : ctes[i].recursive ? References::Of(ctes[i]) : std::vector<Reference>()) {
       const auto other = by_name.find(reference.name);
       if (other == by_name.end() || other->second == i) continue;
       readers[other->second].push_back(i);

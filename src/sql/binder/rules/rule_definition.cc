@@ -67,6 +67,7 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
   const std::vector<DescriptorId> none;
   context.nesting().rule = {&none, ChangeUse::kRuns, &rows, FromOfCommand(node)};
   RuleCommand out;
+  binder.queries().set_top_ctes(TopCtes(node));
   const auto* const insert = std::get_if<ParsedInsert>(&node);
   const ParsedSelect* query = insert != nullptr ? insert->source.get() : nullptr;
   if (const auto* const select = std::get_if<ParsedSelectPtr>(&node)) {

@@ -100,6 +100,10 @@ Status PassReturning(BoundNode& cause, const RuleCommand& stored, BoundNode& com
   return status;
 }
 
+bool HasChangeInWith(const ParsedNode& statement) {
+  return std::ranges::any_of(*TopCtes(statement), [](const ParsedCte& cte) { return cte.change != nullptr; });
+}
+
 Status CheckRulesReturn(const std::vector<const RuleDescriptor*>& rules, const Table& relation) {
   if (std::ranges::none_of(rules, &RuleDescriptor::is_instead)) return OkStatus();
   ptrdiff_t lists = 0;
@@ -143,6 +147,7 @@ StatusOr<BoundNode> RuleRewriter::BindOne(const Change& change, ChangeUse use) {
       nesting.ctes = ctes;
     };
     nesting.rule = {&change.applied, use, rows, rows != nullptr ? FromOfCommand(change.node) : nullptr};
+    if (place_ != ChangePlace::kInWith) queries_.set_top_ctes(TopCtes(change.node));
     const auto* const query = std::get_if<ParsedSelectPtr>(&change.node);
     if (query == nullptr) return dml_.WithoutRules(change.node);
     ASSIGN_OR_RETURN(Output output, queries_.Select(**query, nullptr, Unknowns::kToText));
@@ -231,6 +236,8 @@ Status RuleRewriter::Rewrite(Change& change, BoundNode bound, Products& out) {
     out.push_back({std::move(bound), CommandName(change.node), !change.cause, change.rule && change.rule->is_instead});
     return OkStatus();
   }
+  if (change.cause != nullptr && HasChangeInWith(change.node))  // each further command would repeat that change
+    return UnsupportedError("a data-modifying WITH query in a command of a rule that fires other rules");
   const TablePtr relation = TargetOfChange(bound);  // owns the rules
   if (!ResultOfChange(bound).empty()) RETURN_IF_ERROR(CheckRulesReturn(rules, *relation));
   has_instead_ |= change.cause == nullptr && std::ranges::any_of(rules, &RuleDescriptor::replaces_statement);
@@ -274,6 +281,7 @@ StatusOr<BoundNode> RuleRewriter::Finish(const ParsedNode& statement, Products p
 
 StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, ChangePlace place) {
   Change change{statement};
+  place_ = place;
   ASSIGN_OR_RETURN(BoundNode bound, BindOne(change, ChangeUse::kRuns));
   if (context_.mode().keeps || RulesFor(change, bound).empty()) return bound;
   const ChangeClauses clauses = ClausesOfChange(statement);
@@ -288,9 +296,7 @@ StatusOr<BoundNode> RuleRewriter::Bind(const ParsedNode& statement, ChangePlace 
                             (place == ChangePlace::kInWith ? "WITH" : "COPY") +
                             " that rules do not rewrite into one statement");
   }
-  const auto changes_data = [](const ParsedCte& cte) { return cte.change != nullptr; };
-  if ((products.size() > 1 && !clauses.ctes->empty()) ||
-      (!is_one_change && std::ranges::any_of(*clauses.ctes, changes_data)))
+  if ((products.size() > 1 && !clauses.ctes->empty()) || (!is_one_change && HasChangeInWith(statement)))
     return context_.Error("0A000", "WITH cannot be used in a query that is rewritten by rules into multiple queries");
   return Finish(statement, std::move(products));
 }

@@ -53,6 +53,7 @@ class RuleRewriter {
   ExpressionBinder& expressions_;
   QueryBinder& queries_;
   DmlBinder& dml_;
+  ChangePlace place_ = ChangePlace::kTop;
   size_t commands_ = 0;
   bool has_instead_ = false;
 };
