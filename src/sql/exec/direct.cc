@@ -177,6 +177,7 @@ class DirectRun {
   // Whether nothing is left to do once the write stands: no foreign key has to be looked after.
   StatusOr<bool> MayCommit() {
     if (last_write_ != LastWrite::kCommit || (env_.keeps_open != nullptr && *env_.keeps_open)) return false;
+    if (env_.output_failure != nullptr) RETURN_IF_ERROR(*env_.output_failure);
     const TransactionIds* const ids = TransactionIdsOf(env_.eval);
     if (ids != nullptr && ids->assigned_transaction_id() != 0) return false;  // T36: the commit records its outcome
     if (env_.journal != nullptr && env_.journal->is_needed()) return false;

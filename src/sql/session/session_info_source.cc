@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/virtual_table.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/quoted_identifiers.h"
@@ -79,6 +80,7 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
     name = Names().NameOf(reg_type, value);
   } else if (CatalogInfo* const catalog = catalog_info()) {
     if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
+    else state_.output_failure = ToSqlError(found.status());
   }
   return name && state_.settings.hot().quotes_all_identifiers ? WithAllIdentifiersQuoted(*name) : name;
 }

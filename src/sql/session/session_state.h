@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/runtime/runtime.h"
@@ -68,6 +69,13 @@ struct SessionState {
   EvalContext eval;
   uint64_t commits = 0;
   RowHandles row_handles;
+  // An error of the catalog while a value was converted to text, which cannot fail. The text is then wrong, so the
+  // statement must fail, or be retried, before it commits.
+  Status output_failure;
+  // Returns and clears that error, or else returns `outcome`.
+  Status WithOutputFailure(Status outcome) {
+    return output_failure.ok() ? std::move(outcome) : std::exchange(output_failure, OkStatus());
+  }
 
   bool IsActive(kv::Feature feature) const;
   // Of the current transaction. It is the same when the transaction is replayed.

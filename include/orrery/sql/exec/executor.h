@@ -73,6 +73,7 @@ struct ExecEnv {
   bool* leaves_locks = nullptr;
   // Whether the transaction has more to write than the statement does, and so cannot commit with it. Null: it has not.
   const bool* keeps_open = nullptr;
+  const Status* output_failure = nullptr;  // if it is an error, the statement will fail and must not commit
   // A commit with the last write has to come before the holds on these end (T28). Null: none are held.
   const CatalogTxn* held_tables = nullptr;
   // PhysicalPlan::unread_columns, whose large values are not fetched. It must be empty if triggers can see the rows.

@@ -68,7 +68,7 @@ bool IsEnabled(TriggerFiring firing, const Settings& settings) {
 
 Status StatementHooks::WhileActive(Step step) {
   outer_ = std::exchange(state_.hooks, this);
-  Status status = step();
+  Status status = state_.WithOutputFailure(step());
   state_.hooks = std::exchange(outer_, nullptr);
   return status;
 }

@@ -190,6 +190,7 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .lock_timeout = state_.settings.hot().lock_timeout,
           .next_row_id = [this] { return state_.shared.NextRowId(state_.runtime.clock()); },
           .keeps_open = notifications_.has_messages(),
+          .output_failure = &state_.output_failure,
           .held_tables = transaction_.catalog.get(),
           .key_moves = transaction_.key_moves.get(),
           .workspace = state_.WorkspaceOrNull(),

@@ -190,7 +190,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const uint64_t first_portal = ++transaction_.savepoint_count;
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
-    Status status = body(txn);
+    Status status = state_.WithOutputFailure(body(txn));
     const bool has_left_locks = std::exchange(transaction_.leaves_locks, false);
     transaction_.is_first_run = false;
     if (transaction_.serial != serial) return status;  // the statement has ended the transaction
@@ -308,7 +308,7 @@ Status TransactionController::CheckOnCommit() {
 // Every explicit commit passes through here. From then on, a failure may leave the outcome unknown.
 Status TransactionController::CommitKv(kv::Txn& txn) {
   ORRERY_ASSERT(state_.frames.top().depth() == 0, "only the outermost statement commits");
-  RETURN_IF_ERROR(state_.replay.CheckNotReplaying());
+  RETURN_IF_ERROR(state_.WithOutputFailure(state_.replay.CheckNotReplaying()));
   RETURN_IF_ERROR(notifications_.WriteMessages(state_.context, txn));
   // A cluster that becomes a standby waits for the writers of its tables, but not for those of the catalog.
   if (transaction_.catalog && transaction_.catalog->has_changes()) {
@@ -327,6 +327,7 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
 }
 
 void TransactionController::LeaveTransaction() {
+  state_.output_failure = OkStatus();  // nothing that it could affect remains
   state_.frames.DropCatalogInfo();
   if (transaction_.txn) (void)transaction_.txn->Rollback(state_.context.Detached());
   if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
