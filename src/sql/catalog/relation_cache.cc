@@ -103,6 +103,17 @@ StatusOr<RelationsPtr> RelationCache::Find(const runtime::Context& context, cons
   return relations;
 }
 
+RelationCache::QuietPeriod RelationCache::Continue(const QuietPeriod& period) {
+  QuietPeriod next{.end = access_.told_until()};
+  {
+    runtime::MutexLock lock(mutex_);
+    next.forgotten = forgotten_;
+  }
+  if (period.forgotten == next.forgotten && runtime_.clock().MonoNow() < period.end) return period;
+  next.start = db_.Now();
+  return next;
+}
+
 void RelationCache::Forget() {
   runtime::MutexLock lock(mutex_);
   ++forgotten_;

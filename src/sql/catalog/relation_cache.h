@@ -55,6 +55,15 @@ class RelationCache {
   // Somebody has changed one.
   void Forget();
 
+  // A period in which no change of a relation was committed. What a snapshot of that period shows is still current.
+  struct QuietPeriod {
+    Timestamp start;
+    MonoTime end;
+    uint64_t forgotten = 0;
+  };
+  // Returns `period` if it still lasts, and otherwise one that starts now.
+  QuietPeriod Continue(const QuietPeriod& period);
+
  private:
   struct Selected {
     uint64_t access_version = 0;

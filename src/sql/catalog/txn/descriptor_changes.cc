@@ -138,6 +138,7 @@ void DescriptorChanges::OnCommitted() {
 }
 
 void DescriptorChanges::RollBackChanges(size_t change_count) {
+  if (change_count < changes_.size()) ++removals_;
   while (changes_.size() > change_count) {
     const Change& change = changes_.back();
     if (change.MakesStorage()) {
@@ -246,6 +247,7 @@ std::string DescriptorChanges::Encode(TableDescriptor descriptor) const {
 }
 
 std::vector<DescriptorChanges::Change> DescriptorChanges::Finish() {
+  ++removals_;
   locks_.clear();
   doubtful_.clear();
   announced_.clear();

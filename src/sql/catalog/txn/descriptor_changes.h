@@ -38,6 +38,8 @@ class DescriptorChanges {
   };
   bool empty() const { return changes_.empty(); }
   size_t size() const { return changes_.size(); }
+  // While this stays the same, changes are only added.
+  uint64_t removals() const { return removals_; }
   void Record(Change change) { changes_.push_back(std::move(change)); }
   std::vector<CatalogTxn::RelationChange> Since(size_t count) const {
     std::vector<CatalogTxn::RelationChange> out;
@@ -113,6 +115,7 @@ class DescriptorChanges {
   CatalogScope& scope_;
   TablePins& pins_;
   std::vector<Change> changes_;
+  uint64_t removals_ = 0;
   std::vector<AccessPtr> rebased_;  // a running command may still refer to them
   struct StrongLock {
     DescriptorId table;

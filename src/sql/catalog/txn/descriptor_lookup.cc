@@ -1,6 +1,7 @@
 #include "sql/catalog/txn/descriptor_lookup.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -182,9 +183,29 @@ StatusOr<std::vector<TablePtr>> DescriptorLookup::ListAllTables(const runtime::C
   return out;
 }
 
+RelationsPtr DescriptorLookup::UpdatedRelations(const RelationScope& scope) const {
+  if (!relations_.found || relations_.quiet_since != quiet_.start || relations_.removals != changes_.removals() ||
+      relations_.scope != std::tuple(scope.access_version, scope.database, scope.temporary))
+    return nullptr;
+  if (relations_.change_count == changes_.size()) return relations_.found;
+  const std::vector<CatalogTxn::RelationChange> changes = changes_.Since(relations_.change_count);
+  if (relations_.change_count + changes.size() != changes_.size()) return nullptr;  // a schema may have changed
+  std::map<DescriptorId, TablePtr> by_id;
+  for (const TablePtr& table : relations_.found->tables()) by_id[table->id()] = table;
+  for (const TablePtr& sequence : relations_.found->sequences()) by_id[sequence->id()] = sequence;
+  for (const CatalogTxn::RelationChange& change : changes) {
+    if (change.before) by_id.erase(change.before->id());
+    if (change.after) by_id[change.after->id()] = change.after;
+  }
+  StoredRelations stored;
+  for (const auto& [id, table] : by_id) stored.entries.push_back({.table = table});
+  return SelectRelations(stored, scope, scope_.catalog().virtual_tables());
+}
+
 StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& context) {
   const Timestamp at = scope_.txn() ? scope_.txn()->read_timestamp() : Timestamp();
-  if (at != Timestamp() && relations_.found && relations_.at == at && relations_.change_count == changes_.size())
+  if (at != Timestamp() && relations_.found && relations_.at == at && relations_.change_count == changes_.size() &&
+      relations_.removals == changes_.removals())
     return relations_.found;
   const RelationScope scope{
       .access_version = schemas_.Names().version(),
@@ -194,15 +215,26 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
       .includes = [&](const TableDescriptor& relation) { return schemas_.IsOfDatabase(relation); },
   };
   RelationsPtr found;
+  Timestamp quiet_since;
   if (changes_.empty() && (!scope_.txn() || scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted)) {
     ASSIGN_OR_RETURN(found, scope_.catalog().relations().Find(context, scope, scope_.catalog().hears_of_relations(),
                                                               scope_.catalog().virtual_tables()));
-  } else {
+  } else if (scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted && scope_.catalog().hears_of_relations()) {
+    quiet_ = scope_.catalog().relations().Continue(quiet_);
+    found = UpdatedRelations(scope);
+    if (found || at > quiet_.start) quiet_since = quiet_.start;
+  }
+  if (!found) {
     const auto run = [&](kv::Batch& read) { return scope_.txn()->Run(context, read); };
     ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(context, run, scope.name_of));
     found = SelectRelations(*stored, scope, scope_.catalog().virtual_tables());
   }
-  relations_ = {.found = found, .at = at, .change_count = changes_.size()};
+  relations_ = {.found = found,
+                .at = at,
+                .change_count = changes_.size(),
+                .removals = changes_.removals(),
+                .scope = {scope.access_version, scope.database, scope.temporary},
+                .quiet_since = quiet_since};
   return found;
 }
 

@@ -6,6 +6,7 @@
 
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "orrery/base/status_or.h"
@@ -16,6 +17,7 @@
 #include "orrery/sql/catalog/descriptor.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/relation_cache.h"
 #include "sql/catalog/relations.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
@@ -70,6 +72,8 @@ class DescriptorLookup {
   void ForgetRelations() { relations_ = {}; }
 
  private:
+  // Applies the transaction's later changes to the last result of FindRelations. Null if that must be read again.
+  RelationsPtr UpdatedRelations(const RelationScope& scope) const;
   StatusOr<TablePtr> LoadToLock(TableLockMode mode, absl::FunctionRef<StatusOr<TablePtr>()> load);
   StatusOr<TablePtr> LockLoaded(const runtime::Context& context, TablePtr table, RoleId role, Privileges any);
   StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name,
@@ -93,7 +97,11 @@ class DescriptorLookup {
     RelationsPtr found;
     Timestamp at;  // the read timestamp of the transaction
     size_t change_count = 0;
-  } relations_;  // the last result of FindRelations
+    uint64_t removals = 0;  // DescriptorChanges::removals
+    std::tuple<uint64_t, DescriptorId, DescriptorId> scope;
+    Timestamp quiet_since;  // the start of the quiet period in which it was read; zero if there was none
+  } relations_;             // the last result of FindRelations
+  RelationCache::QuietPeriod quiet_;
 };
 
 }  // namespace orrery::sql
