@@ -42,6 +42,17 @@ void RemoveGrantee(std::optional<Grants>& grants, RoleId owner, RoleId role) {
   if (grants) RemoveRole(grants->list, owner == 0 ? kRoleOid : owner, role);
 }
 
+ObjectKind ObjectKindOf(DefaultGrants::Kind kind) {
+  switch (kind) {
+    case DefaultGrants::Kind::kTables: break;
+    case DefaultGrants::Kind::kSequences: return ObjectKind::kSequence;
+    case DefaultGrants::Kind::kFunctions: return ObjectKind::kFunction;
+    case DefaultGrants::Kind::kTypes: return ObjectKind::kType;
+    case DefaultGrants::Kind::kSchemas: return ObjectKind::kSchema;
+  }
+  return ObjectKind::kTable;
+}
+
 std::string_view NameOf(DefaultGrants::Kind kind) {
   switch (kind) {
     case DefaultGrants::Kind::kTables: return "relations";
@@ -398,6 +409,11 @@ void RoleChanges::DropRights(RoleId role) {
   std::erase_if(descriptor.defaults, [&](const DefaultGrants& rule) { return rule.role == role && is_here(rule); });
   for (DefaultGrants& rule : descriptor.defaults)
     std::erase_if(rule.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role && is_here(rule); });
+  std::erase_if(descriptor.defaults, [&](const DefaultGrants& rule) {
+    if (!rule.CoversDatabase(actor_.database)) return is_here(rule) && rule.grants.list.empty();
+    return std::ranges::is_permutation(rule.grants.list,
+                                       GrantsInForce(ObjectKindOf(rule.kind), rule.role, std::nullopt));
+  });
   std::vector<TypeDescriptor> types = access_->types();
   for (TypeDescriptor& type : types) {
     if (!IsHere(type.schema) || !HasGrantee(type.grants, role)) continue;
