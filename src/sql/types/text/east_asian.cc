@@ -20,6 +20,17 @@ const char* IcuCharsetName(Encoding encoding) {
   return nullptr;
 }
 
+// Characters that PostgreSQL converts and ICU's tables lack, because their codes mean other characters when read.
+struct OneWayMapping {
+  Encoding encoding;
+  uint32_t point;
+  std::string_view bytes;
+};
+constexpr OneWayMapping kOneWayMappings[] = {
+    {kSjis, 0x00A2, "\x81\x91"}, {kSjis, 0x00A3, "\x81\x92"}, {kSjis, 0x00A5, "\\"},
+    {kSjis, 0x00AC, "\x81\xCA"}, {kSjis, 0x2016, "\x81\x61"}, {kSjis, 0x203E, "~"},
+    {kSjis, 0x2212, "\x81\x7C"}, {kSjis, 0x301C, "\x81\x60"}, {kGbk, 0x20AC, "\x80"}};
+
 // ICU maps unassigned codes to private use characters, which mean nothing to another client.
 bool IsPrivateUse(UChar32 point) { return (point >= 0xE000 && point <= 0xF8FF) || point >= 0xF0000; }
 
@@ -73,6 +84,11 @@ uint32_t EastAsianConverter::Decode(std::string_view character) {
 }
 
 bool EastAsianConverter::Append(uint32_t point, std::string& out) {
+  for (const OneWayMapping& mapping : kOneWayMappings) {
+    if (mapping.encoding != encoding_ || mapping.point != point) continue;
+    out += mapping.bytes;
+    return true;
+  }
   if (IsPrivateUse(UChar32(point)) && encoding_ != kGb18030) return false;
   const bool is_pair = point > 0xFFFF;
   const UChar units[] = {is_pair ? U16_LEAD(point) : UChar(point), U16_TRAIL(point)};
