@@ -88,9 +88,25 @@ Status CommentDdl::CommentOnConstraint(const CommentOn& command, const TablePtr&
           "constraint \"" + command.part + "\" for table \"" + table->name() + "\" does not exist"};
 }
 
+Status CommentDdl::CommentOnAttribute(const CommentOn& command) {
+  const TableName name{command.object.schema, command.object.name};
+  ASSIGN_OR_RETURN(const Oid oid, ddl_.schemas.FindType(ddl_.context, name.schema, name.name));
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  const TypeDescriptor* const type = access->FindType(DescriptorId(oid));
+  if (type == nullptr || type->kind != UserTypeKind::kComposite) return ddl_.schemas.NoTable(name);
+  if (!IsOwner(*access, ddl_.scope.role(), type->owner == 0 ? kRoleOid : type->owner))
+    return NotOwner("relation", name.name);
+  for (uint32_t i = 0; i < type->attributes.size(); ++i) {
+    if (type->attributes[i].dropped || type->attributes[i].name != command.part) continue;
+    return Comment(command, {type->id, kRelationClass, type->relation, i + 1});
+  }
+  return {Code::kNotFound, "42703", "column \"" + command.part + "\" of relation \"" + name.name + "\" does not exist"};
+}
+
 Status CommentDdl::CommentOnPart(const CommentOn& command) {
   const TableName name{command.object.schema, command.object.name};
   ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
+  if (!table && command.target == CommentTarget::kColumn) return CommentOnAttribute(command);
   if (!table) return ddl_.schemas.NoTable(name);
   RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table, "relation", table->name()));
   if (command.target == CommentTarget::kConstraint) return CommentOnConstraint(command, table);

@@ -22,6 +22,7 @@ class CommentDdl {
   Status Comment(const CommentOn& command, const CommentId& id);
   Status CommentOnRelation(const CommentOn& command);
   Status CommentOnConstraint(const CommentOn& command, const TablePtr& table);
+  Status CommentOnAttribute(const CommentOn& command);
   Status CommentOnPart(const CommentOn& command);
   Status CommentOnType(const CommentOn& command);
   Status CommentOnExtension(const CommentOn& command);
