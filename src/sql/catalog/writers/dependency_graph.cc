@@ -33,18 +33,27 @@ StatusOr<std::vector<DependencyRecord>> RecordsOf(const kv::Response& response) 
   return out;
 }
 
+std::vector<DescriptorId> NamedOutsideDefaults(const TableDescriptor& table) {
+  std::vector<DescriptorId> out = RelationsOfConditions(table);
+  const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
+  for (const IndexDescriptor& index : table.indexes) {
+    add(index.predicate_sql);
+    for (const IndexPart& part : index.parts) add(part.expression_sql);
+  }
+  for (const IndexPart& part : table.partition_key) add(part.expression_sql);
+  for (const TriggerDescriptor& trigger : table.triggers) add(trigger.when_sql);
+  for (const StatisticsObject& statistics : table.statistics) std::ranges::for_each(statistics.expressions, add);
+  return out;
+}
+
 // In their order, each once; not the table itself, nor its columns' sequences, which know it.
 std::vector<DescriptorId> NamedByParts(const TableDescriptor* table) {
   std::vector<DescriptorId> out;
   if (table == nullptr || !table->view.query_sql.empty()) return out;  // a view has the records of its query
   const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
-  out = RelationsOfConditions(*table);
+  out = NamedOutsideDefaults(*table);
   for (const ColumnDescriptor& column : table->columns)
     if (column.default_sql) add(*column.default_sql);
-  for (const IndexDescriptor& index : table->indexes) {
-    add(index.predicate_sql);
-    for (const IndexPart& part : index.parts) add(part.expression_sql);
-  }
   std::erase(out, table->id);
   for (const ColumnDescriptor& column : table->columns)
     for (const DescriptorId sequence : column.sequences) std::erase(out, sequence);
@@ -90,15 +99,13 @@ Status DependencyGraph::WriteNeeds(DescriptorId dependent, const std::vector<Cat
 // LoadById locks what is needed against whoever would drop it.
 Status DependencyGraph::NoteNeeds(const TableDescriptor* before, const TableDescriptor& after) {
   const std::vector<DescriptorId> named = NamedByParts(&after);
-  const std::vector<DescriptorId> of_conditions = RelationsOfConditions(after);
-  if (named == NamedByParts(before) && (named.empty() || of_conditions == RelationsOfConditions(*before)))
-    return OkStatus();
+  const std::vector<DescriptorId> recorded = NamedOutsideDefaults(after);
+  if (named == NamedByParts(before) && (named.empty() || recorded == NamedOutsideDefaults(*before))) return OkStatus();
   std::vector<CatalogReader::Dependency> needs;
   for (const DescriptorId id : named) {
     ASSIGN_OR_RETURN(const TablePtr relation, ddl_.lookup.LoadById(ddl_.context, id));
     // A sequence's own descriptor lists the tables whose defaults use it.
-    if ((relation && !relation->is_sequence()) || std::ranges::count(of_conditions, id) > 0)
-      needs.push_back({id, {}, {}});
+    if ((relation && !relation->is_sequence()) || std::ranges::count(recorded, id) > 0) needs.push_back({id, {}, {}});
   }
   return WriteNeeds(after.id, needs);
 }
