@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/virtual_table.h"
@@ -50,6 +51,15 @@ CatalogInfo::Connection ConnectionOf(const SharedSessions& shared, const Activit
   return out;
 }
 
+// A node knows a row type only once a statement has used it. All are loaded, so that one read serves a whole query.
+Status LoadRowTypes(const runtime::Context& context, CatalogReader& catalog) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, catalog.ListTables(context));
+  for (const TablePtr& table : tables) {
+    if (!table->is_sequence() && FindType(RowTypeOf(table->id())) == nullptr) KnowRowType(*table);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 std::string_view SessionInfoSource::current_user() const { return roles_.NameOf(roles_.acting()); }
@@ -72,6 +82,10 @@ std::optional<std::string> SessionInfoSource::Setting(std::string_view name) con
 }
 
 std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) const {
+  if (reg_type == oid::kRegtype && value >= kFirstUserOid && FindType(value) == nullptr && transaction_.catalog) {
+    if (const Status status = LoadRowTypes(state_.context, *transaction_.catalog); !status.ok())
+      state_.output_failure = ToSqlError(status);
+  }
   std::optional<std::string> name;
   if (IsSearchObjectType(reg_type)) {
     const std::vector<std::string> path = SearchPath();
