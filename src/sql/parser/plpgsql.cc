@@ -118,7 +118,10 @@ class PlParser {
       return CursorDeclaration(variable.name, block);
     variable.is_constant = in_.Take("constant");
     DataType({";", "collate", "not", ":=", "=", "default"}, variable);
-    if (in_.Take("collate")) in_.Fail(UnsupportedError("COLLATE in the declaration of a variable"));
+    if (in_.Take("collate")) {
+      variable.collation = in_.TakeDottedName();
+      if (variable.collation.empty()) in_.Fail("COLLATE requires the name of a collation");
+    }
     variable.not_null = in_.Take("not");
     if (variable.not_null) in_.Expect("null");
     if (in_.Take(":=") || in_.Take("=") || in_.Take("default")) variable.default_value = in_.TakeExpression({";"});

@@ -34,6 +34,7 @@ struct PlVariable {
   std::string name;
   Typing typing = Typing::kGiven;
   ParsedTypeName type = {};
+  std::vector<std::string> collation = {};
   int scope = kPlNone;  // of its declaration
   int line = 0;
   bool is_constant = false;

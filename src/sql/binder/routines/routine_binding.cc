@@ -35,6 +35,9 @@ StatusOr<Type> BindVariableType(const BinderOptions& options, const runtime::Con
     return binding.Error("42P01", "relation \"" + variable.type.names.back() + "\" does not exist");
   if (type.ok() && type->oid != oid::kRecord && FindType(type->oid)->kind == 'p')
     return binding.Error("0A000", "variable \"" + variable.name + "\" has pseudo-type " + FormatType(*type));
+  if (type.ok() && !variable.collation.empty()) {
+    ASSIGN_OR_RETURN(type->collation, catalog.CollationOf(*type, variable.collation, -1));
+  }
   uses.insert(uses.end(), binding.uses().begin(), binding.uses().end());
   return type;
 }

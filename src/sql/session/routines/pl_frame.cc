@@ -89,7 +89,10 @@ StatusOr<Type> PlFrame::DeclaredType(int number) {
   const PlVariable& variable = code_.program.variables[number];
   if (variable.typing == PlVariable::Typing::kOfColumn) {
     const PlProgram::Found other = code_.program.Find(variable.scope, variable.type.names);
-    if (other.parts == variable.type.names.size()) return variables_[other.variable].type;
+    if (other.parts == variable.type.names.size()) {
+      if (!variable.collation.empty()) return UnsupportedError("COLLATE with the %TYPE of another variable");
+      return variables_[other.variable].type;
+    }
   }
   PlCode::Declared& known = code_.declared[number];
   const SessionParts& parts = sql_.parts();
@@ -107,7 +110,7 @@ StatusOr<Type> PlFrame::DeclaredType(int number) {
 Status PlFrame::Declare(int number) {
   const PlVariable& variable = code_.program.variables[number];
   ASSIGN_OR_RETURN(const Type type, DeclaredType(number));
-  variables_[number] = values_.Null(code_.Collated(type));
+  variables_[number] = values_.Null(variable.collation.empty() ? code_.Collated(type) : type);
   if (variable.cursor_query != kPlNone) variables_[number].scalar = Datum::Bytes(variable.name);
   if (variable.default_value != kPlNone) return AssignResultOf({number}, variable.default_value);
   return BaseTypeOf(type.oid) == type.oid ? OkStatus()
