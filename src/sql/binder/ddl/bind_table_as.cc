@@ -30,7 +30,7 @@ Status ViewDdlBinder::AddResultColumns(const std::vector<ResultColumn>& result, 
                               std::string(TypeName(column.type)))
           .WithHint("Use the COLLATE clause to set the collation explicitly.");
     if (column.collation == kDefaultCollation) column.collation = 0;
-    if (IsSystemColumn(column.name))
+    if (table.kind != RelationKind::kView && IsSystemColumn(column.name))
       return context_.Error("42701", "column name \"" + column.name + "\" conflicts with a system column name");
     for (const ColumnDescriptor& other : table.columns)
       if (other.name == column.name)
