@@ -85,6 +85,10 @@ class BindContext {
   ResolvedNames& resolved() { return resolved_; }
 
   RowVersions& row_versions() { return row_versions_; }
+  // The column is the xmin of a table. That is a hash, so it has no order and is not a transaction ID.
+  void NoteRowVersion(ColumnId column) { row_version_columns_.push_back(column); }
+  // Returns 0A000, naming `use`, if the expression is such a column or a cast of one.
+  Status CheckNotRowVersion(const Expr& expr, std::string_view use) const;
   BindMode& mode() { return mode_; }
   // Null outside of routines.
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
@@ -114,6 +118,7 @@ class BindContext {
   bool names_types_ = false;
   ResolvedNames resolved_;
   RowVersions row_versions_ = RowVersions::kOmitted;
+  std::vector<ColumnId> row_version_columns_;
   BindMode mode_;
   BindNesting nesting_;
 };

@@ -57,6 +57,7 @@ StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope
     value = MakeConstant({oid::kCid}, Datum::Int(0));
   } else if (name == "xmin" && !of.table->is_view()) {
     if (!context_.options().has_row_versions) return AwaitsUpgrade("the system column xmin");
+    if (of.version != 0) context_.NoteRowVersion(of.version);
     if (of.version != 0 || context_.mode().keeps)
       value = MakeColumn(of.version != 0 ? of.version : context_.NewColumn(), {oid::kXid}, name, of.alias);
     else if (context_.row_versions() == RowVersions::kOmitted) context_.row_versions() = RowVersions::kWanted;
