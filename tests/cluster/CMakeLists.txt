@@ -32,6 +32,7 @@ if(TARGET dbserver AND TARGET dbctl)
   set_tests_properties(cluster_move PROPERTIES LABELS "cluster;full")
   cluster_test(references 60 references)
   cluster_test(sql_logic_one_node 600 sql_logic --against 1 --turn 0)
+  cluster_test(sql_logic_paths 900 sql_logic --against 1 --turn 1 --paths 1)
   cluster_test(sql_logic_restless 1200 sql_logic --against 3 --restless --turn 1 --sample 8 --records-min 500)
   # All files take ten minutes so: these are the ones that split tables put to the test.
   cluster_test(sql_logic_split 400 sql_logic --against 3 --split --protocols simple --records-min 300

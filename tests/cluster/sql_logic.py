@@ -2,6 +2,7 @@
 """The SQL logic files against one node, three nodes or PostgreSQL 15, by the simple and the extended protocol."""
 
 import os
+import random
 import re
 import zlib
 
@@ -22,7 +23,18 @@ def add_options(parser):
     parser.add_argument("--sample", type=int, default=1, metavar="N", help="unless ORRERY_TEST_LONG is set, only the "
                         "files in which a session waits for another, and one in N of the others")
     parser.add_argument("--split", action="store_true", help="ranges begin at random keys of each table and its indexes")
+    parser.add_argument("--paths", type=int, metavar="SEED", help="take the paths that otherwise need large data, as "
+                        "chosen by SEED; 0: by the seed of the run")
     parser.add_argument("--records-min", type=int, default=1500, help="fail if fewer records ran")
+
+
+def path_settings(seed, group):
+    """PGOPTIONS for a group of files. Each group has other settings, so that one run covers many combinations."""
+    chooser = random.Random(f"{seed} {group}")
+    settings = {"orrery.execution_seed": chooser.randrange(1, 10**6),
+                "orrery.result_cache": chooser.choice(("on", "off")),
+                "orrery.columnar": chooser.choice(("on", "on", "off"))}
+    return " ".join(f"-c {name}={value}" for name, value in settings.items())
 
 
 def test(run):
@@ -46,13 +58,14 @@ def test(run):
         for first in range(0, len(mine), FILES_AT_ONCE):
             words = [run.bin / "sqllogic", *urls, *split, "--protocol", protocol, "--show", 5,
                      "--known", ROOT / "tests" / "sql" / "known_failures.txt", *mine[first:first + FILES_AT_ONCE]]
+            settings = "" if options.paths is None else path_settings(options.paths or run.seed, first)
             try:
                 # libpq would look for Kerberos tickets with each connection.
-                output = run.command(words, 300, env={"PGGSSENCMODE": "disable"})
+                output = run.command(words, 300, env={"PGGSSENCMODE": "disable", "PGOPTIONS": settings})
             except run_module.Failure as failure:
                 output = str(failure)
                 failures.append(f"{protocol} protocol, {output.split(chr(10), 1)[-1].rstrip() or output}")
-                print(failures[-1], flush=True)
+                print(failures[-1] + (f"\nwith PGOPTIONS='{settings}'" if settings else ""), flush=True)
                 if not any(server.alive(n) for n in server.nodes):
                     raise run_module.Failure("every node has died") from failure
             counts = re.search(r"(\d+) passed, (\d+) failed, (\d+) skipped\s*$", output)
