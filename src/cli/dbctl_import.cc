@@ -6,7 +6,9 @@
 #include <array>
 #include <cctype>
 #include <charconv>
+#include <chrono>
 #include <cstdio>
+#include <ctime>
 #include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -35,6 +37,7 @@ struct ImportSettings {
   std::string names = "auto";
   std::string decimal = "auto";
   std::string dates = "auto";
+  int last_year = 0;
   std::string blanks = "auto";
   std::string null_text;
   std::vector<std::string> skip;
@@ -158,6 +161,11 @@ StatusOr<std::unique_ptr<RecordReader>> OpenFile(const std::string& path, const 
   return reader;
 }
 
+int CurrentYear() {
+  const std::chrono::sys_seconds now{std::chrono::seconds(std::time(nullptr))};
+  return int(std::chrono::year_month_day(std::chrono::floor<std::chrono::days>(now)).year());
+}
+
 StatusOr<ReadingRules> RulesOf(const std::string& path, const ImportSettings& settings) {
   ReadingRules rules;
   ASSIGN_OR_RETURN(rules.kind, KindOf(path, settings));
@@ -167,7 +175,10 @@ StatusOr<ReadingRules> RulesOf(const std::string& path, const ImportSettings& se
   if (settings.blanks != "auto") rules.trims_blanks = settings.blanks == "trim";
   if (settings.names != "auto") rules.has_names = settings.names == "yes";
   if (settings.decimal != "auto") rules.mark = settings.decimal == "comma" ? DecimalMark::kComma : DecimalMark::kPoint;
-  if (settings.dates != "auto")
+  rules.years.come_first = settings.dates == "year-first";
+  if (settings.last_year != 0) rules.years.last = settings.last_year;
+  else rules.last_likely_year = CurrentYear() + 1;
+  if (settings.dates != "auto" && !rules.years.come_first)
     rules.order = settings.dates == "day-first" ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
   rules.null_text = settings.null_text;
   ASSIGN_OR_RETURN(rules.skipped, LinesOf(settings.skip, "--skip"));
@@ -202,8 +213,10 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
                                   {"first_line", file.first_line},
                                   {"has_names", file.has_names},
                                   {"columns", nlohmann::ordered_json::array()}};
-    for (const FileColumn& column : file.columns)
+    for (const FileColumn& column : file.columns) {
       out["columns"].push_back({{"name", column.name}, {"type", SqlName(column.type)}, {"heading", column.heading}});
+      if (!column.guess.empty()) out["columns"].back()["guess"] = column.guess;
+    }
     out["title"] = nlohmann::ordered_json::array();
     for (const TitleLine& title : file.title) out["title"].push_back({{"line", title.line}, {"text", title.text}});
     std::printf("%s\n", out.dump().c_str());
@@ -222,6 +235,7 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
     if (column.heading != column.name) how += "  from \"" + column.heading + "\"";
     if (is_comma) how += "  decimal comma";
     if (is_month) how += "  month first";
+    if (!column.guess.empty()) how += "  " + column.guess;
     const std::string type(SqlName(column.type));
     std::printf("  %-24s %s%s%s\n", column.name.c_str(), type.c_str(),
                 how.empty() ? "" : std::string(type.size() < 24 ? 24 - type.size() : 0, ' ').c_str(), how.c_str());
@@ -275,9 +289,11 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("--decimal", settings->decimal, "The decimal mark of numbers")
       ->check(CLI::IsMember({"auto", "point", "comma"}))
       ->capture_default_str();
-  command->add_option("--dates", settings->dates, "Order of day and month in dates such as 3/4/2024")
-      ->check(CLI::IsMember({"auto", "day-first", "month-first"}))
+  command->add_option("--dates", settings->dates, "Order in dates such as 3/4/24")
+      ->check(CLI::IsMember({"auto", "day-first", "month-first", "year-first"}))
       ->capture_default_str();
+  command->add_option("--last-year", settings->last_year, "Latest year that a year of two digits can stand for")
+      ->check(CLI::Range(1000, 9999));
   command->add_option("--null", settings->null_text,
                       "String that represents NULL in addition to an empty field, such as NA");
   command->add_option("--skip", settings->skip, "Lines that are not part of the table: 1-3,7")

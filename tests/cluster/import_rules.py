@@ -129,6 +129,13 @@ NUMBERS = [
 ]
 
 DATES = [
+    refused("born\n14/03/48\n25/12/69\n30/01/85\n", "line 3", "1969", "--last-year"),
+    refused("born\n25-Dec-69\n", "line 2", "--last-year", into="born date"),
+    loads("born\n14/03/31\n25/12/30\n", "born date", "1931-03-14 / 2030-12-25", "--last-year 2030"),
+    refused("day\n25-01-14\n24-12-20\n", "line 3", "year-first"),
+    loads("day\n25-01-14\n99-12-30\n", "day date", "1999-12-30 / 2025-01-14", "--dates year-first"),
+    loads("day\n25-01-14\n", "day date", "2014-01-25", "--dates day-first"),
+    loads("day\n25-01-14\n24-12-99\n", "day date", "1999-12-24 / 2014-01-25"),
     loads(sheet(["day"], ["3/4/2024"], ["12/25/2024"]), "day date", "2024-03-04 / 2024-12-25", into=True),
     loads('{"day":"3/4/2024"}\n{"day":"25/12/2024"}\n', "day date", "2024-04-03 / 2024-12-25", into=True),
     refused('{"day":"3/4/2024"}\n', "line 1", "--dates", into="day date"),

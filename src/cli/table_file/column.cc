@@ -89,8 +89,8 @@ bool BeginsWithDayOrMonth(std::string_view text) {
 }
 
 StatusOr<std::string> SqlMoment(std::string_view text, const FileColumn& column, const ReadingRules& rules) {
-  const std::optional<Moment> moment = ReadMoment(text, column.order);
-  const std::optional<std::string> spelled = moment ? moment->text : WithIsoDate(text, column.order);
+  const std::optional<Moment> moment = ReadMoment(text, column.order, rules.years);
+  const std::optional<std::string> spelled = moment ? moment->text : WithIsoDate(text, column.order, rules.years);
   if (!spelled) {
     if (column.type == ColumnType::kTime || !BeginsWithDayOrMonth(text)) return std::string(text);
     return InvalidArgumentError(std::string(text) + " is not a date with the " +

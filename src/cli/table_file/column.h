@@ -44,6 +44,7 @@ struct FileColumn {
   std::optional<int> scale;  // the declared number of fractional digits, of a number or of seconds
   DecimalMark mark = DecimalMark::kPoint;
   DateOrder order = DateOrder::kDayFirst;
+  std::string guess;  // for the summary: how a value that has another reading was read
 };
 
 // The value in SQL's spelling; nullopt: NULL. A value that the server would round, cut or misread is an error;

@@ -58,7 +58,7 @@ void ColumnSurvey::Evidence::Add(const std::array<std::optional<std::string>, 2>
   if (!example) example = {line, std::string(text)};
 }
 
-void ColumnSurvey::Add(const Field& field, uint64_t line) {
+void ColumnSurvey::Add(const Field& field, uint64_t line, ShortYears years) {
   ++count_;
   const std::string_view text = Trimmed(field.text);
   has_strings_ = has_strings_ || field.form == FieldForm::kString;
@@ -71,7 +71,7 @@ void ColumnSurvey::Add(const Field& field, uint64_t line) {
   } else if (AddNumber(field, text, line)) {
     orders_.has_misfit = true;
   } else {
-    AddMoment(text, line);
+    AddMoment(text, line, years);
   }
 }
 
@@ -117,24 +117,39 @@ void ColumnSurvey::AddSpelling(const Field& field, std::string_view text) {
   has_code_ = has_code_ || is_phone || exponent != std::string_view::npos;
 }
 
-void ColumnSurvey::AddMoment(std::string_view text, uint64_t line) {
+// `text` begins with a date in that order.
+void ColumnSurvey::AddYear(std::string_view text, uint64_t line, DateOrder order, ShortYears years) {
+  const std::optional<std::string> date = WithIsoDate(text, order, years);
+  const ShortYears other_century{.come_first = years.come_first, .last = years.last - 100};
+  if (!date || date == WithIsoDate(text, order, other_century)) return;
+  may_begin_with_year_ = may_begin_with_year_ && text.size() >= 8 && DigitGroups(text.substr(0, 8), '-').size() == 3 &&
+                         text[2] == '-' && text[5] == '-' && WithIsoDate(text, order, {.come_first = true});
+  const int year = int(std::strtol(date->c_str(), nullptr, 10));
+  if (year <= latest_short_year_) return;
+  latest_short_year_ = year;
+  short_year_ = {line, std::string(text)};
+}
+
+void ColumnSurvey::AddMoment(std::string_view text, uint64_t line, ShortYears years) {
   const size_t first_size = text.find_first_not_of(kDecimalDigits);
   if (first_size == 0 && orders_.has_misfit) return;  // it cannot tell the order either
   std::array<std::optional<std::string>, 2> readings;
   bool is_moment = false;
   for (const DateOrder order : kOrders) {
-    const std::optional<Moment> moment = ReadMoment(text, order);
-    readings[size_t(order)] = moment ? moment->text : WithIsoDate(text, order);
+    const std::optional<Moment> moment = ReadMoment(text, order, years);
+    readings[size_t(order)] = moment ? moment->text : WithIsoDate(text, order, years);
     if (moment) is_moment = kinds_[size_t(moment->kind)] = true;
   }
   orders_.Add(readings, text, line);
   orders_.has_misfit = orders_.has_misfit || !is_moment;
   if (!readings[0] && !readings[1]) return;
+  if (first_size != 4) AddYear(text, line, kOrders[readings[0] ? 0 : 1], years);
   const char separator = first_size == 1 || first_size == 2 ? text[first_size] : '\0';
   has_points_ = has_points_ || separator == '.';
   has_other_dates_ = has_other_dates_ || separator == '/' || separator == '-';
   const std::vector<std::string_view> parts = DigitGroups(text, separator == '-' ? '-' : '.');
-  if (parts.size() != 3 || parts[0].size() > 2 || parts[2].size() > 2 || parts[0][0] == '0' || parts[1][0] == '0') {
+  if (years.come_first || parts.size() != 3 || parts[0].size() > 2 || parts[2].size() > 2 || parts[0][0] == '0' ||
+      parts[1][0] == '0') {
     has_sure_date_ = true;
     return;
   }
@@ -241,6 +256,23 @@ StatusOr<DateOrder> ColumnSurvey::OrderOf(const Conventions& conventions, const 
                               ": use --dates day-first or --dates month-first");
 }
 
+Status ColumnSurvey::SettleDates(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
+  const std::string example = rules.Place(short_year_.line, column.heading) + ": " + short_year_.text;
+  if (short_year_ && may_begin_with_year_ && !rules.order && !rules.years.come_first) {
+    return InvalidArgumentError(example + " may begin or end with its year: use --dates year-first, " +
+                                "--dates day-first or --dates month-first");
+  }
+  ASSIGN_OR_RETURN(column.order, OrderOf(conventions, rules, column));
+  if (!short_year_) return OkStatus();
+  const std::string year = std::to_string(latest_short_year_);
+  if (rules.last_likely_year && latest_short_year_ > *rules.last_likely_year) {
+    return InvalidArgumentError(example + " may be in " + std::to_string(latest_short_year_ - 100) + " or in " + year +
+                                ": use --last-year with the latest year that two digits can stand for");
+  }
+  column.guess = short_year_.text + " is in " + year;
+  return OkStatus();
+}
+
 Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
   column.type = ColumnType::kText;
   if (count_ == 0) return OkStatus();
@@ -262,7 +294,7 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
           " or a text such as a version: use --dates day-first, --dates month-first or --text " + column.name);
     }
   }
-  ASSIGN_OR_RETURN(column.order, OrderOf(conventions, rules, column));
+  RETURN_IF_ERROR(SettleDates(conventions, rules, column));
   column.type = MomentType();
   return OkStatus();
 }
@@ -272,7 +304,7 @@ Status ColumnSurvey::Settle(const Conventions& conventions, const ReadingRules& 
   if (HoldsNumbers(column.type)) {
     ASSIGN_OR_RETURN(column.mark, MarkOf(conventions, rules, column));
   } else if (HoldsMoments(column.type)) {
-    ASSIGN_OR_RETURN(column.order, OrderOf(conventions, rules, column));
+    RETURN_IF_ERROR(SettleDates(conventions, rules, column));
   }
   return OkStatus();
 }

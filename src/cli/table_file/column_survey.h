@@ -27,7 +27,7 @@ struct Conventions {
 class ColumnSurvey {
  public:
   // The field is neither blank nor NULL.
-  void Add(const Field& field, uint64_t line);
+  void Add(const Field& field, uint64_t line, ShortYears years = {});
 
   uint64_t count() const { return count_; }
   // Whether there are values, and all are numbers, or dates and times, or truth values.
@@ -63,7 +63,9 @@ class ColumnSurvey {
 
   bool AddNumber(const Field& field, std::string_view text, uint64_t line);
   void AddSpelling(const Field& field, std::string_view text);
-  void AddMoment(std::string_view text, uint64_t line);
+  void AddMoment(std::string_view text, uint64_t line, ShortYears years);
+  void AddYear(std::string_view text, uint64_t line, DateOrder order, ShortYears years);
+  Status SettleDates(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const;
   bool HasNumbers() const;
   bool HasMoments() const;
   bool MayBeVersions() const;
@@ -96,6 +98,9 @@ class ColumnSurvey {
   bool has_sure_date_ = false;
   bool has_short_part_ = false;  // a day or month of one digit
   bool has_late_day_ = false;    // a first part above 12
+  Example short_year_;           // the date with the latest year of two digits
+  int latest_short_year_ = 0;
+  bool may_begin_with_year_ = true;  // every such date is like 24-12-30
 };
 
 }  // namespace orrery::cli

@@ -128,7 +128,7 @@ class RowSurvey {
     RETURN_IF_ERROR(CheckFormulas(row, rules_));
     for (size_t i = 0; i < std::min(table_.surveys.size(), row.fields.size()); ++i) {
       const Field& field = row.fields[i];
-      if (!field.IsBlank() && !rules_.IsNullText(field)) table_.surveys[i].Add(field, row.line);
+      if (!field.IsBlank() && !rules_.IsNullText(field)) table_.surveys[i].Add(field, row.line, rules_.years);
     }
     return OkStatus();
   }

@@ -32,6 +32,8 @@ struct ReadingRules {
   std::optional<bool> has_names;     // in the first row
   std::optional<DecimalMark> mark;
   std::optional<DateOrder> order;
+  ShortYears years;
+  std::optional<int> last_likely_year;    // a year of two digits that would come after it is asked about
   std::string null_text;                  // NULL beside the empty field
   LineSet skipped;                        // are not part of the table
   LineSet kept;                           // are part of it, whatever they look like

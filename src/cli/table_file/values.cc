@@ -100,11 +100,9 @@ std::optional<int> MonthOf(std::string_view word) {
   return std::nullopt;
 }
 
-int FullYear(std::string_view digits) {
-  constexpr int kTurn = 70;  // 69 is 2069, 70 is 1970: as PostgreSQL has it
+int FullYear(std::string_view digits, ShortYears years) {
   const int year = IntOf(digits);
-  if (digits.size() > 2) return year;
-  return year < kTurn ? 2000 + year : 1900 + year;
+  return digits.size() > 2 ? year : years.last - (years.last - year) % 100;
 }
 
 struct Date {
@@ -122,7 +120,7 @@ std::optional<std::string> Spelled(const Date& date) {
 }
 
 // "31-Jan-2024", "31 January 2024", "Jan 31, 2024": whichever number comes first is the day.
-std::optional<std::string> ReadNamedDate(Cursor& in) {
+std::optional<std::string> ReadNamedDate(Cursor& in, ShortYears years) {
   std::string_view day = in.TakeDigits();
   if (!day.empty()) (void)(in.Take('-') || in.Take('.'));
   in.SkipBlanks();
@@ -137,12 +135,12 @@ std::optional<std::string> ReadNamedDate(Cursor& in) {
   }
   const std::string_view year = in.TakeDigits();
   if (day.empty() || day.size() > 2 || (year.size() != 2 && year.size() != 4)) return std::nullopt;
-  return Spelled({FullYear(year), *month, IntOf(day)});
+  return Spelled({FullYear(year, years), *month, IntOf(day)});
 }
 
-std::optional<std::string> ReadDate(Cursor& in, DateOrder order) {
+std::optional<std::string> ReadDate(Cursor& in, DateOrder order, ShortYears years) {
   Cursor named = in;
-  if (const auto found = ReadNamedDate(named)) {
+  if (const auto found = ReadNamedDate(named, years)) {
     in = named;
     return found;
   }
@@ -154,11 +152,11 @@ std::optional<std::string> ReadDate(Cursor& in, DateOrder order) {
   if (!in.Take(separator)) return std::nullopt;
   const std::string_view third = in.TakeDigits();
   const auto is_short = [](std::string_view digits) { return !digits.empty() && digits.size() <= 2; };
-  if (first.size() == 4 && is_short(second) && is_short(third))
-    return Spelled({IntOf(first), IntOf(second), IntOf(third)});
+  if ((first.size() == 4 || (first.size() == 2 && years.come_first)) && is_short(second) && is_short(third))
+    return Spelled({FullYear(first, years), IntOf(second), IntOf(third)});
   if (!is_short(first) || !is_short(second) || (third.size() != 2 && third.size() != 4)) return std::nullopt;
   const bool day_first = order == DateOrder::kDayFirst;
-  return Spelled({FullYear(third), IntOf(day_first ? second : first), IntOf(day_first ? first : second)});
+  return Spelled({FullYear(third, years), IntOf(day_first ? second : first), IntOf(day_first ? first : second)});
 }
 
 // "17:05", "5:05:30.25 PM".
@@ -284,9 +282,9 @@ bool Digits::Equal(double value) const {
   return other && other->significant == significant && other->exponent == exponent;
 }
 
-std::optional<std::string> WithIsoDate(std::string_view text, DateOrder order) {
+std::optional<std::string> WithIsoDate(std::string_view text, DateOrder order, ShortYears years) {
   Cursor in(text);
-  const auto date = ReadDate(in, order);
+  const auto date = ReadDate(in, order, years);
   if (!date) return std::nullopt;
   if (in.done()) return *date;
   if (!in.Take('T') && !in.Take(',') && in.peek() != ' ') return std::nullopt;
@@ -299,14 +297,14 @@ bool IsValue(std::string_view text) {
          ReadMoment(text, DateOrder::kDayFirst) || ReadMoment(text, DateOrder::kMonthFirst) || ReadTruth(text);
 }
 
-std::optional<Moment> ReadMoment(std::string_view text, DateOrder order) {
+std::optional<Moment> ReadMoment(std::string_view text, DateOrder order, ShortYears years) {
   Cursor clock_alone(text);
   if (const auto time = ReadClock(clock_alone)) {
     if (!clock_alone.done()) return std::nullopt;
     return Moment{Moment::Kind::kTime, *time};
   }
   Cursor in(text);
-  const auto date = ReadDate(in, order);
+  const auto date = ReadDate(in, order, years);
   if (!date) return std::nullopt;
   if (in.done()) return Moment{Moment::Kind::kDate, *date};
   if (!in.Take('T')) {

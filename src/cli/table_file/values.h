@@ -24,14 +24,19 @@ std::optional<Digits> DigitsOf(std::string_view number);
 
 // Of 3/4/2024 and 3.4.2024. After a year that stands first comes the month.
 enum class DateOrder : uint8_t { kDayFirst, kMonthFirst };
+// How years of two digits are read.
+struct ShortYears {
+  bool come_first = false;  // 24-12-30 is in 2024
+  int last = 2069;          // the latest year that two digits stand for; the default is PostgreSQL's
+};
 struct Moment {
   enum class Kind : uint8_t { kDate, kTime, kTimestamp, kTimestampWithZone };
   Kind kind = Kind::kDate;
   std::string text;  // 2024-04-03 17:05:00
 };
-std::optional<Moment> ReadMoment(std::string_view text, DateOrder order);
+std::optional<Moment> ReadMoment(std::string_view text, DateOrder order, ShortYears years = {});
 // The text with the date at its beginning in SQL's spelling, whatever follows it: "3/4/2024 17:05 CET".
-std::optional<std::string> WithIsoDate(std::string_view text, DateOrder order);
+std::optional<std::string> WithIsoDate(std::string_view text, DateOrder order, ShortYears years = {});
 
 // Nothing for what is neither "true" nor "false", in whatever case.
 std::optional<bool> ReadTruth(std::string_view text);
