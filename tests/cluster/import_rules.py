@@ -39,10 +39,10 @@ def sheet(*rows, start=1, head="", tail=""):
     return out.getvalue()
 
 
-def loads(content, columns, rows, options="", into=None):
+def loads(content, columns, rows, options="", into=None, says=""):
     """`rows`: "|" between the values, " / " between the rows, "~" for NULL.
-    `into`: the table exists, with `columns`."""
-    return content, options, into and columns, (columns, rows), None
+    `into`: the table exists, with `columns`. `says`: a part of the output."""
+    return content, options, into and columns, (columns, rows), (says,)
 
 
 def refused(content, *words, options="", into=None):
@@ -111,6 +111,8 @@ LAYOUTS = [
 ]
 
 NUMBERS = [
+    loads("price;lat\n1,50;52.520\n", "price numeric, lat bigint", "1.50|52520", says="52.520 is 52520"),
+    loads('id,ids\n1,"101,102"\n', "id bigint, ids bigint", "1|101102", says="101,102 is 101102"),
     loads('id,share\n1,"0,125"\n2,"0,750"\n', "id bigint, share numeric", "1|0.125 / 2|0.750"),
     loads("id\tshare\n1\t0.125\n2\t1.750\n", "id bigint, share numeric", "1|0.125 / 2|1.750"),
     loads("address,load\n192.168.100.101,1.250\n", "address text, load numeric", "192.168.100.101|1.250"),
@@ -134,7 +136,7 @@ DATES = [
     loads("born\n14/03/31\n25/12/30\n", "born date", "1931-03-14 / 2030-12-25", "--last-year 2030"),
     refused("day\n25-01-14\n24-12-20\n", "line 3", "year-first"),
     loads("day\n25-01-14\n99-12-30\n", "day date", "1999-12-30 / 2025-01-14", "--dates year-first"),
-    loads("day\n25-01-14\n", "day date", "2014-01-25", "--dates day-first"),
+    loads("day\n25-01-14\n", "day date", "2014-01-25", "--dates day-first", says="25-01-14 is in 2014"),
     loads("day\n25-01-14\n24-12-99\n", "day date", "1999-12-24 / 2014-01-25"),
     loads(sheet(["day"], ["3/4/2024"], ["12/25/2024"]), "day date", "2024-03-04 / 2024-12-25", into=True),
     loads('{"day":"3/4/2024"}\n{"day":"25/12/2024"}\n', "day date", "2024-04-03 / 2024-12-25", into=True),
@@ -252,6 +254,8 @@ def fault(run, url, session, table, case):
         left = f"SELECT count(*) FROM {table}" if existing else f"SELECT count(to_regclass('{table}'))"
         is_right = all(word in done.stderr for word in words) and session.rows(left) == [("0",)]
         return None if is_right else done.stderr
+    if not all(word in done.stdout for word in words):
+        return done.stdout
     columns = session.rows(f"SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute "
                            f"WHERE attrelid = '{table}'::regclass AND attnum > 0 ORDER BY attnum")
     rows = sorted("|".join("~" if value is None else value for value in row)

@@ -88,6 +88,8 @@ bool ColumnSurvey::AddNumber(const Field& field, std::string_view text, uint64_t
     numbers.has_exponent = numbers.has_exponent || has_exponent;
     numbers.digits = std::max(numbers.digits, value->size());
     numbers.sum += approximation;
+    const bool is_grouped = text.find_first_of(mark == DecimalMark::kPoint ? ", '" : ". '") != std::string_view::npos;
+    if (is_grouped && numbers.grouped.empty() && field.form != FieldForm::kExact) numbers.grouped = text;
     constexpr size_t kDoubleDigits = 15;
     if (numbers.fits_double && (has_exponent || value->size() > kDoubleDigits)) {
       const std::optional<Digits> digits = DigitsOf(*value);
@@ -256,6 +258,15 @@ StatusOr<DateOrder> ColumnSurvey::OrderOf(const Conventions& conventions, const 
                               ": use --dates day-first or --dates month-first");
 }
 
+Status ColumnSurvey::SettleNumbers(const Conventions& conventions, const ReadingRules& rules,
+                                   FileColumn& column) const {
+  ASSIGN_OR_RETURN(column.mark, MarkOf(conventions, rules, column));
+  const std::string& grouped = numbers_[size_t(column.mark)].grouped;
+  if (!grouped.empty() && marks_.Fits(size_t(column.mark)))
+    column.guess = grouped + " is " + ReadNumber(grouped, column.mark).value_or("");
+  return OkStatus();
+}
+
 Status ColumnSurvey::SettleDates(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
   const std::string example = rules.Place(short_year_.line, column.heading) + ": " + short_year_.text;
   if (short_year_ && may_begin_with_year_ && !rules.order && !rules.years.come_first) {
@@ -279,7 +290,7 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
   if (json_count_ == count_) column.type = ColumnType::kJson;
   if (is_truth_) column.type = ColumnType::kBoolean;
   if (HasNumbers()) {
-    ASSIGN_OR_RETURN(column.mark, MarkOf(conventions, rules, column));
+    RETURN_IF_ERROR(SettleNumbers(conventions, rules, column));
     column.type = NumberType(column.mark);
   }
   if (!HasMoments() || MomentType() == ColumnType::kText) return OkStatus();
@@ -302,7 +313,7 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
 Status ColumnSurvey::Settle(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
   if (!column.is_declared) return InferType(conventions, rules, column);
   if (HoldsNumbers(column.type)) {
-    ASSIGN_OR_RETURN(column.mark, MarkOf(conventions, rules, column));
+    RETURN_IF_ERROR(SettleNumbers(conventions, rules, column));
   } else if (HoldsMoments(column.type)) {
     RETURN_IF_ERROR(SettleDates(conventions, rules, column));
   }

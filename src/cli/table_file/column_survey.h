@@ -59,12 +59,14 @@ class ColumnSurvey {
     bool fits_double = true;
     size_t digits = 0;
     double sum = 0;
+    std::string grouped;  // the first value with separators between thousands
   };
 
   bool AddNumber(const Field& field, std::string_view text, uint64_t line);
   void AddSpelling(const Field& field, std::string_view text);
   void AddMoment(std::string_view text, uint64_t line, ShortYears years);
   void AddYear(std::string_view text, uint64_t line, DateOrder order, ShortYears years);
+  Status SettleNumbers(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const;
   Status SettleDates(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const;
   bool HasNumbers() const;
   bool HasMoments() const;
