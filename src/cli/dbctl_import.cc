@@ -39,6 +39,7 @@ struct ImportSettings {
   std::string dates = "auto";
   int last_year = 0;
   std::string blanks = "auto";
+  std::string quotes = "auto";
   std::string null_text;
   std::vector<std::string> skip;
   std::vector<std::string> keep;
@@ -173,6 +174,7 @@ StatusOr<ReadingRules> RulesOf(const std::string& path, const ImportSettings& se
   if (rules.kind == FileKind::kDelimited) rules.delimiter = delimiter;
   rules.is_delimiter_given = delimiter != 0;
   if (settings.blanks != "auto") rules.trims_blanks = settings.blanks == "trim";
+  if (settings.quotes != "auto") rules.has_quotes = settings.quotes == "yes";
   if (settings.names != "auto") rules.has_names = settings.names == "yes";
   if (settings.decimal != "auto") rules.mark = settings.decimal == "comma" ? DecimalMark::kComma : DecimalMark::kPoint;
   rules.years.come_first = settings.dates == "year-first";
@@ -281,6 +283,9 @@ void AddImportCommand(CLI::App& app) {
   command->add_option("--delimiter", settings->delimiter, "Column delimiter: a character, tab, or none");
   command->add_option("--blanks", settings->blanks, "Whether to trim spaces around the values of a text file")
       ->check(CLI::IsMember({"auto", "trim", "keep"}))
+      ->capture_default_str();
+  command->add_option("--quotes", settings->quotes, "Whether double quotes enclose the values of a text file")
+      ->check(CLI::IsMember({"auto", "yes", "no"}))
       ->capture_default_str();
   command->add_option("--sheet", settings->sheet, "Sheet of a workbook (default: the first)");
   command->add_option("--names", settings->names, "Whether the first row contains the column names")

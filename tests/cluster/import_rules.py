@@ -54,8 +54,13 @@ TOTALS = "id,item,n\n1,bolt,4\n2,nut,7\nTotal,,11\n"
 SPARSE = "1,bolt,,\n2,nut,,\n3,washer,40,box\n4,screw,15,bag\n5,rivet,60,box\n"
 SPARSE_TABLE = ("column_1 bigint, column_2 text, column_3 bigint, column_4 text",
                 "1|bolt|~|~ / 2|nut|~|~ / 3|washer|40|box / 4|screw|15|bag / 5|rivet|60|box")
+STRAY_QUOTES = 'id\ttitle\n1\t"Odd\n2\tThe 7"\n'
 
 DELIMITERS = [
+    refused(STRAY_QUOTES, "line 2", "--quotes"),
+    loads(STRAY_QUOTES, "id bigint, title text", '1|"Odd / 2|The 7"', "--quotes no"),
+    loads(STRAY_QUOTES, "id bigint, title text", "1|Odd\n2\tThe 7", "--quotes yes"),
+    loads('id,title\n1,"two\nlines"\n', "id bigint, title text", "1|two\nlines"),
     refused("amount\n1,5\n20,75\n3,25\n", "line 1", "--delimiter"),
     loads("amount\n1,5\n20,75\n", "amount numeric", "1.5 / 20.75", "--delimiter none"),
     refused("1,5\n20\n3,25\n", "line 1", "--delimiter"),

@@ -45,7 +45,7 @@ std::vector<Record> RecordsOf(std::string_view text, Dialect dialect, const Read
 
 // Blanks belong to the delimiter if one follows each. The names may lack them where numbers have them.
 bool HasPadding(std::string_view text, char delimiter, const ReadingRules& rules) {
-  const std::vector<Record> records = RecordsOf(text, {delimiter, false}, rules);
+  const std::vector<Record> records = RecordsOf(text, {delimiter, false, rules.has_quotes.value_or(true)}, rules);
   size_t padded = 0;
   bool has_padded_value = false;
   uint64_t bare_line = 0;
@@ -107,11 +107,27 @@ Division Divide(std::string_view text, Dialect dialect, const ReadingRules& rule
   return division;
 }
 
+// Whether the record has several lines, each of which would be a complete row if quotes were ordinary characters.
+bool MayBeSeveralRows(const Record& record, char delimiter) {
+  const auto has_lines = [](const Field& field) { return field.text.find('\n') != std::string::npos; };
+  if (record.fields.size() < 2 || std::ranges::none_of(record.fields, has_lines)) return false;
+  size_t width = 0;
+  for (const Field& field : record.fields) {
+    ++width;
+    for (const char c : field.text) {
+      if (c == delimiter) ++width;
+      if (c == '\n' && std::exchange(width, 1) != record.fields.size()) return false;
+    }
+  }
+  return width == record.fields.size();
+}
+
 }  // namespace
 
 StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules) {
   const auto dialect_of = [&](char delimiter) {
-    return Dialect{delimiter, rules.trims_blanks ? *rules.trims_blanks : HasPadding(text, delimiter, rules)};
+    return Dialect{delimiter, rules.trims_blanks ? *rules.trims_blanks : HasPadding(text, delimiter, rules),
+                   rules.has_quotes.value_or(true)};
   };
   if (rules.delimiter != 0) return dialect_of(rules.delimiter);
   std::vector<Division> divisions;
@@ -160,6 +176,7 @@ StatusOr<std::unique_ptr<DelimitedReader>> DelimitedReader::Open(const std::stri
   ASSIGN_OR_RETURN(reader->dialect_, FindDialect(start, rules));
   rules.delimiter = reader->dialect_.delimiter;
   rules.trims_blanks = reader->dialect_.trims_blanks;
+  reader->doubts_quotes_ = !rules.has_quotes;
   reader->source_ = std::move(source);
   return reader;
 }
@@ -188,6 +205,10 @@ StatusOr<bool> DelimitedReader::Next(Record& record) {
   ASSIGN_OR_RETURN(const int first, Peek());
   if (first == kEnd) return false;
   for (bool ends_record = false; !ends_record;) RETURN_IF_ERROR(ReadField(record, ends_record));
+  if (doubts_quotes_ && MayBeSeveralRows(record, dialect_.delimiter)) {
+    return InvalidArgumentError("line " + std::to_string(record.line) + ": a quote (\") may begin a value of several " +
+                                "lines, or be part of the text: use --quotes yes or --quotes no");
+  }
   return true;
 }
 
@@ -217,7 +238,7 @@ Status DelimitedReader::ReadField(Record& record, bool& ends_record) {
   Field& field = record.fields.emplace_back();
   if (dialect_.trims_blanks) RETURN_IF_ERROR(SkipBlanks());
   ASSIGN_OR_RETURN(int c, Peek());
-  if (c == '"') RETURN_IF_ERROR(ReadQuoted(field));
+  if (c == '"' && dialect_.has_quotes) RETURN_IF_ERROR(ReadQuoted(field));
   std::string rest;
   RETURN_IF_ERROR(ReadUpToDelimiter(rest, record.line));
   if (field.form != FieldForm::kQuoted) field.text = std::move(rest);
@@ -242,7 +263,8 @@ Status DelimitedReader::ReadQuoted(Field& field) {
   while (true) {
     ASSIGN_OR_RETURN(const int c, Peek());
     if (c == kEnd || field.text.size() > kRecordBytesMax)
-      return InvalidArgumentError("line " + std::to_string(begun) + ": a quote (\") is opened and never closed");
+      return InvalidArgumentError("line " + std::to_string(begun) + ": a quote (\") is opened and never closed")
+          .WithHint("--quotes no reads quotes as ordinary characters.");
     if (c != '"') {
       const size_t end = std::min(text_.find('"', at_), text_.size());
       line_ += uint64_t(std::count(text_.begin() + ptrdiff_t(at_), text_.begin() + ptrdiff_t(end), '\n'));

@@ -18,6 +18,7 @@ constexpr char kNoDelimiter = '\n';
 struct Dialect {
   char delimiter = ',';
   bool trims_blanks = false;  // around fields that are not quoted, and outside the quotes of those that are
+  bool has_quotes = true;
 };
 // Completes what `rules` leave open, judging by `text`, the first lines of a file.
 StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules);
@@ -45,6 +46,7 @@ class DelimitedReader final : public RecordReader {
 
   std::unique_ptr<TextSource> source_;  // null: all is in text_
   Dialect dialect_;
+  bool doubts_quotes_ = false;  // the user has not said whether the file has quoted fields
   std::string text_;
   size_t at_ = 0;
   uint64_t line_ = 1;

@@ -29,6 +29,7 @@ struct ReadingRules {
   char delimiter = 0;  // of a delimited file; 0: not known yet
   bool is_delimiter_given = false;
   std::optional<bool> trims_blanks;  // around the fields of a delimited file
+  std::optional<bool> has_quotes;    // false: a quote in a delimited file is an ordinary character
   std::optional<bool> has_names;     // in the first row
   std::optional<DecimalMark> mark;
   std::optional<DateOrder> order;
