@@ -79,6 +79,10 @@ DELIMITERS = [
 ]
 
 LAYOUTS = [
+    refused("\ufeffid,item\n1,bolt\n\ufeffid,item\n2,nut\n", "line 3", "--skip 3"),
+    loads("# shed 12, north\n# mm\nid,rain\n1,3\n2,0\n", "id bigint, rain bigint", "1|3 / 2|0", says="shed 12"),
+    refused("x y z\n1 200 300\n2 250 350\n", "line 2", "--delimiter"),
+    loads("n\n1 200 300\n", "n bigint", "1200300"),
     loads(SPARSE, *SPARSE_TABLE),
     loads(SPARSE, *SPARSE_TABLE, "--names no"),
     loads("bolt,,\nnut,4,box\npin,5,bag\n", "column_1 text, column_2 bigint, column_3 text",

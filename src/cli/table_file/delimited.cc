@@ -107,6 +107,18 @@ Division Divide(std::string_view text, Dialect dialect, const ReadingRules& rule
   return division;
 }
 
+// In a file of one column, "1 200 300" is one number. It may be three if spaces divide all lines alike.
+Status CheckSpaces(std::string_view text, const ReadingRules& rules) {
+  if (Divide(text, {' ', false}, rules).evenness < 1) return OkStatus();
+  for (const Record& record : RecordsOf(text, {kNoDelimiter, false}, rules)) {
+    const std::string_view value = Trimmed(record.fields[0].text);
+    if (value.find(' ') == std::string_view::npos || !ReadNumber(value, DecimalMark::kPoint)) continue;
+    return InvalidArgumentError(rules.Place(record.line) +
+                                " may have one value or several: use --delimiter none or --delimiter ' '");
+  }
+  return OkStatus();
+}
+
 // Whether the record has several lines, each of which would be a complete row if quotes were ordinary characters.
 bool MayBeSeveralRows(const Record& record, char delimiter) {
   const auto has_lines = [](const Field& field) { return field.text.find('\n') != std::string::npos; };
@@ -137,7 +149,10 @@ StatusOr<Dialect> FindDialect(std::string_view text, const ReadingRules& rules) 
     divisions.push_back(Divide(text, dialect_of(delimiter), rules));
     best = std::max(best, divisions.back().evenness);
   }
-  if (best == 0) return dialect_of(',');
+  if (best == 0) {
+    RETURN_IF_ERROR(CheckSpaces(text, rules));
+    return dialect_of(',');
+  }
   constexpr double kNearlyAsEven = 0.9;
   std::erase_if(divisions, [&](const Division& division) { return division.evenness < best * kNearlyAsEven; });
   const auto rank = [](const Division& d) { return std::tuple(d.is_clean, d.evenness, d.values); };
@@ -204,6 +219,8 @@ StatusOr<bool> DelimitedReader::Next(Record& record) {
   record.line = line_;
   ASSIGN_OR_RETURN(const int first, Peek());
   if (first == kEnd) return false;
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";  // of a file that was appended to another
+  if (std::string_view(text_).substr(at_).starts_with(kByteOrderMark)) at_ += kByteOrderMark.size();
   for (bool ends_record = false; !ends_record;) RETURN_IF_ERROR(ReadField(record, ends_record));
   if (doubts_quotes_ && MayBeSeveralRows(record, dialect_.delimiter)) {
     return InvalidArgumentError("line " + std::to_string(record.line) + ": a quote (\") may begin a value of several " +

@@ -176,6 +176,9 @@ std::string Excerpt(const Record& row) {
 
 StatusOr<size_t> FirstRow(const Sample& sample, ColumnSpan span, const ReadingRules& rules) {
   size_t top = 0;
+  // A comment may contain the delimiter. Unless names follow, it may itself be the names: "# x,y".
+  while (top < sample.size() && IsComment(sample[top].At(0).text)) ++top;
+  if (top == sample.size() || rules.has_names == false || !HasSureNames(sample, top)) top = 0;
   while (top < sample.size() && sample[top].FilledCount() * 2 <= span.size()) ++top;
   if (top == sample.size()) return size_t(0);
   const TitleJudge judge(sample, top, span, rules);
