@@ -272,7 +272,7 @@ Status Import(const ImportSettings& settings) {
 void AddImportCommand(CLI::App& app) {
   auto settings = std::make_shared<ImportSettings>();
   auto* command = app.add_subcommand(
-      "import", "Load a file (CSV, TSV, JSON Lines, xlsx) into a table, which is created if it does not exist");
+      "import", "Load a file (CSV, TSV, JSON, xlsx) into a table, which is created if it does not exist");
   command->add_option("file", settings->file, "The file; - for standard input")->required();
   command->add_option("table", settings->table, "Table name in SQL syntax")->required();
   command->add_option("--url", settings->url, "PostgreSQL connection URI")

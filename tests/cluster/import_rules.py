@@ -187,6 +187,12 @@ WORKBOOKS = [
 ]
 
 JSON = [
+    loads('[{"a":1,"b":"],\\"}"},{"a":2,"c":[1,{}]}]', "a bigint, b text, c jsonb", '1|],"}|~ / 2|~|[1, {}]'),
+    loads("[\n" + ",\n".join([' {\n  "a": 1\n }'] * 30000) + "\n]\n", "a bigint", " / ".join(["1"] * 30000)),
+    refused('[{"a":1},\n{"a":2}', "line 2", "never closed"),
+    refused('[{"a":1}]\n[{"a":2}]', "line 2", "follows"),
+    refused('[{"a":1},\n7]', "line 2", "object"),
+    refused('[{"a":1},\n]', "line 2", "invalid"),
     loads('{"item":"bolt","n":4}\n{"item":"","n":null}\n{}\n', "item text, n bigint", "bolt|4 / |~ / ~|~"),
     loads('{"a":1}\n{"b":1,"c":2,"d":3}\n', "a bigint, b bigint, c bigint, d bigint", "1|~|~|~ / ~|1|2|3"),
     refused('# export\n{"id":1,"item":"bolt"}\n', "line 1", "JSON", "--skip 1"),

@@ -32,8 +32,7 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
   bool start_object(size_t /*size*/) override { return Begin('{'); }
   bool end_object() override { return End('}'); }
   bool start_array(size_t /*size*/) override {
-    return keys_.empty() ? Stop("each line has to be an object; `jq -c '.[]'` converts an array to this form")
-                         : Begin('[');
+    return keys_.empty() ? Stop("each row has to be an object") : Begin('[');
   }
   bool end_array() override { return End(']'); }
   bool key(string_t& name) override {
@@ -86,6 +85,24 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
   std::string fault_;
 };
 
+// Follows the brackets and strings of JSON text, without validating it.
+class Nesting {
+ public:
+  void Add(char c) {
+    if (std::exchange(is_escaped_, false)) return;
+    if (c == '"') in_string_ = !in_string_;
+    else if (in_string_) is_escaped_ = c == '\\';
+    else if (c == '{' || c == '[') ++depth_;
+    else if (c == '}' || c == ']') --depth_;
+  }
+  bool IsOutside() const { return depth_ <= 0 && !in_string_; }
+
+ private:
+  int64_t depth_ = 0;
+  bool in_string_ = false;
+  bool is_escaped_ = false;
+};
+
 StatusOr<Members> ParseObject(const std::string& line, uint64_t number) {
   MemberCollector collector;
   if (Json::sax_parse(line, &collector)) return std::move(collector.members());
@@ -118,13 +135,66 @@ StatusOr<std::unique_ptr<JsonLinesReader>> JsonLinesReader::Open(const std::stri
                                                                  const LineSet& skipped) {
   auto reader = std::make_unique<JsonLinesReader>();
   reader->skipped_ = skipped;
-  ASSIGN_OR_RETURN(reader->source_, TextSource::Open(path, encoding));
+  RETURN_IF_ERROR(reader->Start(path, encoding));
   RETURN_IF_ERROR(reader->FindNames());
-  reader->text_.clear();
-  reader->at_ = 0;
-  reader->line_ = 0;
-  ASSIGN_OR_RETURN(reader->source_, TextSource::Open(path, encoding));
+  RETURN_IF_ERROR(reader->Start(path, encoding));
   return reader;
+}
+
+Status JsonLinesReader::Start(const std::string& path, const std::string& encoding) {
+  ASSIGN_OR_RETURN(source_, TextSource::Open(path, encoding));
+  text_.clear();
+  RETURN_IF_ERROR(source_->Read(text_).status());
+  const std::string_view start = Trimmed(text_);
+  is_array_ = start.starts_with('[') && Trimmed(start.substr(1)).starts_with('{');
+  is_array_closed_ = false;
+  at_ = is_array_ ? text_.find('[') + 1 : 0;
+  array_line_ = 1 + uint64_t(std::count(text_.begin(), text_.begin() + ptrdiff_t(at_), '\n'));
+  line_ = 0;
+  return OkStatus();
+}
+
+// Makes text_[at_] the next character; false at the end of the file.
+StatusOr<bool> JsonLinesReader::HasText() {
+  while (at_ == text_.size()) {
+    text_.clear();
+    at_ = 0;
+    ASSIGN_OR_RETURN(const bool more, source_->Read(text_));
+    if (!more) return false;
+  }
+  return true;
+}
+
+// Finds only where the element ends, so that memory use does not depend on the length of the array.
+StatusOr<bool> JsonLinesReader::NextElement(std::string& element) {
+  const auto fault = [this](const char* what) { return InvalidArgumentError("line " + std::to_string(line_) + what); };
+  element.clear();
+  for (Nesting nesting;;) {
+    ASSIGN_OR_RETURN(const bool more, HasText());
+    if (!more && is_array_closed_) return false;
+    if (!more) return fault(": the JSON array is never closed");
+    const char c = text_[at_++];
+    if (c == '\n') ++array_line_;
+    if (element.empty()) {
+      if (Trimmed({&c, 1}).empty()) continue;
+      line_ = array_line_;
+      if (is_array_closed_) return fault(": text follows the JSON array");
+    }
+    if (nesting.IsOutside() && (c == ',' || c == ']')) {
+      is_array_closed_ = c == ']';
+      return true;
+    }
+    nesting.Add(c);
+    element.push_back(c);
+  }
+}
+
+StatusOr<bool> JsonLinesReader::NextObject(std::string& object) {
+  if (!is_array_) return NextLine(object);
+  while (true) {
+    ASSIGN_OR_RETURN(const bool more, NextElement(object));
+    if (!more || !skipped_.Has(line_)) return more;
+  }
 }
 
 // Leaves out blank and skipped lines.
@@ -150,7 +220,7 @@ StatusOr<bool> JsonLinesReader::NextLine(std::string& line) {
 
 Status JsonLinesReader::FindNames() {
   for (std::string line;;) {
-    ASSIGN_OR_RETURN(const bool more, NextLine(line));
+    ASSIGN_OR_RETURN(const bool more, NextObject(line));
     if (!more) return OkStatus();
     ASSIGN_OR_RETURN(const Members members, ParseObject(line, line_));
     for (const auto& [name, value] : members)
@@ -167,7 +237,7 @@ StatusOr<bool> JsonLinesReader::Next(Record& record) {
     return !names_.empty();
   }
   std::string line;
-  ASSIGN_OR_RETURN(const bool more, NextLine(line));
+  ASSIGN_OR_RETURN(const bool more, NextObject(line));
   if (!more) return false;
   record.line = line_;
   ASSIGN_OR_RETURN(Members members, ParseObject(line, line_));

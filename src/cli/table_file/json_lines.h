@@ -1,4 +1,4 @@
-// JSON Lines: an object a line; its names are the columns.
+// JSON Lines: an object a line, or one array of objects. The names in the objects are the columns.
 #pragma once
 
 #include <memory>
@@ -26,10 +26,16 @@ class JsonLinesReader final : public RecordReader {
                                                          const LineSet& skipped);
 
   StatusOr<bool> Next(Record& record) override;
-  std::string Description() const override { return source_->encoding() + ", a JSON object a line"; }
+  std::string Description() const override {
+    return source_->encoding() + (is_array_ ? ", a JSON array" : ", a JSON object a line");
+  }
   double Progress() const override { return source_->Progress(); }
 
  private:
+  Status Start(const std::string& path, const std::string& encoding);
+  StatusOr<bool> NextObject(std::string& object);
+  StatusOr<bool> NextElement(std::string& element);
+  StatusOr<bool> HasText();
   StatusOr<bool> NextLine(std::string& line);
   Status FindNames();
 
@@ -37,7 +43,10 @@ class JsonLinesReader final : public RecordReader {
   LineSet skipped_;
   std::string text_;
   size_t at_ = 0;
-  uint64_t line_ = 0;  // of the last one that NextLine gave
+  uint64_t line_ = 0;  // where the last object began
+  bool is_array_ = false;
+  bool is_array_closed_ = false;
+  uint64_t array_line_ = 1;  // of text_[at_]
   std::vector<std::string> names_;
   std::unordered_map<std::string, size_t> indexes_;  // in names_
   bool has_given_names_ = false;
