@@ -1,5 +1,7 @@
 #include "orrery/sql/binder/binder.h"
 
+#include <algorithm>
+#include <cctype>
 #include <memory>
 #include <optional>
 #include <span>
@@ -8,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
@@ -175,6 +178,28 @@ StatusOr<ExprPtr> StatementBinder::AssignedExpression(const ParsedExpr& expr, Ty
   return expressions_.coercer().Coerce(bound, target, CastContext::kAssignment);
 }
 
+namespace {
+
+// Whether the statement may fire a trigger that reads OLD.xmin. Bodies are bound only when they run, so the word
+// decides: reading the versions in vain changes no result.
+StatusOr<bool> TriggersMayReadVersions(BindContext& context) {
+  const BinderOptions& options = context.options();
+  if (!options.has_row_versions || options.routine_uses == nullptr) return false;
+  const auto lower = [](char c) { return char(std::tolower(uint8_t(c))); };
+  for (const TriggeredChange& change : options.routine_uses->changes) {
+    if (change.event == TriggerEvent::kInsert) continue;
+    for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
+      if (!trigger.for_each_row) continue;
+      ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context.runtime_context()));
+      const RoutinePtr function = FindRoutine(*access, trigger.function);
+      if (function && !std::ranges::search(function->body, std::string_view("xmin"), {}, lower).empty()) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
 StatusOr<BoundStatement> Binder::Bind(const runtime::Context& context, const ParsedStatement& statement,
                                       std::span<const Oid> parameter_types) {
   const std::string_view source = statement.source ? std::string_view(*statement.source) : std::string_view();
@@ -183,7 +208,11 @@ StatusOr<BoundStatement> Binder::Bind(const runtime::Context& context, const Par
     StatementBinder binder(options_, context, source, parameter_types, statement.parameter_count);
     binder.context().row_versions() = versions;
     StatusOr<BoundStatement> bound = binder.Statement(statement);
-    if (bound.ok() || binder.context().row_versions() != RowVersions::kWanted) return bound;
+    bool lacks_versions = !bound.ok() && binder.context().row_versions() == RowVersions::kWanted;
+    if (bound.ok() && versions == RowVersions::kOmitted) {
+      ASSIGN_OR_RETURN(lacks_versions, TriggersMayReadVersions(binder.context()));
+    }
+    if (!lacks_versions) return bound;
     if (options_.routine_uses != nullptr) *options_.routine_uses = uses;
   }
 }

@@ -10,11 +10,15 @@
 #include <vector>
 
 #include "orrery/sql/binder/evaluate.h"
+#include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
 
 namespace {
+
+constexpr int kNewVariable = 2;  // after FOUND and $0 (ParseRoutine)
+constexpr int kOldVariable = 3;
 
 int WholeVariable(const PlProgram& program, const PlQuery& query) {
   const auto* const select = std::get_if<ParsedSelectPtr>(&query.parsed->node);
@@ -23,6 +27,25 @@ int WholeVariable(const PlProgram& program, const PlQuery& query) {
   const bool is_name =
       expr.kind == ParsedExpr::Kind::kColumn && expr.names.size() == 1 && expr.names[0].size() == query.text.size();
   return is_name ? program.Find(query.scope, expr.names).variable : kPlNone;
+}
+
+// The type of `field` if it is a system column of NEW or OLD, or else oid::kInvalid. `call` may be null.
+Oid TypeOfSystemField(const TriggerCall* call, int variable, std::string_view field) {
+  if (call == nullptr || call->table->is_view() || (variable != kNewVariable && variable != kOldVariable))
+    return oid::kInvalid;
+  if (field == "tableoid") return oid::kOid;
+  return field == "xmin" ? oid::kXid : oid::kInvalid;
+}
+
+StatusOr<Datum> SystemField(const TriggerCall& call, const VariableUse& use, uint32_t new_version) {
+  const Table& table = *call.table;
+  if ((use.variable == kNewVariable ? call.after : call.before).empty()) return Datum();
+  if (use.field == "tableoid") return Datum::Int(int64_t(table.id().value()));
+  if (use.variable == kNewVariable && new_version != 0) return Datum::Int(new_version);
+  const size_t ordinal = table.columns().size() - (table.OrdinalOfId(kRowVersionColumn) < 0 ? 0 : 1);
+  if (ordinal >= call.before.size() || call.before[ordinal].is_null())
+    return UnsupportedError("xmin in a trigger that this kind of statement fires");
+  return call.before[ordinal];
 }
 
 }  // namespace
@@ -136,6 +159,8 @@ Status PlFrame::Assign(const PlTarget& target, PlValue value) {
     RETURN_IF_ERROR(values_.Assign(variable, std::move(value)));
   } else {
     const int field = variable.shape ? variable.shape->Find(target.field) : -1;
+    if (field < 0 && TypeOfSystemField(trigger_, target.variable, target.field) != oid::kInvalid)
+      return {Code::kUnimplemented, "0A000", "cannot assign to system column \"" + target.field + "\""};
     if (field < 0) return Describe(target.variable, target.field).status();
     ASSIGN_OR_RETURN(variable.fields[field], values_.As(value, variable.shape->columns[field].type));
     variable.is_null_row = false;
@@ -177,6 +202,10 @@ StatusOr<VariableUse> PlFrame::Describe(int number, const std::string& field) co
   if (!value.shape)
     return Status(Code::kFailedPrecondition, "55000", "record \"" + name + "\" is not assigned yet")
         .WithDetail("The tuple structure of a not-yet-assigned record is indeterminate.");
+  if (const Oid type = TypeOfSystemField(trigger_, number, field); type != oid::kInvalid) {
+    use.type = {type};
+    return use;
+  }
   const int position = value.shape->Find(field);
   if (position < 0) return Status(Code::kNotFound, "42703", "record \"" + name + "\" has no field \"" + field + "\"");
   use.type = value.shape->columns[position].type;
@@ -188,6 +217,10 @@ StatusOr<bool> PlFrame::Read(const VariableUse& use, Datum& out) const {
   const PlValue& value = variables_[use.variable];
   if (!use.field.empty()) {
     const int position = value.shape ? value.shape->Find(use.field) : -1;
+    if (position < 0 && TypeOfSystemField(trigger_, use.variable, use.field) == use.type.oid) {
+      ASSIGN_OR_RETURN(out, SystemField(*trigger_, use, sql_.parts().state.eval.row_version));
+      return true;
+    }
     if (position < 0) return false;
     out = value.fields[position];
     const Type type = value.shape->columns[position].type;
