@@ -1,7 +1,29 @@
 // Indexes, and the constraints that are made of them, of PostgreSQL's raw parse tree.
+#include <algorithm>
+#include <charconv>
+
 #include "sql/parser/postgres_tree.h"
 
 namespace orrery::sql {
+namespace {
+
+// siglen sizes the signatures in a GiST index of PostgreSQL. These indexes have none, so it is only validated.
+Status CheckClassOption(std::string_view operator_class, const ParsedOption& option) {
+  constexpr std::string_view kWithSignatures[] = {"gist_trgm_ops",   "gist_ltree_ops",   "gist__ltree_ops",
+                                                  "gist_hstore_ops", "gist__intbig_ops", "tsvector_ops"};
+  if (std::ranges::count(kWithSignatures, operator_class) == 0)
+    return UnsupportedError("an option of this operator class");
+  if (option.name != "siglen")
+    return {Code::kInvalidArgument, "22023", "unrecognized parameter \"" + option.name + "\""};
+  constexpr int kSignatureBytesMax = 2024;
+  int bytes = 0;
+  const char* const end = option.value.data() + option.value.size();
+  if (std::from_chars(option.value.data(), end, bytes).ptr == end && bytes >= 1 && bytes <= kSignatureBytesMax)
+    return OkStatus();
+  return {Code::kInvalidArgument, "22023", "value " + option.value + " out of bounds for option \"siglen\""};
+}
+
+}  // namespace
 
 void PostgresTree::KeyConstraint(const ::Constraint* node, ParsedConstraint& out) {
   const bool primary = node->contype == CONSTR_PRIMARY;
@@ -37,7 +59,8 @@ ParsedIndexElement PostgresTree::IndexElement(const ::IndexElem* node) {
   out.expr = queries_.Expression(node->expr);
   if (node->collation) out.collation = Strings(node->collation);
   if (node->opclass) out.operator_class = Strings(node->opclass).back();
-  if (node->opclassopts) state_.Unsupported("options of an operator class");
+  for (const ParsedOption& option : Options(node->opclassopts))
+    if (const Status checked = CheckClassOption(out.operator_class, option); !checked.ok()) state_.Fail(checked);
   if (node->ordering == SORTBY_ASC) out.direction = ParsedDirection::kAscending;
   if (node->ordering == SORTBY_DESC) out.direction = ParsedDirection::kDescending;
   if (node->nulls_ordering == SORTBY_NULLS_FIRST) out.nulls = ParsedNulls::kFirst;
