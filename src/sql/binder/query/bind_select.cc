@@ -515,6 +515,7 @@ Status QueryBinder::Returning(const std::vector<ParsedTarget>& targets, Scope& s
   block.scope.query = nullptr;
   block.scope.clause = "RETURNING";
   RETURN_IF_ERROR(Targets(block, targets));
+  if (block.targets.empty()) return context_.Error("42601", "RETURNING must have at least one column");
   for (const Target& target : block.targets) {
     ASSIGN_OR_RETURN(ExprPtr expr, coercer_.KnownType(target.expr));
     result.push_back({target.name, expr->type, target.table_oid, target.number});
