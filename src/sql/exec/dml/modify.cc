@@ -324,7 +324,8 @@ class InsertOperator final : public ModifyOperator {
       RETURN_IF_ERROR(Return(state, row, out));
     }
     RETURN_IF_ERROR(fault);
-    return SendWrites(state);
+    // The next row searches the index of an exclusion constraint, so its entries must not be deferred.
+    return HasExclusions(writer_.rules()) ? writes_.Flush(state, writer_) : SendWrites(state);
   }
 
   Status Resolve(ExecState& state, const TableWriter& writer, const PhysicalOnConflict& clause,
