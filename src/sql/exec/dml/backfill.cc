@@ -47,8 +47,10 @@ class Backfill {
   // Sums of hashes do not depend on the order, so both sides are read sequentially.
   Status Validate() {
     uint64_t difference = 0;
+    bool has_volatile_chunks = false;
     RETURN_IF_ERROR(ForEachPage([&](const std::vector<Pair>& pairs) {
       for (const Pair& pair : pairs) difference += HashOf(pair.key, pair.value);
+      has_volatile_chunks = has_volatile_chunks || std::ranges::any_of(pairs, &Pair::is_volatile_chunk);
       return OkStatus();
     }));
     for (const kv::Span& span : pending_.Spans()) {
@@ -60,6 +62,10 @@ class Backfill {
     }
     if (difference == 0) return OkStatus();
     RETURN_IF_ERROR(ForEachPage([&](const std::vector<Pair>& pairs) { return FindLostKey(pairs); }));
+    if (has_volatile_chunks) {  // the chunks cannot be computed again, so nothing shows that they match their rows
+      return UnsupportedError("an online change that computes large values with a volatile function")
+          .WithHint("Run the statement in a transaction block.");
+    }
     // Rows that were converted to identical ones have left no other trace.
     if (table_.target && has_unique_)
       return {Code::kAlreadyExists, "23505", "could not create a unique index of table \"" + table_.name() + "\""};

@@ -86,7 +86,7 @@ Status PendingPairs::AppendOfTarget(ExprEnv& expr, std::span<const Datum> row, c
   const std::string key = target.Key(converted);
   pairs.push_back({key, target.Value(converted), is_converted_[0]});
   target.apart().WriteChunks(key, {}, converted, [&](const std::string& at, std::optional<std::string_view> chunk) {
-    pairs.push_back({at, std::string(chunk.value_or(""))});
+    pairs.push_back({.key = at, .value = std::string(chunk.value_or("")), .is_volatile_chunk = is_volatile_});
   });
   for (uint32_t i = 1; i < is_converted_.size(); ++i)
     RETURN_IF_ERROR(AppendPendingEntries(target.entries(i), is_converted_[i], expr, converted, pairs));

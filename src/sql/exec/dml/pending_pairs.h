@@ -19,7 +19,8 @@ class PendingPairs {
   struct Pair {
     std::string key;
     std::string value;
-    bool is_unique = false;  // another row may want the same key, and no published index prevents that
+    bool is_unique = false;          // another row may want the same key, and no published index prevents that
+    bool is_volatile_chunk = false;  // part of a large value in a row that has volatile values
   };
   // Appends the pairs of a row. Fails if the row cannot be converted, or violates a constraint of the target.
   Status Append(ExprEnv& expr, std::span<const Datum> row, std::vector<Pair>& pairs) const;
