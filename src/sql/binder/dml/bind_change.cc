@@ -310,11 +310,12 @@ StatusOr<RelationPtr> DmlBinder::RowsToChange(const ChangedTarget& target, const
   ExprPtr condition;
   if (where) {
     scope.clause = "WHERE";
-    ASSIGN_OR_RETURN(condition, ConditionOfChange(*where, scope, target.table, target.old_row));
+    ASSIGN_OR_RETURN(condition, ConditionOfChange(*where, scope, *target.table, target.old_row));
   }
   const auto filtered = [&](const RelationPtr& rows) { return condition ? Filtered(rows, condition) : rows; };
   if (context_.nesting().rule.use == ChangeUse::kCountsRows) {  // PostgreSQL omits a target that nothing refers to
     RelationPtr without_target = filtered(joined ? joined : OneEmptyRow());
+    ASSIGN_OR_RETURN(without_target, target_.ShownThroughView(target.table, target.old_row, without_target));
     if (OuterColumns(*without_target).empty()) return without_target;
   }
   return filtered(joined ? Joined(target.rows, joined) : target.rows);
@@ -339,7 +340,7 @@ StatusOr<BoundNode> DmlBinder::Update(const ParsedUpdate& update) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
   const size_t own_columns = scope.columns.size();
-  ASSIGN_OR_RETURN(input, RowsToChange({*table, input, out.old_row}, update.from, update.where, scope));
+  ASSIGN_OR_RETURN(input, RowsToChange({table, input, out.old_row}, update.from, update.where, scope));
   AssignmentBinder::AssignedRows rows;
   ASSIGN_OR_RETURN(out.set, assignments_.Assignments(update.set, *table, scope, rows));
   if (!rows.exprs.empty() && context_.nesting().rule.use != ChangeUse::kCountsRows)
@@ -382,7 +383,7 @@ StatusOr<BoundNode> DmlBinder::Delete(const ParsedDelete& statement) {
   if (target_.through()) {
     ASSIGN_OR_RETURN(scope, target_.TargetRow(table, alias, out.old_row));
   }
-  ASSIGN_OR_RETURN(out.input, RowsToChange({*table, input, out.old_row}, statement.from, statement.where, scope));
+  ASSIGN_OR_RETURN(out.input, RowsToChange({table, input, out.old_row}, statement.from, statement.where, scope));
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.old_row, RowBinder::RowChange::kDelete));
   scope.tables.front().is_deleted = true;
   RETURN_IF_ERROR(queries_.Returning(statement.returning, scope, out.returning, out.result));

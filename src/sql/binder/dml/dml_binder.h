@@ -58,7 +58,7 @@ class DmlBinder {
   StatusOr<RelationPtr> TargetRows(const TablePtr& table, const std::string& alias, RowLock lock, Scope& scope);
   // bind_change.cc
   struct ChangedTarget {
-    const Table& table;
+    const TablePtr& table;
     RelationPtr rows;
     std::span<const ColumnId> old_row;
   };
