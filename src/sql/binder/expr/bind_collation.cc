@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
@@ -58,8 +59,15 @@ bool HasValues(const Expr& expr) {
   }
 }
 
+// Like CollatedType, but also for an array of a domain. Index keys of such arrays are ordered by bytes, and stay so.
+Oid ComparedAs(Oid type, Oid collation) {
+  const Oid element = IsCollated(type) ? oid::kInvalid : ElementTypeOf(BaseTypeOf(type));
+  const Oid collated = CollatedType(element == oid::kInvalid ? type : ArrayTypeOf(BaseTypeOf(element)), collation);
+  return IsCollated(collated) ? collated : type;
+}
+
 ExprPtr AsCollated(const ExprPtr& expr, Oid collation) {
-  const Oid type = CollatedType(expr->type.oid, collation);
+  const Oid type = ComparedAs(expr->type.oid, collation);
   if (type == expr->type.oid) return expr;
   auto out = std::make_shared<Expr>();
   out->type = {type, -1, expr->type.collation};
@@ -205,7 +213,7 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
   if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");
   if (!SortsByRules(effective)) return out;
   const Type plain = out->type;
-  out->type.oid = CollatedType(plain.oid, effective);
+  out->type.oid = ComparedAs(plain.oid, effective);
   auto back = std::make_shared<Expr>(
       *CastExpr(std::move(out), {.source = plain.oid, .target = {plain.oid, -1, plain.collation}}));
   back->type.typmod = plain.typmod;
