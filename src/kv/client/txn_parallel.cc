@@ -79,7 +79,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   request_.header.can_forward_read = 0;
   NumberRequests();
   SendStaged(context, response);
-  // Nothing is staged then, and never will be.
+  // The record or a write was refused. Neither is sent twice, so the old ID can never commit.
   for (int attempt = 0;
        nothing_left && response.error && IsRecordGone(ToStatus(*response.error)) && attempt < kRenamesMax; ++attempt) {
     Rename();

@@ -365,6 +365,12 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       NewPendingRequest(batch, attempt.base_ts, *before, attempt.end_latches, writes_from, host_.limits().planted);
   attempt.request->seen_pending = attempt.seen_pending;
   attempt.request->waits_for_latches_only = attempt.part != nullptr;
+  // T47. A request that queues is judged by the horizon at its arrival, or a long wait would cost it its turn.
+  Timestamp first_horizon;
+  if (batch.header.gateway != host_.node()) {
+    MutexLock lock(mutex_);
+    first_horizon = concurrency_.fence().horizon();
+  }
   Status status = Admit(context, *attempt.request, nullptr);
   while (status.ok()) {
     bool lent = false;
@@ -379,7 +385,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       if (status.ok() && !attempt.part && !is_planted) {
         const RequestFence& fence = concurrency_.fence();
         const bool has_queued = attempt.request->waited == PendingRequest::Waited::kForLocks;
-        status = CheckNotLate(fence, has_queued ? Timestamp() : fence.horizon(), lease_, batch);
+        status = CheckNotLate(fence, has_queued ? first_horizon : fence.horizon(), lease_, batch);
         if (GetError<TxnRetryError>(status)) ORRERY_PROBE(context.runtime(), "replica: a late request is refused");
       }
       lent = status.ok() && attempt.writes && MustRecall(*attempt.request, host_.mono_clock().MonoNow());

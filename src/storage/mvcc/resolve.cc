@@ -143,7 +143,8 @@ class Resolver {
   }
 
   // T47. A copy of a write that arrives after the resolution stands above the committed version. If the key has only
-  // older versions, the intent is no copy, and removing it would lose a committed write.
+  // older versions, the intent is no copy, and removing it would lose a committed write. A key without any version
+  // may have been deleted and collected since.
   Status RemoveLateCopy(const HeldLock& lock) {
     const Timestamp written = lock.record->txn.write_ts;
     const std::string target = VersionKey(lock.user_key, written.Prev());

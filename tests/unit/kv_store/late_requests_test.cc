@@ -89,6 +89,32 @@ TEST_F(LateRequestsTest, MustBeSentAgainUnderANewLease) {
   EXPECT_FALSE(Run(PlantedBug::kAcceptsLateWrites, body).ok());
 }
 
+TEST_F(LateRequestsTest, DoNotPassAForgottenFenceByWaitingForALock) {
+  const auto body = [&]() -> Status {
+    runtime::Scheduler& scheduler = context_->runtime().scheduler();
+    const auto send_as = [&](const Transaction& txn, Request request) {
+      return StatusOf(cluster_->Send(*context_, {{.txn = txn}, {std::move(request)}}));
+    };
+    const EndTxnRequest rollback{.outcome = TxnStatus::kAborted, .lock_spans = {{kOther, ""}}};
+    const Timestamp sent = Now();
+    Transaction rival;
+    for (int i = 0; i < 4; ++i) {  // later fences displace the earlier ones
+      if (i > 0) RETURN_IF_ERROR(send_as(rival, rollback));
+      RETURN_IF_ERROR(scheduler.SleepFor(*context_, 11s));
+      rival = cluster_->NewTxn(kOther, uint8_t(IsolationLevel::kReadCommitted));
+      RETURN_IF_ERROR(send_as(rival, GetRequest{kOther, LockStrength::kExclusive}));
+    }
+    runtime::TaskGroup late(*context_, "late");
+    late.Spawn({.name = "late"}, [&](const runtime::Context&) { return SendFrom(sent, PutRequest{kOther, "v"}); });
+    RETURN_IF_ERROR(scheduler.SleepFor(*context_, 20ms));
+    RETURN_IF_ERROR(send_as(rival, rollback));
+    CLUSTER_CHECK(GetError<NotLeaseholderError>(late.Join()));
+    return OkStatus();
+  };
+  EXPECT_EQ(Run(PlantedBug::kNone, body).ToString(), OkStatus().ToString());
+  EXPECT_FALSE(Run(PlantedBug::kAcceptsLateWrites, body).ok());
+}
+
 // A store of an older release may hold such an intent.
 TEST_F(LateRequestsTest, ACopyAboveTheCommitIsRemoved) {
   const auto body = [&]() -> Status {
