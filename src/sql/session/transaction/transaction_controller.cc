@@ -375,7 +375,12 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
     ReleaseSavepoint(size_t(at));
     return OkStatus();
   }
-  RETURN_IF_ERROR(RollBackToSavepoint(size_t(at)));
+  // In PostgreSQL this never waits, so applications do not expect statement_timeout or a cancel request to end it.
+  constexpr Duration kReleaseTimeout = 30s;
+  runtime::Context timed = std::exchange(state_.context, state_.context.Detached().WithTimeout(kReleaseTimeout));
+  const Status rolled_back = RollBackToSavepoint(size_t(at));
+  state_.context = std::move(timed);
+  RETURN_IF_ERROR(rolled_back);
   transaction_.Recover();
   return OkStatus();
 }
@@ -415,9 +420,7 @@ void TransactionController::PushSavepoint(std::string name) {
 Status TransactionController::RollBackToSavepoint(size_t position) {
   ReleaseSavepoint(position + 1);
   portal_set_.ClosePortalsSince(transaction_.savepoints.back());
-  // In PostgreSQL this never waits, so applications do not expect statement_timeout or a cancel request to end it.
-  constexpr Duration kReleaseTimeout = 30s;
-  return RollBackTo(state_.context.Detached().WithTimeout(kReleaseTimeout), transaction_.savepoints.back());
+  return RollBackTo(state_.context, transaction_.savepoints.back());
 }
 
 void TransactionController::ReleaseSavepoint(size_t position) {
