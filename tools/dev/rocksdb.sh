@@ -28,7 +28,8 @@ download() {
   local mirror
   is_intact "$tarball" && return 0
   # shellcheck disable=SC2016  # apt expands this
-  for mirror in $(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' | sort -u); do
+  for mirror in $(apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' |
+    awk '$2 ~ /^(bookworm|(old)*stable)$/ {print $1}' | sort -u); do
     rm -f "$tarball"
     /usr/lib/apt/apt-helper -qq -o "APT::Sandbox::User=$(id -un)" download-file "$mirror$path" "$tarball" \
       "SHA256:$checksum" >&2 && return 0
