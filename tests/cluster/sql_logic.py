@@ -32,6 +32,7 @@ def path_settings(seed, group):
     """PGOPTIONS for a group of files. Each group has other settings, so that one run covers many combinations."""
     chooser = random.Random(f"{seed} {group}")
     settings = {"orrery.execution_seed": chooser.randrange(1, 10**6),
+                "orrery_test.seeded_storage": "on",
                 "orrery.result_cache": chooser.choice(("on", "off")),
                 "orrery.columnar": chooser.choice(("on", "on", "off"))}
     return " ".join(f"-c {name}={value}" for name, value in settings.items())

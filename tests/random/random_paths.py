@@ -159,7 +159,7 @@ def run_seed(pair: Pair, seed: int, steps: int) -> bool:
     """False after the first difference, which is printed with the statements that led to it."""
     script = Script(random.Random(seed))
     texts = [*SETUP, f"SET orrery.execution_seed = {seed}", f"SET orrery.result_cache = {seed % 5 == 0}",
-             *script.setup()]
+             "SET orrery_test.seeded_storage = on", *script.setup()]
     setup_count = len(texts)
     for _ in range(steps):
         texts += script.step()

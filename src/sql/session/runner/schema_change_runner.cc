@@ -87,10 +87,11 @@ Status CheckNoColdReindex(const DdlResult& result) {
 
 constexpr uint64_t kFilledBlockBytes = uint64_t{4} << 20;
 
-// All writers of a table must agree on which values are stored apart, so the seed has no effect during an upgrade.
+// All writers of a table must agree on which values are stored apart, and older releases would not. The seed alone
+// therefore changes nothing that is stored.
 bool StoresAllApart(const SessionState& state) {
   return SeedChooses(state.settings.hot().execution.seed, SeededChoice::kInRowBytes) &&
-         state.IsActive(kv::Feature{kv::kNewestClusterVersion});
+         state.settings.Get("orrery_test.seeded_storage") == "on";
 }
 
 class NoResult final : public RowSink {
