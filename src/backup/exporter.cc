@@ -7,6 +7,7 @@
 #include "backup/row_counter.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::backup {
@@ -56,12 +57,17 @@ class PieceExport {
   PieceExport(const Context& context, kv::Database& database, Repository& repository, const ExportSpec& spec,
               jobs::SpanAttempt& attempt)
       : context_(context),
+        database_(database),
         repository_(repository),
         spec_(spec),
         attempt_(attempt),
         counter_(database, spec.relations) {}
 
   StatusOr<std::string> Run(const kv::ResolvedInterval& source) {
+    std::vector<kv::Span> whole;
+    for (const ExportSpec::Part& part : spec_.parts)
+      if (part.from.IsZero()) whole.push_back(part.span);
+    RETURN_IF_ERROR(kv::CheckCounts(context_, database_, std::move(whole)));
     std::string_view reached;
     for (const ExportSpec::Part& part : spec_.parts) {
       const kv::Span& span = part.span;
@@ -112,6 +118,7 @@ class PieceExport {
   }
 
   const Context& context_;
+  kv::Database& database_;
   Repository& repository_;
   const ExportSpec& spec_;
   jobs::SpanAttempt& attempt_;

@@ -76,6 +76,7 @@ struct StartSettings {
   std::string table_ranges = "shared";
   std::string commit_ways = "both";  // over several ranges: docs/design/commits.md
   std::string test_clock;  // ThreadsRuntimeOptions::wall_offset_file
+  int test_short_walks = 0;  // storage::StoreOptions::ShortWalks
   std::string test_disk;   // storage/engine/faulty_disk.h
   bool test_scale_model = false;  // small files and a minute of history, for ./dev bench soak
   uint64_t test_restless = 0;  // NodeOptions::restless_seed

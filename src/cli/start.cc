@@ -384,6 +384,7 @@ storage::StoreOptions MakeStoreOptions(const StartSettings& settings, const Desc
   store.cpus = int(runtime::ProcessorCount());
   if (settings.test_scale_model) store.file_bytes = 4 << 20;
   store.disk_reserve_bytes = DiskReserveBytes(settings);
+  store.short_walks = storage::StoreOptions::ShortWalks(settings.test_short_walks);
   return store;
 }
 
@@ -540,6 +541,7 @@ int Run(StartSettings settings, JoinMode mode) {
 void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--test-clock", s.test_clock)->group("");
   app.add_option("--test-disk", s.test_disk)->group("");
+  app.add_option("--test-short-walks", s.test_short_walks)->group("")->check(CLI::Range(0, 2));
   app.add_flag("--test-scale-model", s.test_scale_model)->group("");
   app.add_option("--test-restless", s.test_restless)->group("");
 }

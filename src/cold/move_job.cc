@@ -7,6 +7,7 @@
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/history.h"
 #include "orrery/sql/catalog/kept_storage.h"
@@ -128,6 +129,7 @@ Status MoveJob::ProtectSnapshot() {
 Status MoveJob::ReadIndex(uint64_t index, const TakePair& take) {
   const std::string from = StoredIndexPrefix(table_->descriptor.storage, index);
   const std::string to = StoredIndexPrefix(copy_, index);
+  RETURN_IF_ERROR(kv::CheckCounts(context_, sources_.database, {{from, ordered::PrefixEnd(from)}}));
   std::string key;
   for (std::optional<kv::Span> rest = kv::Span{from, ordered::PrefixEnd(from)}; rest;) {
     Report("copying " + services::QualifiedName(*table_));

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/kv/store/range_checks.h"
 #include "orrery/server/admin_messages.h"
 #include "server/node.h"
 #include "server/range_admin.h"
@@ -94,6 +95,9 @@ void NodeImpl::RegisterRangeHandlers() {
       return from && kv_built_ ? client_->Serve(c, method, bytes) : Answer(Unready());
     });
   }
+  runtime_.transport().Serve(kv::kRangeCheckMethod, [this](const runtime::Context& c, NodeId from, auto bytes) {
+    return from && kv_built_ ? kv::ServeRangeCheck(*store_, c, bytes) : Answer(Unready());
+  });
   ServeAdministration(kv::kRangeCommandMethod,
                       [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
                         if (!kv_built_) return Unready();

@@ -9,6 +9,7 @@
 #include "orrery/kv/hlc/hybrid_clock.h"
 #include "orrery/kv/placement/balancer.h"
 #include "orrery/kv/placement/placement.h"
+#include "orrery/kv/store/range_checks.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/server/node.h"
@@ -142,6 +143,9 @@ class KvNode {
       return kv::ServeKvBatch(*store_, *clock_, c, bytes);
     });
     using Answer = StatusOr<std::string>;
+    transport.Serve(kv::kRangeCheckMethod, [this, unready](const Context& c, NodeId, std::string_view bytes) {
+      return built_ ? kv::ServeRangeCheck(*store_, c, bytes) : Answer(unready);
+    });
     transport.Serve(kv::kRangeCommandMethod,
                     [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
                       if (!built_) return unready;

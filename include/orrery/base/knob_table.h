@@ -78,6 +78,8 @@ inline constexpr Row kTable[] = {
     {"store.image_difference_bytes_max", 4 << 20, 100, 64 << 20},
     // Concurrent splits do not queue for the counter. IDs that are left at a stop are never used.
     {"store.range_ids_allocated", 16, 1, 1000},
+    // Counting so many adds little to the creation of an index on an empty table.
+    {"store.always_counted_versions", 1000, 0, kNever},
     {"store.ranges_closed_together", 500, 1, kNever},
     {"store.collected_keys_per_request", 512, 8, 4096},
     // After this, the store resolves the locks that a coordinator has left.

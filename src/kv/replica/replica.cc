@@ -407,6 +407,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.scan_bytes_max = host_.limits().scan_bytes_max;
     view.planted = host_.limits().planted;
     view.versions_counted_max = host_.limits().versions_counted_max;
+    view.is_damaged = MustBeReplaced(fitness_.own());
     view.stats = [this] { return applied_state().stats; };
     view.record_mark = [this, &attempt](std::string_view id) {
       if (attempt.one_phase && id == attempt.txn.id) return attempt.record_mark;

@@ -4,11 +4,14 @@
 //   leaseholder proposes an audit ─► each replica, as it applies it, takes a snapshot and makes a digest, slowly
 //     ─► digests come with raft's messages ─► a minority that differs is named by a second command, and replaced (B58)
 //
-// Whoever cannot read its data finds that out on the way.
+// A replica that cannot read its data, or has fewer entries than its writes have counted, finds that out on the way.
 #include <algorithm>
 
+#include "kv/store/census.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/store/range_checks.h"
+#include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv {
@@ -23,6 +26,37 @@ constexpr uint64_t kBytesAtOnce = 1 << 20;
 constexpr Duration kPatience = 20s;
 constexpr int kLooksPerInterval = 100;
 constexpr Duration kLookMax = 60s;
+
+// A damaged replica reports this, so that the leader need not wait. No two agree, even for a leader of an older release.
+uint64_t DigestOfDamage(uint64_t audit, ReplicaId replica) { return Hash64(ToString(replica), audit); }
+
+std::string ReplicaOn(NodeId node, RangeId range) {
+  return "the replica of range " + ToString(range) + " on node " + ToString(node);
+}
+
+StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& snapshot, RangeId range) {
+  RangeDescriptor descriptor;
+  ASSIGN_OR_RETURN(const bool found,
+                   ReadRecord(snapshot, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
+  ASSIGN_OR_RETURN(const auto installing, snapshot.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
+  if (!found || installing) return NotFoundError("no replica of range " + ToString(range));
+  return descriptor;
+}
+
+StatusOr<RangeDigest> ReadDigest(const storage::Engine& engine, RangeId range) {
+  const auto snapshot = engine.NewSnapshot();
+  ASSIGN_OR_RETURN(const RangeDescriptor descriptor, InstalledDescriptor(*snapshot, range));
+  AppliedStateRecord applied;
+  auto read = ReadRecord(*snapshot, ColumnFamily::kState, local_keys::AppliedState(range), applied);
+  if (!read.ok()) return read.status();
+  ASSIGN_OR_RETURN(uint64_t digest, storage::MvccDigest(*snapshot, descriptor.start, descriptor.end));
+  auto it = snapshot->NewIterator(ColumnFamily::kState, {local_keys::TxnRecordsStart(descriptor.start),
+                                                         local_keys::TxnRecordsStart(descriptor.end)});
+  for (it->SeekToFirst(); it->Valid(); it->Next()) digest = Hash64(it->value(), Hash64(it->key(), digest));
+  RETURN_IF_ERROR(it->status());
+  digest = Hash64(wire::Encode(applied.stats), digest);
+  return RangeDigest{applied.index, digest};
+}
 
 }  // namespace
 
@@ -47,40 +81,126 @@ void ConsistencyQueue::RunAudits(const runtime::Context& context) {
     for (const auto& replica : store().AllReplicas()) {
       if (context.cancelled()) return;
       if (!IsAuditDue(*replica, Now())) continue;
-      (void)Audit(context, replica).ok();  // what has come to nothing is tried in its next turn
+      (void)AuditUnlessProven(context, replica, INT64_MAX).ok();  // what has come to nothing is tried in its next turn
       MutexLock lock(mutex_);
       audited_[replica->range()] = Now();
     }
   }
 }
 
-Status ConsistencyQueue::Audit(const runtime::Context& context, const ReplicaPtr& replica) {
+StatusOr<RangeCheckResponse> ConsistencyQueue::AuditUnlessProven(const runtime::Context& context,
+                                                                 const ReplicaPtr& replica, int64_t since_wall_ns) {
+  const auto range = replica->descriptor();
+  {
+    MutexLock lock(mutex_);
+    while (running_.contains(range->range)) RETURN_IF_ERROR(finished_.Wait(context, mutex_));
+    const auto [generation, wall_ns] = proven_[range->range];
+    if (generation == range->generation && wall_ns >= since_wall_ns)
+      return RangeCheckResponse{.end = range->end, .proven_wall_ns = wall_ns};
+    running_.insert(range->range);
+  }
+  StatusOr<RangeCheckResponse> result = Audit(context, replica);
+  MutexLock lock(mutex_);
+  if (result.ok()) proven_[range->range] = {range->generation, result->proven_wall_ns};
+  if (result.ok()) audited_[range->range] = Now();
+  running_.erase(range->range);
+  finished_.NotifyAll();
+  return result;
+}
+
+StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& context, const ReplicaPtr& replica) {
   const int64_t bytes = std::max<int64_t>(0, replica->applied_state().stats.TotalBytes());
   const Duration reading = Duration(int64_t(double(bytes) / double(options().audit_bytes_per_second) * 1e9));
+  const int64_t began_wall_ns = store().runtime().clock().WallNowNs();
+  const auto before = replica->descriptor();
   Replica::Care care(*replica);
   const uint64_t audit = store().runtime().random().Next() | 1;
-  ASSIGN_OR_RETURN(const auto digests, care.CompareData(context, audit, Now() + 2 * reading + kPatience));
+  ASSIGN_OR_RETURN(auto digests, care.CompareData(context, audit, Now() + 2 * reading + kPatience));
   audits_.fetch_add(1, std::memory_order_relaxed);
-  const bool same = std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; });
-  if (same) return OkStatus();
   const auto descriptor = replica->descriptor();
-  const std::vector<ReplicaId> differing = NotTheMajoritys(digests, descriptor->replicas.size());
-  if (deps().on_difference) {
-    DifferingReplicas found{replica->range(), {}};
-    for (const ReplicaId id : differing) {
-      if (const auto* r = descriptor->FindReplica(id)) found.differing.push_back(r->node);
+  RangeCheckResponse result{.end = std::min(before->end, descriptor->end)};
+  for (const ReplicaDescriptor& member : before->replicas) {
+    const auto digest = digests.find(member.replica);
+    if (digest != digests.end() && digest->second == DigestOfDamage(audit, member.replica)) {
+      result.fault = ReplicaOn(member.node, replica->range()) + " lacks rows or cannot be read";
+      digests.erase(digest);
+    } else if (digest == digests.end() && member.is_settled() && descriptor->FindReplica(member.replica)) {
+      result.obstacle = ReplicaOn(member.node, replica->range()) + " has not responded";
     }
-    deps().on_difference(found);
   }
-  return differing.empty() ? OkStatus() : care.TellDiffering(context, differing);
+  if (std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; })) {
+    if (result.fault.empty() && result.obstacle.empty()) result.proven_wall_ns = began_wall_ns;
+    return result;
+  }
+  const std::vector<ReplicaId> differing = NotTheMajoritys(digests, descriptor->replicas.size());
+  DifferingReplicas found{replica->range(), {}};
+  for (const ReplicaId id : differing) {
+    if (const auto* r = descriptor->FindReplica(id)) found.differing.push_back(r->node);
+  }
+  if (deps().on_difference) deps().on_difference(found);
+  result.fault = found.differing.empty()
+                     ? "the replicas of range " + ToString(found.range) + " differ, and no majority agrees"
+                     : ReplicaOn(found.differing.front(), found.range) + " differs from the others";
+  const Status told = differing.empty() ? OkStatus() : care.TellDiffering(context, differing);
+  if (!told.ok()) result.fault += ", and its replacement may not have begun: " + std::string(told.message());
+  return result;
+}
+
+StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& context, Replica& replica,
+                                                     const std::vector<Span>& spans) {
+  const auto snapshot = deps().engine.NewSnapshot();
+  ASSIGN_OR_RETURN(const RangeDescriptor range, InstalledDescriptor(*snapshot, replica.range()));
+  if (!range.ContainsKey(spans.front().start)) return RangeCheckResponse{};
+  const Status counted = CheckCountsAround(context, *snapshot, range, spans);
+  if (counted.ok()) return RangeCheckResponse{.end = range.end};
+  if (counted.code() != Code::kDataLoss) return counted;
+  // The copy goes on if a sound replica takes the lease.
+  if (Status moved = Replica::Care(replica).FailOver(context, counted); moved.code() != Code::kDataLoss) return moved;
+  const std::string subject = ReplicaOn(options().node, range.range);
+  return RangeCheckResponse{.end = range.end, .fault = subject + " is damaged: " + std::string(counted.message())};
+}
+
+StatusOr<RangeCheckResponse> ConsistencyQueue::Check(const runtime::Context& context, const RangeCheckRequest& request) {
+  if (request.kind > RangeCheckRequest::Kind::kReplicas) return UnsupportedError("this check of a range");
+  if (request.spans.empty()) return InvalidArgumentError("a check of a range has no span");
+  const ReplicaPtr replica = store().Find(request.range);
+  const auto range = replica ? replica->descriptor() : nullptr;
+  if (!range || !range->ContainsKey(request.spans.front().start)) return RangeCheckResponse{};
+  if (replica->IsLeaving() || !replica->EnsureLease(context).ok())
+    return RangeCheckResponse{.leader = replica->rest().leader};
+  if (request.kind == RangeCheckRequest::Kind::kCounts) return Count(context, *replica, request.spans);
+  if (!store().HasFeature(Feature::kAudits)) return UnsupportedError("a comparison of replicas during this upgrade");
+  for (const ReplicaDescriptor& member : range->replicas) {
+    const bool is_own = member.node == options().node;
+    const std::string subject = ReplicaOn(member.node, range->range);
+    if (!is_own && deps().liveness && !store().LifeOf(member.node).live)
+      return RangeCheckResponse{.end = range->end, .obstacle = subject + " is unreachable"};
+    if (!is_own && MustBeReplaced(replica->fitness().Of(member.replica)))
+      return RangeCheckResponse{.end = range->end, .fault = subject + " is damaged"};
+  }
+  return AuditUnlessProven(context, replica, request.since_wall_ns);
+}
+
+StatusOr<std::string> ServeRangeCheck(Store& store, const runtime::Context& context, std::string_view request) {
+  RangeCheckRequest check;
+  RETURN_IF_ERROR(wire::Decode(request, check));
+  ASSIGN_OR_RETURN(const RangeCheckResponse response, dynamic_cast<StoreImpl&>(store).consistency().Check(context, check));
+  return wire::Encode(response);
 }
 
 void ConsistencyQueue::Forget(RangeId range) {
   MutexLock lock(mutex_);
   audited_.erase(range);
+  proven_.erase(range);
 }
 
 // ---- Of every replica.
+
+StatusOr<RangeDigest> StoreImpl::Digest(RangeId range) const {
+  auto digest = ReadDigest(deps_.engine, range);
+  if (const ReplicaPtr replica = Find(range)) Replica::Care(*replica).NoteDamage(digest.status());
+  return digest;
+}
 
 void StoreImpl::MakeDigest(AuditJob job) { (void)digests_wanted_->TrySend(std::move(job)); }
 
@@ -92,6 +212,8 @@ void ConsistencyQueue::RunDigests(const runtime::Context& context, runtime::Chan
     Replica::Care care(*(*job)->replica);
     care.NoteDamage(digest.status());
     if (digest.ok()) care.SetDigest((*job)->audit, *digest);
+    if (digest.status().code() == Code::kDataLoss)
+      care.SetDigest((*job)->audit, DigestOfDamage((*job)->audit, (*job)->replica->id()));
   }
 }
 
@@ -110,10 +232,12 @@ StatusOr<uint64_t> ConsistencyQueue::DigestSlowly(const runtime::Context& contex
   const Duration pause = Duration(int64_t(double(kBytesAtOnce) / double(options().audit_bytes_per_second) * 1e9));
   uint64_t digest = Hash64(wire::Encode(job.stats), range.generation.value());
   uint64_t bytes = 0;
+  Census census;
   for (const Part& part : parts) {
     const auto it = job.data->NewIterator(part.cf, {.lower = part.lower, .upper = part.upper, .once = true});
     for (it->SeekToFirst(); it->Valid(); it->Next()) {
       digest = Hash64(it->value(), Hash64(it->key(), digest + uint64_t(part.cf)));
+      census.Add(part.cf);
       bytes += it->key().size() + it->value().size();
       if (bytes < kBytesAtOnce) continue;
       bytes = 0;
@@ -121,6 +245,7 @@ StatusOr<uint64_t> ConsistencyQueue::DigestSlowly(const runtime::Context& contex
     }
     RETURN_IF_ERROR(it->status());
   }
+  RETURN_IF_ERROR(census.Check(*job.data, range.range));
   return digest;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kv/store/store_part.h"
+#include "orrery/kv/api/range_check.h"
 
 namespace orrery::kv {
 
@@ -87,16 +88,23 @@ class ConsistencyQueue : public StorePart {
   void RunAudits(const runtime::Context& context);
   void RunDigests(const runtime::Context& context, runtime::Channel<AuditJob>& jobs);
   void Forget(RangeId range);
+  StatusOr<RangeCheckResponse> Check(const runtime::Context& context, const RangeCheckRequest& request);
   uint64_t audit_count() const { return audits_; }
 
  private:
   bool IsAuditDue(const Replica& replica, MonoTime now);
-  Status Audit(const runtime::Context& context, const ReplicaPtr& replica);
+  StatusOr<RangeCheckResponse> Count(const runtime::Context& context, Replica& replica, const std::vector<Span>& spans);
+  StatusOr<RangeCheckResponse> AuditUnlessProven(const runtime::Context& context, const ReplicaPtr& replica,
+                                                 int64_t since_wall_ns);
+  StatusOr<RangeCheckResponse> Audit(const runtime::Context& context, const ReplicaPtr& replica);
   StatusOr<uint64_t> DigestSlowly(const runtime::Context& context, const AuditJob& job);
 
   std::atomic<uint64_t> audits_{0};
   runtime::Mutex mutex_{"store.consistency"};
   std::map<RangeId, std::optional<MonoTime>> audited_ ABSL_GUARDED_BY(mutex_);
+  std::map<RangeId, std::pair<RangeGeneration, int64_t>> proven_ ABSL_GUARDED_BY(mutex_);  // by the wall clock
+  std::set<RangeId> running_ ABSL_GUARDED_BY(mutex_);  // a leaseholder awaits the digests of one audit at a time
+  runtime::CondVar finished_;
 };
 
 }  // namespace orrery::kv

@@ -51,6 +51,21 @@ Status CheckCover(const std::map<std::string, RangeDescriptor>& ranges) {
       .WithHint("Other nodes' stores have the rest. Try one that was in use for longer.");
 }
 
+// The operator accepts what is left of a damaged replica, so it is counted again and can be copied (B67).
+Status AcceptRemainingRows(storage::Engine& engine, RangeId range) {
+  LocalReplicaRecord local;
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::LocalReplica(range), local).status());
+  if (local.health != ReplicaHealth::kUnreadable) return OkStatus();
+  AppliedStateRecord state;
+  ASSIGN_OR_RETURN(const bool found, ReadRecord(engine, ColumnFamily::kState, local_keys::AppliedState(range), state));
+  if (!found) return DataLossError("range " + ToString(range) + " has lost its state");
+  state.estimated_at = state.index;
+  storage::WriteBatch batch;
+  PutRecord(batch, ColumnFamily::kState, local_keys::AppliedState(range), state);
+  PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(range), LocalReplicaRecord{local.replica});
+  return engine.Write(batch, storage::SyncMode::kSync);
+}
+
 }  // namespace
 
 // Locks on the index are of changes that were under way; their outcome is what the stores have applied.
@@ -115,6 +130,7 @@ StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, Stor
     PutRecord(batch, ColumnFamily::kState, local_keys::Membership(range.range), ConfStateOf(range));
   }
   RETURN_IF_ERROR(engine.Write(batch, storage::SyncMode::kSync));
+  for (const auto& [start, range] : ranges) RETURN_IF_ERROR(AcceptRemainingRows(engine, range.range));
   return StoreAlone{.range_count = ranges.size()};
 }
 

@@ -4,6 +4,7 @@
 // same again; staged chunks without a marker are waste.
 #include <algorithm>
 
+#include "kv/store/census.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/storage/mvcc.h"
@@ -35,7 +36,7 @@ class ChunkReader {
  public:
   ChunkReader(const storage::Reader& state, const storage::Reader& rows, const RangeDescriptor& descriptor,
               uint64_t chunk_bytes)
-      : state_(state), rows_(rows), chunk_bytes_(chunk_bytes) {
+      : state_(state), rows_(rows), range_(descriptor.range), chunk_bytes_(chunk_bytes) {
     const RangeId range = descriptor.range;
     const auto bounds = storage::BoundsOf(descriptor.start, descriptor.end);
     parts_ = {{ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range)},
@@ -57,11 +58,13 @@ class ChunkReader {
       for (; iterator_->Valid(); iterator_->Next()) {
         if (chunk.bytes().size() >= chunk_bytes_) return true;
         chunk.Put(part.cf, iterator_->key(), iterator_->value());
+        census_.Add(part.cf);
       }
       RETURN_IF_ERROR(iterator_->status());
       iterator_.reset();
       ++part_;
     }
+    RETURN_IF_ERROR(census_.Check(rows_, range_));
     return !chunk.empty();
   }
 
@@ -73,7 +76,9 @@ class ChunkReader {
   };
   const storage::Reader& state_;
   const storage::Reader& rows_;
+  const RangeId range_;
   const uint64_t chunk_bytes_;
+  Census census_;
   std::vector<Part> parts_;
   size_t part_ = 0;
   std::unique_ptr<storage::Iterator> iterator_;

@@ -422,31 +422,6 @@ StoreMetrics StoreImpl::GetMetrics() const {
   return metrics;
 }
 
-StatusOr<RangeDigest> StoreImpl::Digest(RangeId range) const {
-  auto digest = ReadDigest(range);
-  if (const ReplicaPtr replica = Find(range)) Replica::Care(*replica).NoteDamage(digest.status());
-  return digest;
-}
-
-StatusOr<RangeDigest> StoreImpl::ReadDigest(RangeId range) const {
-  const auto snapshot = deps_.engine.NewSnapshot();
-  RangeDescriptor descriptor;
-  ASSIGN_OR_RETURN(const bool found,
-                   ReadRecord(*snapshot, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
-  ASSIGN_OR_RETURN(const auto installing, snapshot->Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
-  if (!found || installing) return NotFoundError("no replica of range " + ToString(range));
-  AppliedStateRecord applied;
-  auto read = ReadRecord(*snapshot, ColumnFamily::kState, local_keys::AppliedState(range), applied);
-  if (!read.ok()) return read.status();
-  ASSIGN_OR_RETURN(uint64_t digest, storage::MvccDigest(*snapshot, descriptor.start, descriptor.end));
-  auto it = snapshot->NewIterator(ColumnFamily::kState, {local_keys::TxnRecordsStart(descriptor.start),
-                                                         local_keys::TxnRecordsStart(descriptor.end)});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) digest = Hash64(it->value(), Hash64(it->key(), digest));
-  RETURN_IF_ERROR(it->status());
-  digest = Hash64(wire::Encode(applied.stats), digest);
-  return RangeDigest{applied.index, digest};
-}
-
 // ---- Splits, inside a cycle.
 
 namespace {

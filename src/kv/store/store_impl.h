@@ -111,6 +111,7 @@ class StoreImpl final : public Store, public ReplicaHost {
   runtime::Runtime& runtime() const { return *runtime_; }
   RangeChanger& changer() { return changer_; }
   ReplicateQueue& replicate_queue() { return replicate_queue_; }
+  ConsistencyQueue& consistency() { return consistency_; }
   ReplicaGcQueue& replica_gc() { return replica_gc_; }
   MvccGcQueue& mvcc_gc() { return mvcc_gc_; }
   RestSurvey& rest_survey() { return rest_survey_; }
@@ -177,7 +178,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void TellDamage();
   void RunVerification(const runtime::Context& context);
 
-  StatusOr<RangeDigest> ReadDigest(RangeId range) const;
 
   // queues.cc
   void LookAtDisk();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/base/containment.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -160,7 +161,7 @@ Status IndexFiller::ReadPage(Reads reads, const runtime::Context& context, const
                              kv::Batch& page) const {
   constexpr int kAttemptsMax = 8;  // a clock's uncertainty asks for a later look
   page.Scan(span);
-  page.max_keys = kBulkPageRows;
+  page.max_keys = kv::kCopiedPageRows;
   page.max_bytes = kBulkPageBytes;
   if (reads == Reads::kInTxn) return SendKv(context, env_, page, &table_);
   for (int attempt = 0;; ++attempt) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/physical_changes.h"
 #include "orrery/sql/types/eval_cache.h"
@@ -65,7 +66,7 @@ StatusOr<kv::ScanResponse> IndexRuns::AddPage(const runtime::Context& context, k
   State& state = *state_;
   kv::Batch batch;
   batch.Scan(span);
-  batch.max_keys = kBulkPageRows;
+  batch.max_keys = kv::kCopiedPageRows;
   batch.max_bytes = page_bytes;
   const auto run = [&](kv::Batch& read) { return database.Read(context, read); };
   for (int reads = 1;; ++reads) {

@@ -7,6 +7,7 @@
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/loader.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "sql/exec/bulk_pages.h"
@@ -69,7 +70,7 @@ Status JobRun::ReadPages(const Table& table, const std::function<Status(const Kv
   while (rest) {
     kv::Batch read;
     read.Scan(*rest);
-    read.max_keys = kBulkPageRows;
+    read.max_keys = kv::kCopiedPageRows;
     read.max_bytes = kBulkPageBytes;
     RETURN_IF_ERROR(SendKv(context_, env_, read, &table));
     const auto& page = std::get<kv::ScanResponse>(read.responses[0]);

@@ -21,6 +21,7 @@
 #include "rocksdb/write_batch.h"
 #include "storage/engine/announced_reads.h"
 #include "storage/engine/bulk/bulk_views.h"
+#include "storage/engine/bulk/checked_walk.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
 #include "storage/engine/durable_call.h"
@@ -222,6 +223,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   Status Open(const StoreOptions& options) {
     rocksdb::DBOptions db_options = MakeDbOptions(*env_, options);
+    short_walks_ = options.short_walks;
     memtables_ = db_options.write_buffer_manager;
     small_files_max_ = std::min<size_t>(size_t(options.open_files_max) / 4, 512);
     db_options.rate_limiter = log_priority_;
@@ -457,12 +459,14 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   }
 
   std::unique_ptr<Iterator> NewIteratorOver(IteratorOptions options, const SuffixBounds& suffixes) const override {
-    return std::make_unique<RocksIterator>(*db_, Family(ColumnFamily::kMvcc), nullptr, std::move(options), suffixes);
+    return CheckedWalkAt(nullptr, {.bounds = std::move(options), .suffixes = suffixes});
   }
 
   std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override {
-    const auto general = [&](const rocksdb::Snapshot* at) { return IteratorAt(at, ColumnFamily::kMvcc, options); };
-    return bulk_->NewIterator(*db_, Family(ColumnFamily::kMvcc), options, general);
+    WalkEvidence evidence{.bounds = std::move(options)};
+    const auto general = [&](const rocksdb::Snapshot* at) { return VersionsAt(at, evidence); };
+    BulkViews::Walk walk = bulk_->NewWalk(*db_, Family(ColumnFamily::kMvcc), evidence.bounds, general);
+    return Checked(std::move(walk), nullptr, std::move(evidence));
   }
 
   uint64_t EstimateBytes(std::string_view lower, std::string_view upper) const override {
@@ -489,7 +493,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   std::unique_ptr<Iterator> IteratorAt(const rocksdb::Snapshot* snapshot, ColumnFamily cf,
                                        IteratorOptions options) const {
-    return std::make_unique<RocksIterator>(*db_, Family(cf), snapshot, std::move(options));
+    if (cf == ColumnFamily::kMvcc && options.once) return CheckedWalkAt(snapshot, {.bounds = std::move(options)});
+    auto iterator = std::make_unique<RocksIterator>(*db_, Family(cf), snapshot, std::move(options));
+    return cf == ColumnFamily::kMvcc ? WithPlantedEnd(std::move(iterator), snapshot) : std::move(iterator);
   }
 
   StatusOr<bool> SeekInPrefixAt(const rocksdb::Snapshot* snapshot, ColumnFamily cf, std::string_view target,
@@ -502,6 +508,31 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   void ReleaseSnapshot(const rocksdb::Snapshot* snapshot) const { db_->ReleaseSnapshot(snapshot); }
 
  private:
+  std::unique_ptr<Iterator> VersionsAt(const rocksdb::Snapshot* at, const WalkEvidence& walk) const {
+    return std::make_unique<RocksIterator>(*db_, Family(ColumnFamily::kMvcc), at, walk.bounds, walk.suffixes);
+  }
+  // Here and below, `given` is the caller's snapshot, or null.
+  std::unique_ptr<Iterator> CheckedWalkAt(const rocksdb::Snapshot* given, WalkEvidence evidence) const {
+    BulkViews::Walk walk;
+    if (given == nullptr) walk.snapshot = std::make_shared<rocksdb::ManagedSnapshot>(db_.get());
+    walk.iterator = VersionsAt(given != nullptr ? given : walk.snapshot->snapshot(), evidence);
+    return Checked(std::move(walk), given, std::move(evidence));
+  }
+  std::unique_ptr<Iterator> Checked(BulkViews::Walk walk, const rocksdb::Snapshot* given, WalkEvidence evidence) const {
+    const rocksdb::Snapshot* const at = given != nullptr ? given : walk.snapshot->snapshot();
+    evidence.walk_again = [this, at, same = evidence, held = walk.snapshot] { return VersionsAt(at, same); };
+    evidence.exists = [this, at](std::string_view key) {
+      std::string value;
+      return GetAt(at, ColumnFamily::kMvcc, key, value);
+    };
+    evidence.landmarks = bulk_->FileBounds(*db_, Family(ColumnFamily::kMvcc));
+    return CheckWalk(WithPlantedEnd(std::move(walk.iterator), given), std::move(evidence));
+  }
+  std::unique_ptr<Iterator> WithPlantedEnd(std::unique_ptr<Iterator> walk, const rocksdb::Snapshot* given) const {
+    const auto needed = given != nullptr ? StoreOptions::ShortWalks::kAll : StoreOptions::ShortWalks::kOfEngine;
+    return short_walks_ >= needed ? PlantEarlyEnd(std::move(walk)) : std::move(walk);
+  }
+
   StagedFiles staged() const { return {*db_, Family(ColumnFamily::kMvcc)}; }
   std::string LoadPath() const { return path_ + "/load"; }
   // Of entries that stand in one memtable with the deletion of their range, RocksDB's iterators step over each,
@@ -655,6 +686,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   TombstoneRuns tombstones_;
   std::atomic<uint64_t> deleted_versions_{0};
   size_t small_files_max_ = 0;
+  StoreOptions::ShortWalks short_walks_ = StoreOptions::ShortWalks::kNone;
   std::shared_ptr<rocksdb::WriteBufferManager> memtables_;
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;

@@ -54,7 +54,7 @@ class Scanner final : private NewestEntries::Visitor {
       settled_ = SettledAt(ts_);
     }
     if (newest_ != nullptr && !has_locks_) return RunOverNewest();
-    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {bounds_.lower, bounds_.upper});
+    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {bounds_.lower, bounds_.upper, /*once=*/forward() && is_bulk()});
     forward() ? versions_->SeekToFirst() : versions_->SeekToLast();
     if (forward() && !has_locks_) {
       RETURN_IF_ERROR(VisitUnlockedKeys());
@@ -92,7 +92,7 @@ class Scanner final : private NewestEntries::Visitor {
       }
       const std::string& to = deleted ? deleted->begin : bounds_.upper;
       if (at >= to) break;
-      if (options_.rows_max > Knob("mvcc.cached_page_rows_max") && !full_) {
+      if (is_bulk() && !full_) {
         ASSIGN_OR_RETURN(at, ScanInBulk(at, to));
         if (result_.resume) break;
         continue;
@@ -137,6 +137,7 @@ class Scanner final : private NewestEntries::Visitor {
     deleted_from_.clear();
     deleted_count_ = 0;
   }
+  bool is_bulk() const { return options_.rows_max > Knob("mvcc.cached_page_rows_max"); }
   bool HasPassedMany() const { return deleted_count_ >= Knob<int>("mvcc.deleted_run_min") && notes_deleted_; }
 
   // Goes on from `at` to where the present row of deleted keys ends, so that the next scan need not walk over them.

@@ -1,12 +1,12 @@
 // RocksDbEngine: one store on disk, one RocksDB with four column families under one write-ahead log, opened
 // with the settings correctness depends on (docs/design/storage.md says why, a test holds each).
 //
-// Failures. A write-ahead log or background error, and a failed read, call the fatal handler (B53, B54, B56:
+// Failures. A write-ahead log or background error calls the fatal handler (B53, B54:
 // never retry a sync, never resume): in production it logs and ends the process. A full disk is no such error
 // as long as it is met before anything breaks: CheckSpace tells, those above refuse what can be refused, and
 // compactions wait for room.
 // Should the log or a flush hit the end of the disk, the store refuses all writes with 53100 until it is reopened.
-// Nothing acknowledged is lost, and reads go on.
+// Nothing acknowledged is lost, and reads go on. A table file that cannot be read counts as corrupt (B56).
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,9 @@ struct StoreOptions {
   int cpus = 2;                                         // decide the number of concurrent compactions
   uint64_t file_bytes = 64ull << 20;                    // of a table that a compaction writes
   std::shared_ptr<const runtime::StoreKeys> keys = {};  // with which all files are encrypted; null: none is
+  // A planted bug (bulk/checked_walk.h). Only kAll affects the iterators of an EngineSnapshot.
+  enum class ShortWalks : uint8_t { kNone, kOfEngine, kAll };
+  ShortWalks short_walks = ShortWalks::kNone;
 };
 
 // Opens (or creates) the store in folder `path`. DataLoss if RocksDB finds its files damaged or inconsistent;

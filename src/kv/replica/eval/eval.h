@@ -74,6 +74,7 @@ struct RangeView {
   PlantedBug planted = PlantedBug::kNone;
   std::function<storage::MvccStats()> stats;
   uint64_t versions_counted_max = 0;  // see Count
+  bool is_damaged = false;
   bool records_departures = false;    // Feature::kDepartures
   bool abbreviates_locks = false;     // kCompressedEffects
   bool has_older_coordinators = true;  // before Feature::kZones

@@ -5,6 +5,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/loader.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "sql/catalog/locks/gates.h"
@@ -37,6 +38,7 @@ Status TemplateSource::Scan(const std::vector<kv::Span>& spans, const Take& take
   for (size_t next = 0; next < spans.size();) {
     kv::Batch read;
     read.max_bytes = kTemplateBlockBytes;
+    read.max_keys = kv::kCopiedPageRows;
     read.Scan(rest.value_or(spans[next]));
     for (size_t i = next + 1; !rest && i < std::min(spans.size(), next + kTemplateSpansTogether); ++i)
       read.Scan(spans[i]);
@@ -144,6 +146,7 @@ Status TemplateSource::LoadRows(const BackedUpCatalog& catalog, const std::vecto
       owners.push_back(&storage);
     }
   }
+  RETURN_IF_ERROR(kv::CheckCounts(ddl_.context, ddl_.scope.catalog().db(), spans));
   kv::LoadedRows rows;
   kv::Loader loader(ddl_.context.Detached(), kv::Loader::kWriters, [&](const runtime::Context& context, KvBlock block) {
     return kv::LoadAlone(context, ddl_.scope.catalog().db(), "copy database", std::move(block));

@@ -4,6 +4,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_jobs.h"
 #include "sql/exec/dml/pending_pairs.h"
@@ -93,7 +94,7 @@ class Backfill {
     kv::Batch read;
     read.Scan(span);
     read.max_bytes = kRequestBytes;
-    read.max_keys = rows_max;
+    read.max_keys = rows_max == 0 ? kv::kCopiedPageRows : rows_max;  // the validation has no limit
     RETURN_IF_ERROR(SendKv(context_, env_.exec, read, &table_));
     RETURN_IF_ERROR(env_.pace());
     return std::move(std::get<kv::ScanResponse>(read.responses[0]));

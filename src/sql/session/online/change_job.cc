@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/optimizer.h"
@@ -265,6 +266,8 @@ Status ChangeJob::ProcessRows(const TablePtr& table, ChangeCheckpoint& next) {
   const BackfillEnv env{exec, *plan, [&] { return job_.Pace(); }, [&] { return job_.lease_end(); }};
   if (!table->target) ShowIndexProgress(*table, next.position.rows);
   if (next.step == Step::kValidate) {
+    const std::string rows = table->key_prefix();
+    RETURN_IF_ERROR(ToSqlError(kv::CheckCounts(state.context, exec.database, {{rows, ordered::PrefixEnd(rows)}})));
     next.step = Step::kPublish;
     return ValidatePendingChange(state.context, env);
   }

@@ -14,6 +14,7 @@
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
@@ -496,6 +497,8 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
         IndexProgressRow{table, p.index.value(), command, p.writes, p.rows_total, p.rows_done});
   };
   const SqlServices& node = state_.shared.services;
+  const std::string rows = job.from->key_prefix();
+  RETURN_IF_ERROR(ToSqlError(kv::CheckCounts(state_.context, node.database, {{rows, ordered::PrefixEnd(rows)}})));
   StatusOr<bool> is_shared = false;
   if (writes == JobWrites::kAllBeside && node.jobs != nullptr) {
     is_shared =

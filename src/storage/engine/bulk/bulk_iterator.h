@@ -28,7 +28,7 @@ struct BulkView {
   std::string limit;
   std::shared_ptr<const FileRuns> runs = {};
   std::string puts = {};  // of the memtables, by AppendBlockPut in key order
-  std::unique_ptr<rocksdb::ManagedSnapshot> snapshot = {};
+  std::shared_ptr<rocksdb::ManagedSnapshot> snapshot = {};
   std::unique_ptr<Iterator> general = {};  // over the same state, whose files it keeps in existence
 };
 

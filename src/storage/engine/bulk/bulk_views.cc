@@ -83,11 +83,12 @@ void BulkViews::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& flus
 }
 
 // The parts of the view are consistent if the layout is the same before and after they are collected.
-std::unique_ptr<Iterator> BulkViews::NewIterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+BulkViews::Walk BulkViews::NewWalk(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
                                                  const IteratorOptions& bounds, const GeneralIterator& general) {
   const uint64_t layout = LayoutNumber(db, family);
   BulkView view{.lower = bounds.lower, .limit = bounds.upper};
-  view.snapshot = std::make_unique<rocksdb::ManagedSnapshot>(&db);
+  const auto snapshot = std::make_shared<rocksdb::ManagedSnapshot>(&db);
+  view.snapshot = snapshot;
   view.general = general(view.snapshot->snapshot());
   {
     const runtime::MutexLock lock(mutex_);
@@ -95,16 +96,32 @@ std::unique_ptr<Iterator> BulkViews::NewIterator(rocksdb::DB& db, rocksdb::Colum
     for (const Erasure& erasure : erasures_)
       if (erasure.end > view.lower) view.limit = std::min(view.limit, erasure.begin);
   }
-  if (view.limit <= view.lower) return general(nullptr);
+  if (view.limit <= view.lower) return {snapshot, std::move(view.general)};
   if (!view.runs) view.runs = std::make_shared<const FileRuns>(ListFileRuns(db, family));
   CopyMemtablePuts(db, family, view);
-  if (layout == 0 || layout != LayoutNumber(db, family)) return general(nullptr);
+  if (layout == 0 || layout != LayoutNumber(db, family)) return {snapshot, std::move(view.general)};
   {
     const runtime::MutexLock lock(mutex_);
     runs_ = view.runs;
     runs_layout_ = layout;
   }
-  return MakeBulkIterator(*db.GetFileSystem(), std::move(view));
+  return {snapshot, MakeBulkIterator(*db.GetFileSystem(), std::move(view))};
+}
+
+std::shared_ptr<const std::vector<std::string>> BulkViews::FileBounds(rocksdb::DB& db,
+                                                                      rocksdb::ColumnFamilyHandle* family) {
+  const uint64_t layout = LayoutNumber(db, family);
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (bounds_ && bounds_layout_ == layout) return bounds_;
+  }
+  std::vector<std::string> keys;
+  for (const FileRun& run : ListFileRuns(db, family))
+    for (const TableFile& file : run) keys.insert(keys.end(), {file.lowest, file.highest});
+  std::ranges::sort(keys);
+  const runtime::MutexLock lock(mutex_);
+  bounds_layout_ = layout;
+  return bounds_ = std::make_shared<const std::vector<std::string>>(std::move(keys));
 }
 
 }  // namespace orrery::storage

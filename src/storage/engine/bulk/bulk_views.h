@@ -22,8 +22,14 @@ class BulkViews final : public rocksdb::EventListener {
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& flush) override;
 
   using GeneralIterator = std::function<std::unique_ptr<Iterator>(const rocksdb::Snapshot*)>;
-  std::unique_ptr<Iterator> NewIterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                        const IteratorOptions& bounds, const GeneralIterator& general);
+  struct Walk {
+    std::shared_ptr<rocksdb::ManagedSnapshot> snapshot;  // which the iterator reads
+    std::unique_ptr<Iterator> iterator;
+  };
+  Walk NewWalk(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const IteratorOptions& bounds,
+               const GeneralIterator& general);
+  // The lowest and highest key of each table file according to the manifest, in ascending order.
+  std::shared_ptr<const std::vector<std::string>> FileBounds(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family);
 
  private:
   struct Erasure {
@@ -37,6 +43,8 @@ class BulkViews final : public rocksdb::EventListener {
   size_t erasing_ ABSL_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<const FileRuns> runs_ ABSL_GUARDED_BY(mutex_);
   uint64_t runs_layout_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<const std::vector<std::string>> bounds_ ABSL_GUARDED_BY(mutex_);
+  uint64_t bounds_layout_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace orrery::storage
