@@ -1,6 +1,8 @@
 #include "storage/engine/announced_reads.h"
 
 #include <fcntl.h>
+#include <sys/quota.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -10,9 +12,31 @@
 #include <system_error>
 
 #include "orrery/runtime/kernel_wait.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
+
+// A compaction then fails without ending the node, and the replicas in the file are replaced (B58).
+rocksdb::IOStatus AsCorruptionIfLost(const rocksdb::IOStatus& status) {
+  return IsFileLost(status) ? rocksdb::IOStatus::Corruption("unreadable file", status.getState()) : status;
+}
+
+// The free space of a file system reflects project quotas, but not those of users and groups.
+uint64_t BytesWithinQuotas(const std::string& directory) {
+  constexpr uint64_t kQuotaBlockBytes = 1024;
+  uint64_t left = UINT64_MAX;
+  const int descriptor = open(directory.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return left;
+  for (const auto& [kind, id] : {std::pair(USRQUOTA, geteuid()), std::pair(GRPQUOTA, getegid())}) {
+    dqblk quota{};
+    if (syscall(SYS_quotactl_fd, descriptor, QCMD(unsigned{Q_GETQUOTA}, kind), id, &quota) != 0) continue;  // none
+    const uint64_t limit = kQuotaBlockBytes * (quota.dqb_bsoftlimit != 0 ? quota.dqb_bsoftlimit : quota.dqb_bhardlimit);
+    if (limit != 0) left = std::min(left, limit - std::min<uint64_t>(limit, quota.dqb_curspace));
+  }
+  close(descriptor);
+  return left;
+}
 
 class AnnouncingFile final : public rocksdb::FSRandomAccessFile {
  public:
@@ -36,7 +60,7 @@ class AnnouncingFile final : public rocksdb::FSRandomAccessFile {
       const ssize_t bytes = pread(descriptor_, scratch + done, size - done, off_t(offset + done));
       if (bytes == 0) break;
       if (bytes > 0) done += size_t(bytes);
-      else if (errno != EINTR) return rocksdb::IOStatus::IOError(name_, std::generic_category().message(errno));
+      else if (errno != EINTR) return AsCorruptionIfLost(rocksdb::IOStatus::IOError(name_, std::generic_category().message(errno)));
     }
     *result = rocksdb::Slice(scratch, done);
     return rocksdb::IOStatus::OK();
@@ -67,9 +91,17 @@ class AnnouncingFileSystem final : public rocksdb::FileSystemWrapper {
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
     const int descriptor = open(name.c_str(), O_RDONLY | O_CLOEXEC | O_NOATIME);
-    if (descriptor < 0) return target()->NewRandomAccessFile(name, options, file, debug);  // not ours, or an error
+    if (descriptor < 0)  // the file has another owner, or this fails too
+      return AsCorruptionIfLost(target()->NewRandomAccessFile(name, options, file, debug));
     *file = std::make_unique<AnnouncingFile>(name, descriptor);
     return rocksdb::IOStatus::OK();
+  }
+
+  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options, uint64_t* free_bytes,
+                                 rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->GetFreeSpace(path, options, free_bytes, debug);
+    if (status.ok()) *free_bytes = std::min(*free_bytes, BytesWithinQuotas(path));
+    return status;
   }
 };
 

@@ -43,6 +43,12 @@ DiskSpace DiskRoom::Check() const {
                      std::to_string(kept_bytes >> 20) + " MB are kept in reserve")};
 }
 
+bool DiskRoom::CanFlush() const {
+  constexpr uint64_t kNewLogBytes = 4 << 20;
+  uint64_t free_bytes = 0;
+  return env_.GetFreeSpace(path_, &free_bytes).ok() && free_bytes >= memtables_->memory_usage() + kNewLogBytes;
+}
+
 // RocksDB knows one bound, of what all its files may take, and refuses everything at it; and a margin below it that a
 // compaction must leave, or it is put off for a second. So the bound is out of reach, and the margin all but the room.
 void DiskRoom::LetCompactionsHave(uint64_t bytes) const {

@@ -23,6 +23,8 @@ class DiskRoom {
   // Asks the file system and lets compactions have what room there is. A file system that cannot tell its free space
   // never counts as full.
   DiskSpace Check() const;
+  // Whether the memtables fit, also if the reserve is nearly gone.
+  bool CanFlush() const;
 
  private:
   void LetCompactionsHave(uint64_t bytes) const;

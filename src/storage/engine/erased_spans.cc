@@ -1,6 +1,8 @@
 #include "storage/engine/erased_spans.h"
 
+#include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "orrery/runtime/runtime.h"
 #include "rocksdb/experimental.h"
@@ -19,7 +21,7 @@ bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
   read.total_order_seek = true;
   const std::unique_ptr<rocksdb::Iterator> entries(db.NewIterator(read, family));
   entries->Seek(range.start);
-  return !entries->Valid();
+  return !entries->Valid() && entries->status().ok();
 }
 
 }  // namespace
@@ -27,6 +29,36 @@ bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
 void ErasedSpans::Add(std::string_view begin, std::string_view end) {
   const runtime::MutexLock lock(mutex_);
   if (spans_.size() < kErasedSpansMax) spans_.push_back({std::string(begin), std::string(end)});
+  has_news_ = true;
+}
+
+// The files are listed before the span is read, so none of them can hold what refills it.
+void ErasedSpans::FindDeadFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  std::vector<Span> spans;
+  {
+    const runtime::MutexLock lock(mutex_);
+    spans = spans_;
+  }
+  if (spans.empty()) return;
+  rocksdb::ColumnFamilyMetaData tree;
+  db.GetColumnFamilyMetaData(family, &tree);
+  for (const rocksdb::SstFileMetaData& file : tree.levels.back().files) {
+    const auto begins_in = [&](const Span& span) { return span.begin <= file.smallestkey && file.smallestkey < span.end; };
+    const std::string end = file.largestkey + '\0';
+    if (std::ranges::any_of(spans, begins_in) && IsStillErased(db, family, {file.smallestkey, end}))
+      dead_files_.push_back(file.name);
+  }
+  dead_since_ = db.GetLatestSequenceNumber();
+}
+
+void ErasedSpans::DeleteWholeFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  if (dead_files_.empty()) FindDeadFiles(db, family);
+  uint64_t oldest = 0;  // stays zero if there is no snapshot
+  if (dead_files_.empty() || !db.GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest)) return;
+  if (oldest != 0 && oldest < dead_since_) return;
+  if (!db.SyncWAL().ok()) return;  // a crash must not undo the erasure; the engine's listener is told of errors
+  for (const std::string& name : std::exchange(dead_files_, {}))
+    db.DeleteFile(name).PermitUncheckedError();  // a compaction has taken the file
 }
 
 void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {

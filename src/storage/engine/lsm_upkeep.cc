@@ -137,7 +137,8 @@ void RunEngineUpkeep(const runtime::Context& context, Engine& engine) {
     }
     return OkStatus();
   });
-  while (runtime.scheduler().SleepFor(context, 10s).ok()) store->ReclaimErased();
+  for (uint64_t second = 1; runtime.scheduler().SleepFor(context, 1s).ok(); ++second)
+    if (second % 10 == 0 || store->CheckSpace().level != SpaceLevel::kEnough) store->ReclaimErased();
   store->db().DisableManualCompaction();  // which interrupts the task
   (void)group.Join().ok();
 }

@@ -37,6 +37,7 @@
 #include "storage/engine/memtable.h"
 #include "storage/engine/point/prefix_seeker.h"
 #include "storage/engine/point/seeker_pool.h"
+#include "storage/engine/rocksdb_errors.h"
 #include "storage/engine/rocksdb_options.h"
 #include "storage/engine/rocksdb_store.h"
 #include "storage/engine/staged_files.h"
@@ -63,7 +64,7 @@ std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.size()}; 
 Status FromRocks(const rocksdb::Status& s, std::string_view what) {
   if (s.ok()) return OkStatus();
   const std::string message = std::string(what) + ": " + s.ToString();
-  if (s.IsNoSpace()) return Status(Code::kResourceExhausted, "53100", message);
+  if (IsOutOfSpace(s)) return Status(Code::kResourceExhausted, "53100", message);
   if (s.IsCorruption()) return Status(Code::kDataLoss, "XX001", message).WithHint(kReplaceStoreHint);
   if (s.IsIOError()) return Status(Code::kUnavailable, "58030", message);
   if (s.IsShutdownInProgress() || s.IsAborted()) return UnavailableError(message);
@@ -116,7 +117,7 @@ class StoreListener final : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     // A compaction that finds no room for its new files has changed nothing, and is tried again by and by. (Its entry in
     // the manifest would be another reason.)
-    if (error->IsNoSpace() && reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    if (IsOutOfSpace(*error) && reason == rocksdb::BackgroundErrorReason::kCompaction) {
       *error = rocksdb::Status::OK();
       return;
     }
@@ -129,7 +130,7 @@ class StoreListener final : public rocksdb::EventListener {
       return;
     }
     const Status status = FromRocks(*error, "store");
-    if (error->IsNoSpace()) {
+    if (IsOutOfSpace(*error)) {
       health_->Fail(status);
     } else {
       health_->FailFatally(status);
@@ -351,7 +352,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
                             table_of(ColumnFamily::kLock, extents.locks), locks_.limits().run_max, has_space};
     if (status.ok()) status = WriteLoadTables(*db_, rows, tables, *files);
     // A disk without room for it is no reason to stop: nothing has happened to the store yet.
-    if (status.IsNoSpace()) return FromRocks(status, "writing a load's file");
+    if (IsOutOfSpace(status)) return FromRocks(status, "writing a load's file");
     RETURN_IF_ERROR(AfterWrite(status, "writing a load's file"));
     return std::unique_ptr<PreparedLoad>(std::move(files));
   }
@@ -413,9 +414,15 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   DiskSpace CheckSpace() const override { return disk_room_->Check(); }
 
   void ReclaimErased() override {
-    // A flush that finds no room ends the store.
-    if (CheckSpace().level == SpaceLevel::kEnough && !health_->refuses_writes())
-      erased_.Reclaim(*db_, Family(ColumnFamily::kMvcc));
+    if (health_->refuses_writes()) return;
+    if (CheckSpace().level != SpaceLevel::kEnough) {
+      seekers_->Clear();
+      erased_.DeleteWholeFiles(*db_, Family(ColumnFamily::kMvcc));
+      if (!disk_room_->CanFlush()) return;  // a flush that finds no room ends the store
+      // Recent rows are still in the write-ahead log, which only a flush of all families frees.
+      if (erased_.TakeNews() && !Flush().ok()) return;
+    }
+    erased_.Reclaim(*db_, Family(ColumnFamily::kMvcc));
   }
   uint64_t DamageMet() const override { return health_->damage_met; }
   void DropErased(ColumnFamily cf, std::string_view lower, std::string_view upper) override {
@@ -655,10 +662,10 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
                           message.ends_with("lock is already held."))) {
       return FailedPreconditionError(what + ": in use by another process: " + s.ToString());
     }
-    return FromRocks(s, what);
+    return FromRocks(IsFileLost(s) ? rocksdb::Status::Corruption(s.getState()) : s, what);
   }
 
-  // B56: a block that fails its checksum is DataLoss for the caller, a device that cannot read is the end.
+  // B56: a corrupt or lost file is DataLoss for the caller, and any other I/O error is the end.
   Status ReadError(const rocksdb::Status& s) const {
     const Status status = FromRocks(s, "reading the store");
     if (s.IsIOError()) health_->FailFatally(status);
@@ -669,7 +676,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   Status AfterWrite(const rocksdb::Status& s, std::string_view what) {
     if (s.ok()) return OkStatus();
     const Status status = FromRocks(s, what);
-    if (s.IsNoSpace()) {
+    if (IsOutOfSpace(s)) {
       health_->Fail(status);
     } else {
       health_->FailFatally(status);

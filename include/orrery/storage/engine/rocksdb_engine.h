@@ -1,12 +1,12 @@
 // RocksDbEngine: one store on disk, one RocksDB with four column families under one write-ahead log, opened
 // with the settings correctness depends on (docs/design/storage.md says why, a test holds each).
 //
-// Failures. A write-ahead log or background error calls the fatal handler (B53, B54:
+// Failures. A write-ahead log or background error, and a failed read, call the fatal handler (B53, B54, B56:
 // never retry a sync, never resume): in production it logs and ends the process. A full disk is no such error
 // as long as it is met before anything breaks: CheckSpace tells, those above refuse what can be refused, and
 // compactions wait for room.
 // Should the log or a flush hit the end of the disk, the store refuses all writes with 53100 until it is reopened.
-// Nothing acknowledged is lost, and reads go on. A table file that cannot be read counts as corrupt (B56).
+// Nothing acknowledged is lost, and reads go on. A missing table file or a bad sector counts as corruption.
 #pragma once
 
 #include <cstdint>
