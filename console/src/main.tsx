@@ -15,6 +15,7 @@ import { Replication } from "./pages/Replication";
 import { Statements } from "./pages/Statements";
 import { Ranges, Tables } from "./pages/Tables";
 import { Traces } from "./pages/Traces";
+import { Verification } from "./pages/Verification";
 import { Await, Empty, Failure, type PageProps } from "./widgets";
 import "./style.css";
 
@@ -32,6 +33,7 @@ const ROUTES: Route[] = [
   { name: "ranges", title: "Ranges", group: "Data", page: Ranges },
   { name: "heat", title: "Heat map", group: "Data", page: HeatMap },
   { name: "jobs", title: "Jobs", group: "Data", page: Jobs },
+  { name: "verification", title: "Verification", group: "Data", page: Verification },
   { name: "backups", title: "Backups", group: "Data", page: Backups },
   { name: "replication", title: "Replication", group: "Data", page: Replication },
   { name: "nodes", title: "Node", isPublic: true, page: NodePage },

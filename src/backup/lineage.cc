@@ -64,6 +64,22 @@ StatusOr<std::vector<std::string>> ReadRecordedBackups(const Context& context, k
   return std::move(record.ids);
 }
 
+StatusOr<std::vector<Manifest>> Lineage(const Context& context, Repository& repository, std::string_view id) {
+  std::vector<Manifest> out;
+  std::string next(id);
+  while (true) {
+    ASSIGN_OR_RETURN(Manifest manifest, repository.FindBackup(context, next));
+    next = manifest.parent;
+    const bool is_last = manifest.kind == Kind::kFull;
+    // Each ends where the next begins, and before that one ends: a damaged one cannot lead in a circle.
+    if (!out.empty() && (manifest.to != out.back().from || manifest.to >= out.back().to)) {
+      return DataLossError("backup " + out.back().id + " does not follow " + manifest.id);
+    }
+    out.push_back(std::move(manifest));
+    if (is_last) return out;
+  }
+}
+
 Status CheckNoOtherHistory(const Context& context, const ServiceDeps& deps, Repository& repository, Timestamp since) {
   // The location is listed first: whatever this cluster has published by then is in the records that are read next.
   StatusOr<std::vector<Manifest>> listed = repository.ListSegments(context, since);

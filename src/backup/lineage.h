@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/backup/service.h"
+#include "orrery/backup/totals.h"
 
 namespace orrery::backup {
 
@@ -18,8 +19,8 @@ namespace orrery::backup {
 Status RecordAndPublish(const runtime::Context& context, kv::Database& database, Repository& repository,
                         Manifest& manifest);
 
-// The IDs of the most recent backups, in all locations. Some may have been deleted, or never published.
-StatusOr<std::vector<std::string>> ReadRecordedBackups(const runtime::Context& context, kv::Database& database);
+// A backup and its parents, the newest first.
+StatusOr<std::vector<Manifest>> Lineage(const runtime::Context& context, Repository& repository, std::string_view id);
 
 // FailedPrecondition if the location has a manifest with this cluster's ID that ends after `since` and is not recorded.
 // Segments that continued from `since` would overlap it, and a restore would mix two histories.

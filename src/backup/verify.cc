@@ -2,29 +2,13 @@
 #include <iterator>
 
 #include "backup/chain.h"
+#include "backup/lineage.h"
 #include "orrery/backup/service.h"
 
 namespace orrery::backup {
 namespace {
 
 using runtime::Context;
-
-// A backup and what it rests on, the newest first.
-StatusOr<std::vector<Manifest>> Lineage(const Context& context, Repository& repository, std::string_view id) {
-  std::vector<Manifest> out;
-  std::string next(id);
-  while (true) {
-    ASSIGN_OR_RETURN(Manifest manifest, repository.FindBackup(context, next));
-    next = manifest.parent;
-    const bool is_last = manifest.kind == Kind::kFull;
-    // Each ends where the next begins, and before that one ends: a damaged one cannot lead in a circle.
-    if (!out.empty() && (manifest.to != out.back().from || manifest.to >= out.back().to)) {
-      return DataLossError("backup " + out.back().id + " does not follow " + manifest.id);
-    }
-    out.push_back(std::move(manifest));
-    if (is_last) return out;
-  }
-}
 
 // Rows of one backup without overlap, or a restore would lose or repeat some.
 Status CheckOrder(const Manifest& manifest) {

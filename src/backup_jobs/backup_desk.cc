@@ -20,6 +20,7 @@ const backup::Place& PlaceOf(const StartJobRequest& request) {
     case JobKind::kCreate: return request.create.place;
     case JobKind::kRestore: return request.restore.place;
     case JobKind::kRehearse: return request.rehearsal.place;
+    case JobKind::kAudit:
     case JobKind::kVerify:
     case JobKind::kDelete: break;
   }
@@ -27,8 +28,8 @@ const backup::Place& PlaceOf(const StartJobRequest& request) {
 }
 
 Status CheckRequest(const StartJobRequest& request) {
-  if (request.kind > JobKind::kRehearse) return UnsupportedError("a job of kind " + std::to_string(int(request.kind)));
-  if (PlaceOf(request).address.url.empty())
+  if (request.kind > JobKind::kAudit) return UnsupportedError("a job of kind " + std::to_string(int(request.kind)));
+  if (PlaceOf(request).address.url.empty() && request.kind != JobKind::kAudit)
     return InvalidArgumentError("no backup location was specified")
         .WithHint("A location is s3://bucket/prefix?endpoint=https://host&region=name, or file:///path.");
   if (request.kind == JobKind::kDelete && request.id.empty())
@@ -74,6 +75,11 @@ Status BackupDesk::Work(const Context& context, StartJobRequest& request, const 
     return OkStatus();
   }
   if (request.kind == JobKind::kRehearse) return Rehearse(context, request.rehearsal, observer, result);
+  if (request.kind == JobKind::kAudit) {
+    if (!work_.audit) return UnsupportedError("an audit on this node");
+    ASSIGN_OR_RETURN(result.audited, work_.audit(context, request.place, observer));
+    return OkStatus();
+  }
   ASSIGN_OR_RETURN(const auto repository, work_.open(context, request.place));
   if (request.kind == JobKind::kDelete) {
     const Status deleted = repository->Delete(context, request.id);
@@ -95,13 +101,15 @@ Status BackupDesk::Rehearse(const Context& context, const RehearsalOptions& opti
 
 StatusOr<uint64_t> BackupDesk::Start(const Context& context, StartJobRequest request) {
   RETURN_IF_ERROR(CheckRequest(request));
-  RETURN_IF_ERROR(work_.open(context, PlaceOf(request)).status());  // a place that cannot be is better told now
+  if (!PlaceOf(request).address.url.empty())  // a place that cannot be is better told now
+    RETURN_IF_ERROR(work_.open(context, PlaceOf(request)).status());
   JobReport about;
   about.kind = request.kind;
   about.url = PlaceOf(request).address.url;
   const backup::Place& place = PlaceOf(request);
   const bool has_secrets = !(place.passphrase + place.address.secret_key + place.address.session_token).empty();
-  const std::string stored = has_secrets || request.kind == JobKind::kRehearse ? "" : wire::Encode(request);
+  const std::string stored =
+      has_secrets || request.kind == JobKind::kRehearse || request.kind == JobKind::kAudit ? "" : wire::Encode(request);
   return jobs_.Begin(context, about, BodyOf(std::move(request)), stored);
 }
 

@@ -19,6 +19,7 @@ std::string_view DoneEvent(JobKind kind) {
     case JobKind::kRestore: return "a backup was restored";
     case JobKind::kVerify: return "a backup was verified";
     case JobKind::kRehearse: return "a restore was rehearsed";
+    case JobKind::kAudit: return "an audit has ended";
     case JobKind::kDelete: break;
   }
   return "a backup was deleted";
@@ -29,6 +30,7 @@ std::string_view FailedEvent(JobKind kind) {
     case JobKind::kRestore: return "a restore failed";
     case JobKind::kVerify: return "a backup is not sound, or could not be verified";
     case JobKind::kRehearse: return "a rehearsed restore failed";
+    case JobKind::kAudit: return "an audit could not be completed";
     case JobKind::kDelete: break;
   }
   return "a backup could not be deleted";

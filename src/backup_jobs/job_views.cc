@@ -14,6 +14,7 @@ const char* WordFor(JobKind kind) {
     case JobKind::kRestore: return "restore";
     case JobKind::kVerify: return "verify";
     case JobKind::kRehearse: return "rehearse";
+    case JobKind::kAudit: return "audit";
     case JobKind::kDelete: break;
   }
   return "delete";

@@ -21,7 +21,7 @@ orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.c
   LIBS CLI11::CLI11)
 target_include_directories(orrery_cli SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})  # late_libpq.h
 
-set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc
+set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc verify/receipt.cc
   dbctl_main.cc dbctl_account.cc dbctl_ask.cc dbctl_backup.cc dbctl_cache.cc dbctl_cert.cc
   schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
   migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc migrate/cluster_standby.cc

@@ -20,6 +20,7 @@
 #include "cli/dbctl_job.h"
 #include "cli/dbctl_s3.h"
 #include "cli/local_backups.h"
+#include "cli/verify/receipt.h"
 
 namespace orrery::cli {
 namespace {
@@ -47,6 +48,7 @@ struct BackupWords {
   std::string as_database;
   std::string cluster;
   std::vector<std::string> checks;  // a query, its answer, a query, …
+  ReceiptOptions receipt;
   bool incremental = false;
   bool resume = false;
   bool dry_run = false;
@@ -491,6 +493,40 @@ void AddAllowMixed(const Command& command) {
                         "passphrase, and skip those that it cannot decrypt");
 }
 
+int VerifyCluster(const Settings& settings, const BackupWords& words) {
+  const auto expected = ReadReceipt(words.receipt);
+  if (!expected.ok()) return Fail(expected.status());
+  const auto place = PlaceOf(words);
+  if (!place.ok()) return Fail(place.status());
+  const auto done = RunAtPlace(settings, {.kind = JobKind::kAudit, .place = *place});
+  if (!done.ok()) return Fail(done.status());
+  audit::Report report;
+  if (const Status decoded = wire::Decode(done->audited, report); !decoded.ok()) return Fail(decoded);
+  if (report.receipt.empty()) return Fail(UnsupportedError("dbctl verify through a node of an older release"));
+  return ShowVerification(std::move(report), *expected, words.receipt, settings.format);
+}
+
+void AddVerify(CLI::App& app) {
+  const Command verify =
+      Add(app, "verify",
+          "Check replicas, indexes, foreign keys and the newest backup. Exit status 3: faults, 4: incomplete",
+          &VerifyCluster);
+  ReceiptOptions& receipt = verify.words->receipt;
+  auto* const backup = verify.app->add_option(
+      "--backup", verify.words->url, "Location of the backups (default: those of the archive and the schedules)");
+  verify.app
+      ->add_option("--passphrase-file", verify.words->passphrase_file,
+                   "File that contains its passphrase (default: ORRERY_BACKUP_PASSPHRASE)")
+      ->needs(backup);
+  auto* const against =
+      verify.app->add_option("--against", receipt.against, "Also compare the tables with this receipt");
+  verify.app->add_option("--receipt", receipt.written, "Write the receipt to this file")->excludes(against);
+  auto* const database =
+      verify.app->add_option("--database", receipt.database, "Compare only this database of the receipt")
+          ->needs(against);
+  verify.app->add_option("--as-database", receipt.as_database, "The name under which it was restored")->needs(database);
+}
+
 void AddRestore(CLI::App& app) {
   const Command restore =
       Add(app, "restore", "Restore the cluster, a database or a table to a point in time", &Restore);
@@ -576,6 +612,7 @@ void AddBackupCommands(CLI::App& app) {
                           "Read the location directly (default: if no cluster is available)");
   }
   AddRestore(app);
+  AddVerify(app);
   auto* const archive = app.add_subcommand("archive", "Manage continuous archiving for point-in-time recovery");
   archive->require_subcommand(1);
   Add(*archive, "status", "Show the archive's location, time span and gaps",

@@ -26,6 +26,7 @@ void AddExamples(CLI::App& app) {
   add("events", {"--since 2h"});
   add("backup create", {"file:///var/backups/orrery", "file:///var/backups/orrery --incremental",
                         "'s3://backups/shop?region=eu-central-1' --database shop"});
+  add("verify", {"--receipt monday.json", "--host restored:15532 --against monday.json"});
   add("backup list", {"file:///var/backups/orrery"});
   add("backup verify", {"file:///var/backups/orrery"});
   add("backup rehearse", {"file:///var/backups/orrery --check 'SELECT count(*) > 0 FROM orders' t"});

@@ -49,7 +49,9 @@ StatusOr<bool> DataServices::UpdateConditions(const runtime::Context& context) {
   constexpr char kSuspended[] =
       "backups, feeds or subscriptions are suspended after a recovery: see dbctl dr inherited";
   show("recovered", inherited.items.empty() ? "" : kSuspended);
-  return !losses.empty() || !inherited.items.empty();
+  ASSIGN_OR_RETURN(const std::string faults, audit::DescribeFaults(context, sources_.database));
+  show("audit_faults", faults);
+  return !losses.empty() || !faults.empty() || !inherited.items.empty();
 }
 
 void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services) {
@@ -65,7 +67,16 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
     WatchConditions(context);
     return OkStatus();
   });
+  group.Spawn({.name = "standing audit", .stack_bytes = size_t{8} << 20}, [this](const runtime::Context& context) {
+    if (options_.audit_interval > Duration(0))
+      audit::RunStandingAudit(context, AuditSources(), options_.audit_interval, options_.is_first_node);
+    return OkStatus();
+  });
   services.replication = &replication_;
+}
+
+audit::Sources DataServices::AuditSources() const {
+  return {sources_, options_.replication.cluster_id, options_.replication.sessions, options_.backup_locations};
 }
 
 void DataServices::AddFunctions(services::AdminFunctions& functions) {

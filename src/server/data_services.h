@@ -1,7 +1,8 @@
 // DataServices owns what moves data into and out of a node's cluster: change feeds, logical replication and cold
-// tables. Thread-safe.
+// tables, and the audit of that data. Thread-safe.
 #pragma once
 
+#include "orrery/audit/audit.h"
 #include "orrery/cold/cold_tables.h"
 #include "orrery/feeds/change_feeds.h"
 #include "orrery/observability/health.h"
@@ -18,6 +19,8 @@ struct DataServicesOptions {
   std::function<bool()> is_first_node;  // of the live ones. It does the work that the cluster needs once
   std::function<bool()> is_disk_short;
   observability::Health& health;
+  decltype(audit::Sources::locations) backup_locations;
+  Duration audit_interval;  // zero: there is no standing audit
 };
 
 class DataServices {
@@ -29,6 +32,7 @@ class DataServices {
   void Connect(runtime::TaskGroup& group, sql::SqlServices& services);
   // After those of the backups.
   void AddFunctions(services::AdminFunctions& functions);
+  audit::Sources AuditSources() const;
 
  private:
   void Maintain(const runtime::Context& context);

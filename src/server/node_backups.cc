@@ -10,6 +10,7 @@
 #include "orrery/sql/session/index_work.h"
 #include "orrery/sql/session/local_sql.h"
 #include "server/administration.h"
+#include "server/data_services.h"
 #include "server/inheritance.h"
 #include "server/node.h"
 
@@ -37,6 +38,13 @@ StatusOr<std::string> QueryForRehearsal(const std::unique_ptr<sql::SessionFactor
       {.role = sql::kRoleOid, .database = database, .purpose = "rehearsal", .search_path = search_path});
   ASSIGN_OR_RETURN(const auto session, sessions->Open(context, start));
   return sql::LocalSql(context, *session).Print(text);
+}
+
+// Likewise `data`.
+StatusOr<std::string> AuditNow(const std::shared_ptr<DataServices>& data, const Context& context,
+                               const backup::Place& place, const backup::Observer& observer) {
+  ASSIGN_OR_RETURN(const audit::Report report, audit::VerifyNow(context, data->AuditSources(), place, observer));
+  return wire::Encode(report);
 }
 
 }  // namespace
@@ -121,6 +129,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
     return report;
   };
   work.verify = &backup::VerifyBackup;
+  work.audit = std::bind_front(&AuditNow, std::cref(data_));
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };
   work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
   work.query = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kCatalog);
@@ -163,6 +172,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
 
 void NodeImpl::AddJobViews(std::vector<sql::TablePtr>& views) {
   backup_jobs::AddViewsOfJobs([this] { return backup_jobs::JobViewSources{*jobs_, *backups_, version_}; }, views);
+  views.push_back(audit::MakeVerificationView(client_->database(), options_.store.max_clock_offset));
 }
 
 }  // namespace orrery::server

@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "orrery/monitoring/health_report.h"
 #include "orrery/monitoring/monitor.h"
+#include "orrery/services/cluster_records.h"
 #include "server/administration.h"
 #include "server/api/public_status.h"
 #include "server/console/console.h"
@@ -83,6 +84,27 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
   console_ = std::make_shared<Console>(http_, std::move(names));
 }
 
+// Those of the archive and the schedules, or else that of the latest manual backup.
+static StatusOr<std::vector<audit::Location>> FindBackupLocations(backup_jobs::Backups& backups, jobs::Registry& jobs,
+                                                                  const runtime::Context& context) {
+  std::vector<audit::Location> found;
+  const auto add = [&](const auto& one) {
+    if (!one.url.empty() && std::ranges::count(found, one.url, &audit::Location::url) == 0)
+      found.push_back({one.url, one.passphrase_file});
+  };
+  ASSIGN_OR_RETURN(const auto archive, services::ReadClusterRecord<backup::ArchiveSettings>(context, jobs.database(),
+                                                                                            backup::kArchiveSettings));
+  add(archive);
+  ASSIGN_OR_RETURN(const auto schedules, backups.schedules().List(context));
+  std::ranges::for_each(schedules, add);
+  ASSIGN_OR_RETURN(const std::vector<jobs::Record> records, jobs.List(context));
+  for (auto record = records.rbegin(); found.empty() && record != records.rend(); ++record) {
+    const backup_jobs::JobReport job = backup_jobs::ReportOfJob(*record);
+    if (job.made && !record->payload.empty()) add(audit::Location{job.url});  // a job with secrets has no payload
+  }
+  return found;
+}
+
 void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& services) {
   const auto is_first_node = [this] {
     return ready_ && std::ranges::none_of(membership_->Nodes(), [&](const kv::NodeState& node) {
@@ -101,7 +123,9 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
   data_ = std::make_shared<DataServices>(
       services::DataSources{client_->database(), *catalog_, *jobs_, log_, version_, options_.store.max_clock_offset,
                             ChangeSurvey()},
-      DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_});
+      DataServicesOptions{replication, *cold_, hooks_.post, is_first_node, is_disk_short, health_,
+                          std::bind_front(&FindBackupLocations, std::ref(*backups_), std::ref(*jobs_)),
+                          options_.store.audit_interval});
   data_->Connect(group, services);
   services.redis = [this](const runtime::Context& context, sql::RedisCall& call) -> StatusOr<std::string> {
     if (!ready_) return Status(Code::kUnavailable, "57P03", "the node is starting or stopping");

@@ -28,6 +28,7 @@ PAGES = {
     "tables": ("has no tables", MARKUP),
     "ranges": ("(start)", f"{MARKUP}/secret"),
     "jobs": ("No jobs", MARKUP),
+    "verification": ("There are no tables", MARKUP),
     "backups": ("No backup is scheduled", MARKUP),
     "replication": ("No change feed", "following"),
     "heat": ("Load over keys", f"{MARKUP}/secret"),

@@ -58,6 +58,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
       {"cold", above_sql({"services", "backup"})},
       {"monitoring", above_sql({"kv/store", "kv/cluster", "storage/engine"})},
+      {"audit", above_sql({"services", "backup"})},
       {"backup_jobs", above_sql({"services", "backup"})},
       {"checker", {}},
       {"workload", {"runtime", "checker"}},

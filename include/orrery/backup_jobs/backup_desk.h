@@ -35,6 +35,9 @@ struct BackupWork {
       query = {};
   decltype(query) check = {};   // the same for a user's query, which has the search path of a client
   std::string cluster_id = {};  // empty: locations are not checked
+  // Returns JobReport::audited. Empty: the node has no auditor.
+  std::function<StatusOr<std::string>(const runtime::Context&, const backup::Place&, const backup::Observer&)> audit =
+      {};
 };
 
 // FailedPrecondition if the location has backups, but none of this cluster.

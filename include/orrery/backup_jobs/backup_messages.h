@@ -24,7 +24,7 @@ inline constexpr auto kJobListMethod = runtime::Method(54);     // JobListReques
 inline constexpr auto kBackupListMethod = runtime::Method(55);  // BackupListRequest → BackupListResponse
 inline constexpr auto kArchiveMethod = runtime::Method(56);     // ArchiveRequest → ArchiveResponse
 
-enum class JobKind : uint8_t { kCreate = 0, kRestore = 1, kVerify = 2, kDelete = 3, kRehearse = 4 };
+enum class JobKind : uint8_t { kCreate = 0, kRestore = 1, kVerify = 2, kDelete = 3, kRehearse = 4, kAudit = 5 };
 enum class JobState : uint8_t { kRunning = 0, kDone = 1, kFailed = 2, kCancelled = 3 };
 
 // A query of the user's, and what it has to answer: a line a row, with | between the values, as `psql -At` prints it.
@@ -66,7 +66,7 @@ struct StartJobRequest {
   JobKind kind = JobKind::kCreate;
   backup::CreateOptions create;
   backup::RestoreOptions restore;
-  backup::Place place;  // of kVerify and kDelete
+  backup::Place place;  // of kVerify and kDelete; optional for kAudit
   std::string id;       // their backup
   RehearsalOptions rehearsal;
   template <class V>
@@ -135,6 +135,7 @@ struct JobReport {
   std::optional<backup::RestoreReport> restored;
   std::optional<RehearsalReport> rehearsed;
   std::vector<std::string> notices;  // about what was deleted, or was to be
+  std::string audited = {};          // of kAudit: an encoded audit::Report
   template <class V>
   void Visit(V& v) {
     v(1, job);
@@ -151,6 +152,7 @@ struct JobReport {
     v(12, restored);
     v(13, rehearsed);
     v(14, notices);
+    v(15, audited);
   }
 };
 

@@ -82,6 +82,7 @@ inline constexpr Row kTable[] = {
     {"store.always_counted_versions", 1000, 0, kNever},
     {"store.ranges_closed_together", 500, 1, kNever},
     {"store.collected_keys_per_request", 512, 8, 4096},
+    {"backup.remembered_keys_max", 1'700'000, 500, kNever},
     // After this, the store resolves the locks that a coordinator has left.
     {"store.cleanup_age", 10s, 100ms, 20s},
 

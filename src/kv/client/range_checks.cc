@@ -59,7 +59,8 @@ StatusOr<RangeCheckResponse> CheckRange(const runtime::Context& context, Databas
     if (status.ok() && !response.end.empty()) return response;
     if (status.code() == Code::kUnimplemented) return status;
     RETURN_IF_ERROR(context.Check());
-    if (status.code() == Code::kDeadlineExceeded && timeout < 5min) give_up = give_up + std::exchange(timeout, 2 * timeout);
+    if (status.code() == Code::kDeadlineExceeded && timeout < 5min)
+      give_up = give_up + std::exchange(timeout, 2 * timeout);
     if (runtime.clock().MonoNow() > give_up) {
       return Status(Code::kUnavailable, "57P03", "range " + ToString(known.range) + " cannot be checked at present")
           .WithDetail(status.ok() ? "It has no leaseholder." : std::string(status.message()));

@@ -160,7 +160,8 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& con
   return RangeCheckResponse{.end = range.end, .fault = subject + " is damaged: " + std::string(counted.message())};
 }
 
-StatusOr<RangeCheckResponse> ConsistencyQueue::Check(const runtime::Context& context, const RangeCheckRequest& request) {
+StatusOr<RangeCheckResponse> ConsistencyQueue::Check(const runtime::Context& context,
+                                                     const RangeCheckRequest& request) {
   if (request.kind > RangeCheckRequest::Kind::kReplicas) return UnsupportedError("this check of a range");
   if (request.spans.empty()) return InvalidArgumentError("a check of a range has no span");
   const ReplicaPtr replica = store().Find(request.range);
@@ -184,7 +185,8 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Check(const runtime::Context& con
 StatusOr<std::string> ServeRangeCheck(Store& store, const runtime::Context& context, std::string_view request) {
   RangeCheckRequest check;
   RETURN_IF_ERROR(wire::Decode(request, check));
-  ASSIGN_OR_RETURN(const RangeCheckResponse response, dynamic_cast<StoreImpl&>(store).consistency().Check(context, check));
+  ASSIGN_OR_RETURN(const RangeCheckResponse response,
+                   dynamic_cast<StoreImpl&>(store).consistency().Check(context, check));
   return wire::Encode(response);
 }
 

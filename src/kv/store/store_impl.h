@@ -178,7 +178,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void TellDamage();
   void RunVerification(const runtime::Context& context);
 
-
   // queues.cc
   void LookAtDisk();
   void RunTicks(const runtime::Context& context);

@@ -38,6 +38,12 @@ class TableAudit {
     }
     return OkStatus();
   }
+  Status RunPage(AuditedPage page) {
+    const auto run = [&](kv::Batch& read) { return txn_.Run(context_, read); };
+    RETURN_IF_ERROR(FetchValuesApart(table_, {run, unread_columns_}, page.read));
+    const KvBlock& pairs = std::get<kv::ScanResponse>(page.read.responses[0]).rows;
+    return page.index == 0 ? CompareRows(pairs) : CompareEntries(page.index, pairs);
+  }
   std::vector<IndexFault> Take() { return std::move(faults_); }
 
  private:
@@ -161,6 +167,13 @@ StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& contex
     if (!IsRetryable(status) || attempt == kAttemptsMax) return ToSqlError(status, insert.table.get());
     RETURN_IF_ERROR(txn->Restart(context, status));
   }
+}
+
+StatusOr<std::vector<IndexFault>> FindIndexFaultsInPage(const runtime::Context& context, kv::Txn& txn,
+                                                        const PhysicalPlan& plan, EvalContext& eval, AuditedPage page) {
+  TableAudit audit(context, txn, plan, eval, 1);
+  RETURN_IF_ERROR(audit.RunPage(page));
+  return audit.Take();
 }
 
 }  // namespace orrery::sql

@@ -177,6 +177,7 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
   }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");
+  if (command == "audit_step") return state_.routines->CallAuditStep(arguments);
   if (command.starts_with("cold.") && access->cluster().is_standby)
     return Status(Code::kFailedPrecondition, "25006", "cannot move the tables of a standby");
   if (!state_.shared.services.administer) return UnsupportedError("administration of the cluster by this node");

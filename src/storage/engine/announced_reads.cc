@@ -1,6 +1,7 @@
 #include "storage/engine/announced_reads.h"
 
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/quota.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -26,6 +27,7 @@ rocksdb::IOStatus AsCorruptionIfLost(const rocksdb::IOStatus& status) {
 uint64_t BytesWithinQuotas(const std::string& directory) {
   constexpr uint64_t kQuotaBlockBytes = 1024;
   uint64_t left = UINT64_MAX;
+  if (prctl(PR_GET_SECCOMP) != 0) return left;  // a filter such as systemd's would end the process for the query
   const int descriptor = open(directory.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return left;
   for (const auto& [kind, id] : {std::pair(USRQUOTA, geteuid()), std::pair(GRPQUOTA, getegid())}) {
@@ -60,7 +62,8 @@ class AnnouncingFile final : public rocksdb::FSRandomAccessFile {
       const ssize_t bytes = pread(descriptor_, scratch + done, size - done, off_t(offset + done));
       if (bytes == 0) break;
       if (bytes > 0) done += size_t(bytes);
-      else if (errno != EINTR) return AsCorruptionIfLost(rocksdb::IOStatus::IOError(name_, std::generic_category().message(errno)));
+      else if (errno != EINTR)
+        return AsCorruptionIfLost(rocksdb::IOStatus::IOError(name_, std::generic_category().message(errno)));
     }
     *result = rocksdb::Slice(scratch, done);
     return rocksdb::IOStatus::OK();

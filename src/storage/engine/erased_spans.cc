@@ -43,7 +43,9 @@ void ErasedSpans::FindDeadFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* fa
   rocksdb::ColumnFamilyMetaData tree;
   db.GetColumnFamilyMetaData(family, &tree);
   for (const rocksdb::SstFileMetaData& file : tree.levels.back().files) {
-    const auto begins_in = [&](const Span& span) { return span.begin <= file.smallestkey && file.smallestkey < span.end; };
+    const auto begins_in = [&](const Span& span) {
+      return span.begin <= file.smallestkey && file.smallestkey < span.end;
+    };
     const std::string end = file.largestkey + '\0';
     if (std::ranges::any_of(spans, begins_in) && IsStillErased(db, family, {file.smallestkey, end}))
       dead_files_.push_back(file.name);

@@ -54,7 +54,8 @@ class Scanner final : private NewestEntries::Visitor {
       settled_ = SettledAt(ts_);
     }
     if (newest_ != nullptr && !has_locks_) return RunOverNewest();
-    versions_ = reader_.NewIterator(ColumnFamily::kMvcc, {bounds_.lower, bounds_.upper, /*once=*/forward() && is_bulk()});
+    versions_ =
+        reader_.NewIterator(ColumnFamily::kMvcc, {bounds_.lower, bounds_.upper, /*once=*/forward() && is_bulk()});
     forward() ? versions_->SeekToFirst() : versions_->SeekToLast();
     if (forward() && !has_locks_) {
       RETURN_IF_ERROR(VisitUnlockedKeys());

@@ -24,4 +24,12 @@ struct IndexFault {
 StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& context, kv::Database& database,
                                                   const PhysicalPlan& plan, EvalContext& eval, size_t faults_max);
 
+// The same for one page of an index or of the rows, which the caller has read in `txn` without its large values.
+struct AuditedPage {
+  uint32_t index = 0;  // in Table::indexes
+  kv::Batch& read;     // a single scan
+};
+StatusOr<std::vector<IndexFault>> FindIndexFaultsInPage(const runtime::Context& context, kv::Txn& txn,
+                                                        const PhysicalPlan& plan, EvalContext& eval, AuditedPage page);
+
 }  // namespace orrery::sql

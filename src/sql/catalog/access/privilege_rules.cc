@@ -61,6 +61,7 @@ bool IsSecret(const Table& table) {
                                                   "pg_user_mapping",
                                                   "events",
                                                   "index_faults",
+                                                  "verification",
                                                   "jobs",
                                                   "backup_schedules",
                                                   "rehearsals",

@@ -22,32 +22,13 @@ constexpr size_t kKnownParentsMax = 100'000;  // many children have few parents:
 
 class ForeignKeyAudit {
  public:
-  ForeignKeyAudit(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use, EvalContext& eval)
-      : context_(context),
-        database_(database),
-        use_(use),
+  ForeignKeyAudit(const ForeignKeyUse& use, EvalContext& eval, ParentFinder find)
+      : use_(use),
         key_(use.child->descriptor.foreign_keys[use.foreign_key]),
         eval_(eval),
+        find_(std::move(find)),
         reader_(RowReader::Full(*use.child)) {}
 
-  Status Run() {
-    const std::string prefix = use_.child->key_prefix();
-    std::optional<kv::Span> rest = kv::Span{prefix, ordered::PrefixEnd(prefix)};
-    while (rest) {
-      kv::Batch read;
-      read.Scan(*rest);
-      read.max_bytes = kChildPageBytes;
-      const auto run = [&](kv::Batch& batch) { return database_.Read(context_, batch); };
-      RETURN_IF_ERROR(run(read));
-      RETURN_IF_ERROR(FetchValuesApart(*use_.child, {run}, read));
-      const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
-      RETURN_IF_ERROR(Check(page.rows));
-      rest = page.resume;
-    }
-    return OkStatus();
-  }
-
- private:
   Status Check(const KvBlock& rows) {
     if (known_.size() > kKnownParentsMax) known_.clear();
     std::vector<ForeignKeyChange> keys;
@@ -69,28 +50,18 @@ class ForeignKeyAudit {
       }
       if (known_.insert(std::move(encoded)).second) keys.push_back(std::move(key));
     }
-    return FindAll(keys);
-  }
-
-  // In a transaction of its own, as it locks what it finds.
-  Status FindAll(const std::vector<ForeignKeyChange>& keys) {
     if (keys.empty()) return OkStatus();
-    const auto txn = database_.Begin({.isolation = kv::IsolationLevel::kReadCommitted, .name = "foreign key audit"});
-    MemoryAccount memory(UINT64_MAX);
-    ExecEnv env{.database = database_, .txn = txn.get(), .eval = eval_, .parameters = {}, .memory = memory};
-    const StatusOr<std::vector<bool>> found = FindParents(context_, env, use_, keys);
-    (void)txn->Rollback(context_).ok();  // its locks end with it, sooner or later
-    RETURN_IF_ERROR(found.status());
-    const auto missing = std::ranges::find(*found, false);
-    if (missing == found->end()) return OkStatus();
-    return MissingParent(use_, keys[size_t(missing - found->begin())].key, eval_.format);
+    ASSIGN_OR_RETURN(const std::vector<bool> found, find_(keys));
+    const auto missing = std::ranges::find(found, false);
+    if (missing == found.end()) return OkStatus();
+    return MissingParent(use_, keys[size_t(missing - found.begin())].key, eval_.format);
   }
 
-  const runtime::Context& context_;
-  kv::Database& database_;
+ private:
   const ForeignKeyUse& use_;
   const ForeignKeyDescriptor& key_;
   EvalContext& eval_;
+  const ParentFinder find_;
   const RowReader reader_;
   absl::flat_hash_set<std::string> known_;
 };
@@ -99,7 +70,39 @@ class ForeignKeyAudit {
 
 Status FindOrphan(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use,
                   EvalContext& eval) {
-  return ForeignKeyAudit(context, database, use, eval).Run();
+  ForeignKeyAudit audit(use, eval, [&](std::span<const ForeignKeyChange> keys) -> StatusOr<std::vector<bool>> {
+    std::vector<bool> found;
+    RETURN_IF_ERROR(database.RunTxn(context, "foreign key audit", [&](kv::Txn& txn) -> Status {
+      ASSIGN_OR_RETURN(found, ReadParents(context, txn, use, keys));
+      return OkStatus();
+    }));
+    return found;
+  });
+  const std::string prefix = use.child->key_prefix();
+  for (std::optional rest = kv::Span{prefix, ordered::PrefixEnd(prefix)}; rest;) {
+    kv::Batch read;
+    read.Scan(*rest);
+    read.max_bytes = kChildPageBytes;
+    const auto run = [&](kv::Batch& batch) { return database.Read(context, batch); };
+    RETURN_IF_ERROR(run(read));
+    RETURN_IF_ERROR(FetchValuesApart(*use.child, {run}, read));
+    const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
+    RETURN_IF_ERROR(audit.Check(page.rows));
+    rest = page.resume;
+  }
+  return OkStatus();
+}
+
+Status FindOrphanInPage(const runtime::Context& context, kv::Txn& txn, const ForeignKeyUse& use, EvalContext& eval,
+                        kv::Batch& read, const ParentFinder& find) {
+  std::vector<StoredColumn> unread;
+  for (const ColumnDescriptor& column : use.child->columns()) {
+    if (std::ranges::count(use.child->descriptor.foreign_keys[use.foreign_key].columns, column.id) == 0)
+      unread.push_back({use.child->id(), column.id});
+  }
+  const auto run = [&](kv::Batch& batch) { return txn.Run(context, batch); };
+  RETURN_IF_ERROR(FetchValuesApart(*use.child, {run, unread}, read));
+  return ForeignKeyAudit(use, eval, find).Check(std::get<kv::ScanResponse>(read.responses[0]).rows);
 }
 
 }  // namespace orrery::sql

@@ -6,6 +6,7 @@
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
@@ -294,6 +295,18 @@ Status LockVisibleParents(const runtime::Context& context, ExecEnv& env, const F
 }
 
 }  // namespace
+
+StatusOr<std::vector<bool>> ReadParents(const runtime::Context& context, kv::Txn& txn, const ForeignKeyUse& use,
+                                        std::span<const ForeignKeyChange> changes) {
+  kv::Batch locking;
+  RETURN_IF_ERROR(AskForParents(use, changes, locking));
+  kv::Batch read;
+  for (const kv::Request& request : locking.requests) read.Get(std::get<kv::GetRequest>(request).key);
+  RETURN_IF_ERROR(txn.Run(context, read));
+  std::vector<bool> found;
+  for (const kv::Response& response : read.responses) found.push_back(IsThere(response));
+  return found;
+}
 
 StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use,
                                         std::span<const ForeignKeyChange> changes) {

@@ -19,6 +19,7 @@ class RoutineHost : public RoutineCaller {
                               ResultSink& sink) = 0;
   // See RedisCalls::Call.
   virtual StatusOr<std::string> CallRedis(std::string_view words) = 0;
+  virtual StatusOr<std::string> CallAuditStep(std::string_view step) = 0;  // audit_steps.h
   // The catalog shows other tables from now on.
   virtual void InvalidatePlans() = 0;
   // Evaluates the WHEN condition.

@@ -17,6 +17,7 @@
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "sql/session/routines/audit_steps.h"
 #include "sql/session/routines/builtin_triggers.h"
 #include "sql/session/routines/large_object_calls.h"
 #include "sql/session/routines/pl_interpreter.h"
@@ -105,6 +106,7 @@ class RoutineRunner final : public RoutineHost {
   StatusOr<std::string> CallRedis(std::string_view words) override {
     return AsRoutine([&] { return redis_.Call(words); });
   }
+  StatusOr<std::string> CallAuditStep(std::string_view step) override { return RunAuditStep(parts_, step); }
 
   Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
                       ResultSink& sink) override {

@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/exec/executor.h"
+#include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
@@ -168,6 +169,21 @@ class ForeignKeyEnforcer::Round {
     return orphan.found ? MissingParent(use, orphan.values, state_.eval.format) : OkStatus();
   }
 
+  // One statement for each key, whose values have these types.
+  StatusOr<std::vector<bool>> QueryParents(const ForeignKeyUse& use, const std::vector<Oid>& types, Changes changes,
+                                           const char* locking) {
+    const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
+    std::vector<bool> out;
+    for (const ForeignKeyChange& change : changes) {
+      const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);
+      FirstRow parent;
+      RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition + locking,
+                          query.parameters, query.types, parent));
+      out.push_back(parent.found);
+    }
+    return out;
+  }
+
  private:
   Status SettleAll(const ForeignKeyWork& work) {
     if (work.kind == WorkKind::kChildWritten) return CheckParents(work);
@@ -220,16 +236,7 @@ class ForeignKeyEnforcer::Round {
     const ForeignKeyDescriptor& key = work.key();
     const std::vector<Oid> types =
         of_child ? TypesOf(*use.child, key.columns) : TypesOf(*use.parent, key.parent_columns);
-    std::vector<bool> out;
-    for (const ForeignKeyChange& change : changes) {
-      const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);
-      FirstRow parent;
-      RETURN_IF_ERROR(
-          Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition + " FOR KEY SHARE",
-              query.parameters, query.types, parent));
-      out.push_back(parent.found);
-    }
-    return out;
+    return QueryParents(use, types, changes, " FOR KEY SHARE");
   }
 
   Status CheckParents(const ForeignKeyWork& work) {
@@ -562,6 +569,14 @@ Status ForeignKeyEnforcer::CheckExisting(const std::vector<ReferenceDescriptor>&
     }
   }
   return OkStatus();
+}
+
+StatusOr<std::vector<bool>> ForeignKeyEnforcer::SeesParents(const ForeignKeyUse& use, Changes keys) {
+  if (ParentsHaveKeys(use)) return ReadParents(state_.context, *transaction_.txn, use, keys);
+  MemoryAccount memory = state_.NewStatementMemory();
+  ForeignKeyChanges none(memory);
+  const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
+  return Round(*this, none).QueryParents(use, TypesOf(*use.child, key.columns), keys, "");
 }
 
 }  // namespace orrery::sql

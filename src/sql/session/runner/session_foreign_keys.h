@@ -27,6 +27,8 @@ class ForeignKeyEnforcer {
   Status SettleDeferred(Deferred which = Deferred::kAll);
   // The rows that tables have, against new constraints.
   Status CheckExisting(const std::vector<ReferenceDescriptor>& keys);
+  // For each key of a child, whether the transaction sees its parent. It locks nothing.
+  StatusOr<std::vector<bool>> SeesParents(const ForeignKeyUse& use, std::span<const ForeignKeyChange> keys);
 
  private:
   class Round;

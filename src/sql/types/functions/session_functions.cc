@@ -224,6 +224,13 @@ Status CallRedis(EvalContext& c, Args a, Datum* out) {
   return OkStatus();
 }
 
+Status CallAuditStep(EvalContext& c, Args a, Datum* out) {
+  if (c.volatile_source == nullptr) return InternalError("audit_step: no session");
+  ASSIGN_OR_RETURN(const std::string next, c.volatile_source->Administer("audit_step", a[0].as_bytes()));
+  *out = Datum::Bytes(next).Owned();
+  return OkStatus();
+}
+
 // orrery.standby(). The command and its argument are passed with a space between them.
 Status CallStandby(EvalContext& c, Args a, Datum* out) {
   if (c.volatile_source == nullptr) return InternalError("standby: no session");
@@ -282,6 +289,7 @@ std::span<const FunctionRow> OwnFunctionRows() {
       {15974, "repair_rate", "orrery_repair_rate", "", 23, 'f', 'v', false, false, 0},
       {15975, "set_repair_rate", "orrery_set_repair_rate", "23", 23, 'f', 'v', false, false, 0},
       {15976, "standby", "orrery_standby", "25 25", 25, 'f', 'v', true, false, 1},
+      {15977, "audit_step", "orrery_audit_step", "17", 17, 'f', 'v', true, false, 0},
       {15980, "redis", "orrery_redis", "2276", 3802, 'f', 'v', false, true, 0},
   };
   return kRows;
@@ -322,6 +330,7 @@ static void RegisterActingFunctions(EvaluatorTable& table) {
   });
   table.Add("pg_terminate_backend", &TerminateBackend);
   table.Add("orrery_repair_rate", &Administer<kRepairRate>);
+  table.Add("orrery_audit_step", &CallAuditStep);
   table.Add("orrery_standby", &CallStandby);
   table.Add("orrery_set_repair_rate", &Administer<kSetRepairRate>);
   table.Add("orrery_move_to_cold", &Administer<kMoveToCold>);

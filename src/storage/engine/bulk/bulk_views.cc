@@ -83,8 +83,8 @@ void BulkViews::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& flus
 }
 
 // The parts of the view are consistent if the layout is the same before and after they are collected.
-BulkViews::Walk BulkViews::NewWalk(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                                 const IteratorOptions& bounds, const GeneralIterator& general) {
+BulkViews::Walk BulkViews::NewWalk(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const IteratorOptions& bounds,
+                                   const GeneralIterator& general) {
   const uint64_t layout = LayoutNumber(db, family);
   BulkView view{.lower = bounds.lower, .limit = bounds.upper};
   const auto snapshot = std::make_shared<rocksdb::ManagedSnapshot>(&db);

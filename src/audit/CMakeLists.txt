@@ -1,0 +1,1 @@
+orrery_library(audit DEPS services backup)
