@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/feeds/feed_sink.h"
 #include "orrery/runtime/backoff.h"
 #include "runtime/threads/objects/http_client.h"
 #include "runtime/threads/objects/s3_credential_choice.h"
@@ -25,6 +26,7 @@ decltype(server::NodeHooks::post) NewPoster(std::vector<std::string> environment
       return UnavailableError(absl::StrReplaceAll(std::string(response.status().message()), {{url, "the webhook"}}));
     if (response->status < 300) return OkStatus();
     const bool may_pass = response->status >= 500 || response->status == 408 || response->status == 429;
+    if (response->status == 412) return Status(Code::kInvalidArgument, feeds::kSinkIsAhead, "HTTP status 412");
     return Status(may_pass ? Code::kUnavailable : Code::kInvalidArgument,
                   "HTTP status " + std::to_string(response->status))
         .WithPayload(

@@ -55,8 +55,18 @@ Status FeedJob::Run() {
   for (;;) {
     Status status = Follow();
     if (status.ok()) return status;
+    if (status.sqlstate() == kSinkIsAhead) {
+      if (Status saved = StartOver(); !saved.ok()) status = std::move(saved);
+    }
     RETURN_IF_ERROR(PauseAfter(status));
   }
+}
+
+// The consumer has rows of another history, so it gets a reset and a scan of each table. A former owner of the job
+// finds the sink ahead too, but cannot save.
+Status FeedJob::StartOver() {
+  checkpoint_ = {.target = {sources_.database.Now().wall_ns, 0}};
+  return Save();
 }
 
 Status FeedJob::PauseAfter(const Status& error) {
@@ -80,6 +90,8 @@ Status FeedJob::Follow() {
   RETURN_IF_ERROR(job_.Reload(context_));
   checkpoint_ = {};
   RETURN_IF_ERROR(wire::Decode(job_.record().checkpoint, checkpoint_));
+  RETURN_IF_ERROR(sink_.CheckNothingAfter(context_.WithTimeout(kFeedSendTimeout),
+                                          absl::StrCat(job_.record().id, "/", FeedTimestamp(checkpoint_.target), "~")));
   for (;;) {
     needed_ns_ = checkpoint_.needed().wall_ns;
     RETURN_IF_ERROR(job_.Pace());
@@ -163,6 +175,7 @@ Status FeedJob::SendPart(uint64_t part) {
     const Status sent = sources_.database.Now() < job_.lease_end()
                             ? sink_.Send(context_.WithTimeout(kFeedSendTimeout), name)
                             : UnavailableError("the job's lease has expired");
+    if (sent.sqlstate() == kSinkIsAhead && !checkpoint_.resolved.IsZero()) return sent;
     if (!sent.ok()) {
       RETURN_IF_ERROR(PauseAfter(sent));
       continue;

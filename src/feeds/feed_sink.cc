@@ -76,6 +76,14 @@ class ObjectSink final : public JsonSink {
  public:
   explicit ObjectSink(std::unique_ptr<runtime::ObjectStore> store) : store_(std::move(store)) {}
   Status Probe(const Context& context) override { return store_->List(context, "", "").status(); }
+  Status CheckNothingAfter(const Context& context, const std::string& name) override {
+    ASSIGN_OR_RETURN(const runtime::ObjectPage page, store_->List(context, name.substr(0, name.find('/') + 1), name));
+    for (const auto& object : page.objects) {
+      if (object.name.ends_with(".ndjson") && absl::ascii_isdigit(object.name[name.find('/') + 1]))
+        return {Code::kFailedPrecondition, kSinkIsAhead, "the sink already has " + object.name};
+    }
+    return OkStatus();
+  }
   Status Send(const Context& context, const std::string& name) override {
     return store_->Put(context, name + ".ndjson", lines());
   }

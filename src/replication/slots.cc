@@ -12,12 +12,13 @@ constexpr size_t kSlotsMax = 64;  // max_replication_slots
 constexpr Duration kSlotProtectionMargin = 10min;
 
 std::string SlotRecord(const std::string& name) { return std::string(kSlotRecords) + name; }
+constexpr std::string_view kTooFarBehind = "a replication slot that was too far behind was invalidated";
+
 std::string SlotSubject(const std::string& name) { return "replication slot \"" + name + "\""; }
 
 Status SlotIsLost(const std::string& name) {
   return Status(Code::kFailedPrecondition, "55000", "cannot read from logical " + SlotSubject(name))
-      .WithDetail(
-          "The slot was too far behind, or the cluster was recovered or rolled back and may have lost changes.");
+      .WithDetail("The slot was too far behind, or the cluster was recovered or rolled back and may have lost changes.");
 }
 
 Status CheckSlotIsFree(const Slot& slot, const std::string& name, int32_t pid, Timestamp now) {
@@ -58,6 +59,7 @@ StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::st
     if (stored.confirmed != slot.confirmed) return AbortedError(SlotSubject(slot.name) + " was dropped concurrently");
     stored = slot;
     stored.confirmed = uint64_t(database.Now().wall_ns) + 1;  // whatever is dropped after this is kept
+    stored.horizon = stored.confirmed;
     if (!slot.is_temporary) stored.held_until_ns = 0;
     return OkStatus();
   });
@@ -82,6 +84,7 @@ StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wante
     slot.sent = std::max(slot.confirmed, wanted.sent);
     slot.holder = wanted.holder;
     slot.held_until_ns = lease > Duration(0) ? now.wall_ns + lease.count() : 0;
+    slot.horizon = std::max(slot.sent, uint64_t(now.wall_ns + lease.count()));
     return OkStatus();
   };
   return services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name), advance);
@@ -89,12 +92,10 @@ StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wante
 
 // A rollback of the stores needs a restart, so a position from after this node's start is one that the client has chosen.
 Status Slots::CheckStart(const runtime::Context& context, const Slot& wanted, pgoutput::Lsn start) const {
-  ASSIGN_OR_RETURN(const Slot slot,
-                   services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name)));
+  ASSIGN_OR_RETURN(const Slot slot, services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name)));
   if (slot.database != wanted.database || slot.is_invalidated || slot.horizon == 0) return OkStatus();
   if (start <= slot.horizon || start >= uint64_t(started_.wall_ns)) return OkStatus();
-  RETURN_IF_ERROR(
-      Invalidate(context, slot.name, "a replication slot whose client is ahead of the stores was invalidated"));
+  RETURN_IF_ERROR(Invalidate(context, slot.name, "a replication slot whose client is ahead of the stores was invalidated"));
   sources_.update_conditions();
   return SlotIsLost(slot.name);
 }
@@ -105,7 +106,7 @@ Status Slots::Invalidate(const runtime::Context& context, const std::string& nam
     return OkStatus();
   };
   RETURN_IF_ERROR(services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(name), invalidate).status());
-  sources_.log.Error("a replication slot that was too far behind was invalidated", {{"slot", name}});
+  sources_.log.Error(event, {{"slot", name}});
   return OkStatus();
 }
 
@@ -122,14 +123,14 @@ StatusOr<std::vector<Slot>> Slots::Sweep(const runtime::Context& context, Durati
       // Only when its stream has stopped, so that it cannot read a partly erased table.
       if (!slot.IsActive(now)) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
     } else if (slot.Lag(now) > lag_max) {
-      RETURN_IF_ERROR(Invalidate(context, slot.name));
+      RETURN_IF_ERROR(Invalidate(context, slot.name, kTooFarBehind));
     } else {
       ASSIGN_OR_RETURN(const bool has_held, Protect(context, slot));
       ASSIGN_OR_RETURN(const Slot latest,
                        services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(slot.name)));
       if (latest.name.empty()) RETURN_IF_ERROR(kv::EndProtection(context, sources_.database, SlotRecord(slot.name)));
       else if (has_held || slot.Lag(now) < kSlotProtectionMargin) valid.push_back(slot);
-      else RETURN_IF_ERROR(Invalidate(context, slot.name));
+      else RETURN_IF_ERROR(Invalidate(context, slot.name, kTooFarBehind));
     }
   }
   return valid;

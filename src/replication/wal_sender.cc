@@ -145,6 +145,7 @@ Status WalSender::Start(const runtime::Context& context, const ReplicationComman
   }
   if (command.start > pgoutput::Lsn(sources_.data.database.Now().wall_ns + Duration(1min).count()))
     return InvalidArgumentError("position " + pgoutput::FormatLsn(command.start) + " is in the future");
+  RETURN_IF_ERROR(sources_.slots.CheckStart(context, {command.slot, database_.id}, command.start));
   ASSIGN_OR_RETURN(auto lease, Lease(context, command.slot));
   options.start = std::max(command.start, lease->slot().confirmed);
   stream_ = std::make_unique<OutgoingStream>(sources_.data, sources_.engine, std::move(lease), std::move(options));

@@ -81,6 +81,7 @@ class FeedJob {
 
  private:
   Status Follow();
+  Status StartOver();
   Status Advance();
   Status Deliver();
   Status SendPart(uint64_t part);

@@ -9,12 +9,17 @@
 
 namespace orrery::feeds {
 
+// The SQLSTATE with which a sink reports changes that the feed does not know it has sent: the stores were rolled back.
+inline constexpr std::string_view kSinkIsAhead = "55F01";
+
 class FeedSink {
  public:
   virtual ~FeedSink() = default;
   virtual ChangeReader::Scans scans() const = 0;
   // Whether the destination can be reached, as far as that shows without sending a change.
   virtual Status Probe(const runtime::Context& context) = 0;
+  // kSinkIsAhead if the destination has a part of the same feed with a greater name. Not every sink can tell.
+  virtual Status CheckNothingAfter(const runtime::Context&, const std::string& /*name*/) { return OkStatus(); }
 
   virtual Status Add(const RowChange& change) = 0;
   virtual void AddResolved(Timestamp ts) = 0;

@@ -21,6 +21,8 @@ struct Slot {
   int32_t holder = 0;  // a backend pid
   int64_t held_until_ns = 0;
   pgoutput::Lsn sent = 0;
+  // Invariant: no client has received a later position. Zero if an older release has written the record.
+  pgoutput::Lsn horizon = 0;
 
   bool IsActive(Timestamp now) const { return now.wall_ns < held_until_ns; }
   bool Exists(Timestamp now) const { return !name.empty() && (!is_temporary || IsActive(now)); }
@@ -36,6 +38,7 @@ struct Slot {
     v(6, holder);
     v(7, held_until_ns);
     v(8, sent);
+    v(9, horizon);
   }
 };
 
@@ -45,22 +48,25 @@ inline Timestamp SnapshotBefore(pgoutput::Lsn lsn) { return Timestamp{int64_t(ls
 // Errors: 42704 for a missing slot, 55006 for one that another process holds, 55000 for a lost one. Thread-safe.
 class Slots {
  public:
-  explicit Slots(const services::DataSources& sources) : sources_(sources) {}
+  explicit Slots(const services::DataSources& sources) : sources_(sources), started_(sources.database.Now()) {}
 
   // Assigns the position, which is the present.
   StatusOr<Slot> Create(const runtime::Context& context, Slot slot, std::string_view plugin) const;
   Status Drop(const runtime::Context& context, const std::string& name, int32_t pid) const;
   // Raises the positions to those of `wanted`, and leases the slot to its holder for `lease`.
   StatusOr<Slot> Advance(const runtime::Context& context, const Slot& wanted, Duration lease) const;
+  // Call before leasing the slot. Invalidates it if its client has received changes that the stores have forgotten.
+  Status CheckStart(const runtime::Context& context, const Slot& wanted, pgoutput::Lsn start) const;
   // Drops the slots of lost sessions and dropped databases, and invalidates those that lag more than `lag_max`. Returns
   // the remaining valid ones.
   StatusOr<std::vector<Slot>> Sweep(const runtime::Context& context, Duration lag_max) const;
 
  private:
   StatusOr<bool> Protect(const runtime::Context& context, const Slot& slot) const;
-  Status Invalidate(const runtime::Context& context, const std::string& name) const;
+  Status Invalidate(const runtime::Context& context, const std::string& name, std::string_view event) const;
 
   const services::DataSources& sources_;
+  const Timestamp started_;
 };
 
 // A session's lease on a slot. A task renews it and stores the positions. Thread-safe.
