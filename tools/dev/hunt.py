@@ -24,6 +24,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RUN_SECONDS_MAX = 1800
 PROGRESS_SECONDS = 30
+# Linux may schedule each session as a group, so that niceness alone would not yield to a build in another terminal.
+AT_LOW_PRIORITY = ("sh", "-c", 'nice 2>/dev/null >/proc/self/autogroup; exec "$@"', "sh")
 
 
 @dataclasses.dataclass
@@ -82,7 +84,8 @@ class Hunt:
                 search.seconds += time.monotonic() - began
 
     def try_seed(self, search: Search, seed: int) -> None:
-        done = subprocess.run(["timeout", "--verbose", str(RUN_SECONDS_MAX), *search.command(self.copied, seed)],
+        done = subprocess.run([*AT_LOW_PRIORITY, "timeout", "--verbose", str(RUN_SECONDS_MAX),
+                               *search.command(self.copied, seed)], start_new_session=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
         with self.lock:
             self.unreached -= set(re.findall(r"^  probe (.*?) +\d+$", done.stdout, re.M))

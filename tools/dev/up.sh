@@ -135,7 +135,9 @@ start_node() {
   mkdir -p "$dir/node$k"
   [ ! -f "$dir/node$k/options" ] || mapfile -t options <"$dir/node$k/options"
   # setsid: a Ctrl-C in this terminal is not meant for the cluster.
-  setsid "$bin/dbserver" start --store "$dir/node$k/store" --sql-addr "127.0.0.1:$((PORT + k - 1))" \
+  # Linux may schedule each session as a group, which does not inherit the niceness of `./dev hunt`.
+  setsid sh -c '[ "$(nice)" = 0 ] || nice 2>/dev/null >/proc/self/autogroup; exec "$@"' sh \
+    "$bin/dbserver" start --store "$dir/node$k/store" --sql-addr "127.0.0.1:$((PORT + k - 1))" \
     --rpc-addr "127.0.0.1:$((PORT + 99 + k))" --http-addr "127.0.0.1:$((PORT + 199 + k))" \
     --resp-addr "127.0.0.1:$((PORT + 299 + k))" --join "$join" ${CLUSTER:+--cluster "$CLUSTER"} \
     "${options[@]}" >>"$dir/node$k/log" 2>&1 </dev/null &
