@@ -6,6 +6,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/range_checks.h"
+#include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/local_sql.h"
 
 namespace orrery::audit {

@@ -646,8 +646,8 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "Seconds after which an unreachable node's replicas are rebuilt on other nodes; use the same value "
                  "on all nodes")
       ->capture_default_str();
-  app.add_option("--audit-interval", s.audit_interval_min,
-                 "Minutes in which the replicas of each range are compared once; 0: never")->capture_default_str();
+  app.add_option("--audit-interval", s.audit_interval_min, "Minutes between the rounds of the standing audit; 0: never")
+      ->capture_default_str();
   AddClusterOptions(app, s);
   AddHiddenTestOptions(app, s);
   app.add_option("--max-connections", s.max_connections, "Maximum number of SQL sessions")->capture_default_str();

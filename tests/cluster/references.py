@@ -36,6 +36,7 @@ PURPOSES = {
     "ranges": "All [ranges](scaling.md#inspect-ranges), with the OIDs of their tables and indexes.",
     "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
     "jobs": "The running and finished [jobs](migrations.md#jobs) of the cluster.",
+    "verification": "When the [audit](verification.md) last proved each table of each database, and what it found.",
     "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
     "cold_tables": "The [cold tables](cold_data.md) of the current database; `bytes` is their size in the bucket.",
     "cold_rules": "The current database's rules that [move old partitions](cold_data.md#move-partitions-by-age).",
@@ -61,6 +62,7 @@ PURPOSES = {
     "unsplit_all": "`ALTER TABLE … UNSPLIT ALL`. Returns the number of boundaries unpinned.",
     "unsplit_at": "`ALTER TABLE … UNSPLIT AT` for one key, given as for `split_at`.",
     "schedule_backup": "Creates a [backup schedule](backup.md#schedules). The arguments after `keep` are optional.",
+    "audit_step": "Used by the [audit](verification.md) to check one page of a table. Its format is internal.",
     "schedule_rehearsal": "Schedules a [rehearsal](backup.md#rehearsals). The arguments after `every` are optional.",
 }
 # Of the columns whose names do not tell.
@@ -84,6 +86,9 @@ MEANINGS = {
     "jobs.phase": "the current step as free text, or `retrying:` and the last error",
     "jobs.schedule": "the schedule that started it",
     "metric_history.seconds": "the length of the interval",
+    "verification.proven": "the oldest of the next three",
+    "verification.backup": "the timestamp of the last backup that matched",
+    "verification.obstacle": "why the latest check could not be made",
     "rehearsals.restored": "the time that the last successful run restored",
     "subscriptions.state": "`copying`, `following`, `interrupted` (see `error`) or `disabled`",
     "subscriptions.applied_lsn": "all of the publisher's earlier commits are applied",
@@ -161,8 +166,8 @@ def schema_page(session: Session) -> Iterator[str]:
                "are for superusers, except that a table's owner may change its ranges. Their names must be qualified "
                "with the schema.")
     yield wrap("Every role can read the views, with these exceptions: `backup_schedules`, `cold_rules`, "
-               "`cold_tables`, `events`, `jobs`, `rehearsals` and `subscriptions` need `pg_monitor`, and `cache_keys` "
-               "and `index_faults` need `pg_read_all_data`.")
+               "`cold_tables`, `events`, `jobs`, `rehearsals` and `subscriptions` need `pg_monitor`, and `cache_keys`, "
+               "`index_faults` and `verification` need `pg_read_all_data`.")
     yield "## Views"
     for oid, name in session.rows("SELECT oid, relname FROM pg_class WHERE relnamespace = 'orrery'::regnamespace "
                                   "ORDER BY 2"):

@@ -1,7 +1,7 @@
 #include "cli/verify/receipt.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <ctime>
 #include <fstream>
 #include <iostream>
 #include <map>
@@ -59,7 +59,7 @@ std::string JsonOfReport(const audit::Report& report, const std::string& compare
 // Throws Json::exception if a field is missing or has another type.
 StatusOr<audit::State> StateOfJson(const Json& json, const ReceiptOptions& options) {
   audit::State state{.backup = json.at("backup")};
-  ASSIGN_OR_RETURN(state.at, ReadMoment(json.at("time"), 0));
+  ASSIGN_OR_RETURN(state.at, ReadMoment(json.at("time"), Duration(std::time(nullptr) * 1s).count()));
   for (const Json& one : json.at("tables")) {
     backup::TableTotals table{0, one.at("database"), one.at("schema"), one.at("table"), one.at("rows")};
     if (!absl::SimpleHexAtoi(one.at("checksum").get<std::string>(), &table.checksum))

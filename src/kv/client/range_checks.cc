@@ -6,7 +6,7 @@
 
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/runtime.h"
-#include "orrery/runtime/task_group.h"
+#include "orrery/runtime/scheduler.h"
 
 namespace orrery::kv {
 namespace {

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_audit.h"

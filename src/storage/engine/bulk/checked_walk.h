@@ -1,4 +1,4 @@
-// A second opinion on the long walks of which copies are made (B67; docs/design/storage.md, "Checked walks").
+// A second opinion on the long walks of which copies are made (B67; docs/design/verification.md).
 //
 // Invariant: a forward move over a checked walk passes no landmark that a point lookup finds, and the walk ends only
 // where a second iterator ends too. Otherwise it fails with DataLoss.

@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""B67: every copy fails if its iterator ends early without an error, or if the store has silently lost a row."""
+
+from harness import copies, ranges, run as run_module, servers
+from harness.run import check
+
+ROWS = 20_000
+END = "planted end of walks"
+
+
+def expect_failure(run, name, copy, reason):
+    try:
+        found = copy()
+    except copies.ERRORS as error:
+        check(reason in str(error), f"{name} fails for another reason: {error}")
+        run.say(f"{name} fails")
+    else:
+        check(False, f"{name} succeeds with {found}")
+
+
+def test(run):
+    cluster = servers.Cluster(run, 1)
+    cluster.up()
+    readers = copies.Readers(cluster)
+    rows, total = copies.create_table(readers, ROWS)
+    older, whole = (f"file://{run.folder}/{name}" for name in ("older", "whole"))
+    cluster.dbctl("backup", "create", older)
+    readers.sql(f"UPDATE t SET v = '{END}' WHERE id = {ROWS // 2}")
+    cluster.dbctl("backup", "create", whole)
+
+    # The counts are read from an engine snapshot, which is sound here, so each copy has to notice by itself.
+    copies.stop(cluster)
+    copies.start(cluster, options=["--test-short-walks=1"])
+    check(readers.backward()[0] < ROWS, "the planted bug has no effect")
+    for name in "columns", *readers.COPIES:
+        expect_failure(run, name, getattr(readers, name), "skipped rows")
+    check(not list(cluster.store(1).glob("columns/*")), "a column file was built")
+    expect_failure(run, "increment", lambda: copies.dbctl(cluster, "backup", "create", older, "--incremental"), "skipped")
+    expect_failure(run, "restore", lambda: readers.restore(whole), "")
+    check("damaged_replicas" in cluster.conditions(1), "no condition is raised")
+
+    copies.stop(cluster)
+    copies.edit_store(cluster, 1, "lose", END)
+    copies.start(cluster)
+    for name in readers.COPIES[1:]:
+        expect_failure(run, name, getattr(readers, name), "rows are missing")
+    copies.stop(cluster)
+    run.command([run.bin / "dbserver", "recover", "--store", cluster.store(1)])
+    cluster.nodes[1].command = cluster.nodes[1].command[:cluster.nodes[1].command.index("--join")]
+    copies.start(cluster)
+    check(readers.backup() == (rows, total), "the remaining rows cannot be saved")  # the older version is left
+    copies.stop(cluster)
+    for fault in "short walks", "lost row":
+        refuse_new_replicas(run, fault)
+
+
+def refuse_new_replicas(run, fault):
+    cluster = servers.Cluster(run, 1, fault.replace(" ", "_"))
+    cluster.up()
+    readers = copies.Readers(cluster)
+    copies.create_table(readers, 100)
+    readers.sql(f"INSERT INTO t VALUES (0, 0, '{END}')")
+    number = int(readers.sql("SHOW RANGES FROM TABLE t")[0][0])
+    copies.stop(cluster)
+    if fault == "lost row":
+        copies.edit_store(cluster, 1, "lose", END)
+    copies.start(cluster, options=["--test-short-walks=2"])
+    cluster.node_count = 3
+    cluster.up()
+    run.wait_until(lambda: ranges.metric(cluster, 1, "orrery_kv_damaged_replicas") > 0, 60, "the snapshot fails")
+    applied = cluster.ranges()[number].applied
+    check(not applied.get(2) and not applied.get(3), f"{fault}: the range was copied: {applied}")
+    run.say(f"{fault}: the snapshot fails")
+    cluster.kill_all()
+
+
+run_module.main(test, "short_copies", 240)
