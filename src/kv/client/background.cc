@@ -164,7 +164,10 @@ bool Background::TryEnqueue(CleanUp& work) {
 
 void Background::Enqueue(const runtime::Context& context, CleanUp work) {
   if (work.status == TxnStatus::kAborted) {
-    const Ended ended = EndAborted(context.Detached().WithTimeout(KnobTime("client.rollback_wait")), work);
+    Ended ended = EndAborted(context.Detached().WithTimeout(KnobTime("client.rollback_wait")), work);
+    // A caller with a deadline waits until then, so that a request that follows finds the locks free.
+    if (ended == Ended::kNotKnown && context.deadline() != MonoTime::Infinite() && context.Check().ok())
+      ended = EndAborted(context, work);
     if (ended == Ended::kWithAllLocks) return;
     work.is_ended = ended == Ended::kYes;
   }

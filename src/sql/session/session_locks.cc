@@ -136,7 +136,7 @@ void SessionLocks::Close() { Drop(); }
 
 // Rolls the transaction back: all that it has locked is free.
 void SessionLocks::Drop() {
-  if (txn_) (void)txn_->Rollback(state_.context.Detached()).ok();
+  if (txn_) (void)txn_->Rollback(state_.context.WithTimeout(5 * kGiveBackTimeout)).ok();
   txn_.reset();
   unclean_.reset();
   held_.clear();

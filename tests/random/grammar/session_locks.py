@@ -6,8 +6,7 @@ from pair import Statement
 
 _KEYS = ("1", "2", "-1", "1, 2", "0, 1")  # 1 and (0, 1) are not the same
 # Which of them somebody has: where one is held in both ways, OrreryDB shows the stronger.
-_HELD = Statement("SELECT DISTINCT classid, objid, objsubid FROM pg_locks WHERE locktype = 'advisory' "
-                  "ORDER BY 1, 2, 3", True)
+_HELD = "SELECT DISTINCT classid, objid, objsubid FROM pg_locks WHERE locktype = 'advisory' ORDER BY 1, 2, 3"
 
 
 def _step(rng: random.Random) -> str:
@@ -37,9 +36,9 @@ def statements(rng: random.Random) -> list[Statement]:
         for _ in range(rng.randrange(1, 7)):
             if in_block and rng.random() < 0.3:
                 out.append(Statement(rng.choice(("SAVEPOINT s", "ROLLBACK TO s", "RELEASE s"))))
-            out += [Statement(_step(rng)), _HELD]
+            out += [Statement(_step(rng)), Statement(_HELD, True)]
         if in_block:
             out.append(Statement(rng.choice(("COMMIT", "ROLLBACK"))))
-        out.append(_HELD)
+        out.append(Statement(_HELD, True))
     out.append(Statement("SELECT pg_advisory_unlock_all()"))
     return out
