@@ -212,7 +212,7 @@ class MixedWorkload final : public Workload {
     const Duration delay = env.rng.Between(0ms, 40ms);
     split.Spawn({.name = "split"}, [&, delay](const runtime::Context& task) {
       RETURN_IF_ERROR(task.runtime().scheduler().SleepFor(task, delay));
-      return env.database.Split(task, key);
+      return env.database.SplitWhileBusy(task, key);
     });
     Status status = RunStatement(env, writer);
     if (split.Join().ok()) report_.Count("splits during a statement");
