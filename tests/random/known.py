@@ -23,9 +23,10 @@ NOT_SCANNED = "the plan does not scan the table"
 SUBQUERY_REMOVED = "the plan omits a subquery on the table"
 CONFLICT = "the other session has changed rows, and the failed one has left no trace"
 DEPENDENT = "the failed session depends on the other's change, and has left no trace"
+DEADLOCK = "PostgreSQL has a deadlock too, and the failed session has left no trace"
 NULL_CONSTANT = "the rows differ only by nulls in the first column"
 UNUSED_NUMBERS = "a statement on several rows has failed, and only the last value differs"
-CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, NOT_SCANNED, SUBQUERY_REMOVED, NULL_CONSTANT, UNUSED_NUMBERS)
+CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, NOT_SCANNED, SUBQUERY_REMOVED, NULL_CONSTANT, UNUSED_NUMBERS)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")

@@ -39,7 +39,7 @@ WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks
 # Its first results must still be those that PostgreSQL has for one of the two starting times.
 SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
-CHANGE = re.compile(r"(INSERT 0|UPDATE|DELETE|MERGE) [1-9]")
+CHANGE = re.compile(r"(INSERT 0|UPDATE|DELETE|MERGE) [1-9]|23503 update or delete")  # which is found after the writes
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
 
@@ -302,29 +302,32 @@ class Judge(NamedTuple):
         if look := self._difference(again, theirs):
             return Verdict(look, again, theirs)
         look = self._difference(ours, theirs)
-        if look and not self._holds(ours, known.LATE):
+        if look and not self._holds(ours, theirs, known.LATE):
             return Verdict(f"{look} (not in a replay)", ours, theirs)
         return None
 
     def _difference(self, ours: list[str], theirs: list[str]) -> str:
-        return unknown_difference(self.listed, self.steps, ours, theirs, functools.partial(self._holds, ours))
+        return unknown_difference(self.listed, self.steps, ours, theirs, functools.partial(self._holds, ours, theirs))
 
-    def _holds(self, ours: list[str], condition: str) -> bool:
+    def _holds(self, ours: list[str], theirs: list[str], condition: str) -> bool:
         order = list(range(len(self.steps)))
         if condition == known.LATE:
             waiter = next(k for k in order if self.steps[k].waits)
             order[waiter:waiter + 2] = waiter + 1, waiter
             return not unknown_difference(self.listed, self.steps, ours, self._theirs_in(order))
-        refused = [k for k, text in zip(order, ours) if text.startswith("40001")]
+        if condition == known.DEADLOCK and not any(text.startswith("40P01") for text in theirs):
+            return False
+        states = ("40001",) if condition == known.SERIAL else ("40001", "40P01", "57014")
+        refused = [k for k, text in zip(order, ours) if text.startswith(states)]
         if refused:
             return self._may_refuse(ours, refused[0]) and (condition != known.DEPENDENT or self._depends(refused[0]))
-        return condition == known.SERIAL and any(_all_alike(ours, theirs) for theirs in self._serially(order))
+        return condition == known.SERIAL and any(_all_alike(ours, serial) for serial in self._serially(order))
 
     def _serially(self, chosen: list[int]) -> Iterator[list[str]]:
         return (self._theirs_in(sorted(chosen, key=lambda k: self.steps[k].session == last)) for last in "ba")
 
     def _may_refuse(self, ours: list[str], refused: int) -> bool:
-        """A step may fail with 40001 only after the other session's change, which then runs as if it were alone."""
+        """A step may be refused only after the other session's change, which then runs as if it were alone."""
         others = [k for k, step in enumerate(self.steps) if step.session != self.steps[refused].session]
         has_changed = any(CHANGE.match(ours[k]) for k in others if k < refused)
         return has_changed and _all_alike([ours[k] for k in others] + ours[len(self.steps):], self._theirs_in(others))

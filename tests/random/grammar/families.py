@@ -6,7 +6,7 @@ _ACTIONS = ("", "", " ON DELETE CASCADE", " ON DELETE SET NULL", " ON DELETE SET
 _UPDATES = ("", "", " ON UPDATE CASCADE", " ON UPDATE SET NULL", " ON UPDATE SET DEFAULT", " ON UPDATE RESTRICT")
 _LATE = ("", "", "", " DEFERRABLE", " DEFERRABLE INITIALLY DEFERRED")
 NAMES = ("family", "members", "friends")
-ROWS = tuple(f"SELECT * FROM {name} ORDER BY 1, 2, 3" for name in NAMES)
+ROWS = tuple(f"SELECT * FROM {name} t ORDER BY t" for name in NAMES)
 _REFERENCES = (("members", "family", "family"), ("members", "chief", "members"), ("friends", "one", "members"),
                ("friends", "other", "members"))
 ORPHANS = " UNION ALL ".join(

@@ -6,7 +6,7 @@
 import random
 
 NAMES = ("routes", "stops", "signs")
-ROWS = tuple(f"SELECT * FROM {name} ORDER BY 1, 2, 3" for name in NAMES)
+ROWS = tuple(f"SELECT * FROM {name} t ORDER BY t" for name in NAMES)
 FILL = (
     "INSERT INTO routes VALUES (1, 'a', 0), (2, 'b', 0), (3, 'c', 0)",
     "INSERT INTO stops VALUES (1, 'a', 0, 1), (2, 'b', 0, 1), (3, 'c', 0, 2)",
