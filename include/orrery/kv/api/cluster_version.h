@@ -56,11 +56,12 @@ enum class Feature : uint32_t {
   kChangeJournals = 24,       // sql/exec/change_journal.h
   kStandby = 24,              // ClusterDescriptor::is_standby
   kSpanWork = 25,             // nodes run parts of large jobs and queries for each other
+  kOrderedCounters = 26,      // sequences have a holder, and transaction IDs come from a counter
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // What this release understands: everything up to here.
-inline constexpr uint32_t kNewestClusterVersion = 25;
+inline constexpr uint32_t kNewestClusterVersion = 26;
 
 // The newest version that the node understands.
 constexpr uint32_t UnderstoodBy(const NodeDescriptor& node) { return std::max(node.understands, kFirstClusterVersion); }
