@@ -159,7 +159,8 @@ bool SameExpr(const Expr& a, const Expr& b) {
   if (a.cast && a.cast->target.typmod >= 0 && a.cast->context != b.cast->context) return false;
   if (a.kind == Expr::Kind::kConstant) {
     if (a.value.is_null() != b.value.is_null()) return false;
-    if (!a.value.is_null() && CompareDatums(a.type.oid, a.value, b.value) != std::strong_ordering::equal) return false;
+    if (!a.value.is_null() && Comparator::ForOperand(a.type).Compare(a.value, b.value) != std::strong_ordering::equal)
+      return false;
   }
   for (size_t i = 0; i < a.args.size(); ++i) {
     if (!a.args[i] || !b.args[i]) {

@@ -64,7 +64,7 @@ std::optional<Test> AsTest(const ExprPtr& e) {
 // Whether `x known.op known.value` makes `x wanted.op wanted.value` true for all x.
 bool TestImplies(const Test& known, const Test& wanted) {
   if (known.type != wanted.type || !SameExpr(*known.subject, *wanted.subject)) return false;
-  const auto order = CompareDatums(known.type, known.value, wanted.value);
+  const auto order = Comparator(Type{known.type}).Compare(known.value, wanted.value);
   const std::string_view want = wanted.op;
   if (known.op == "=") {
     if (want == "=") return order == 0;

@@ -190,7 +190,7 @@ CommonQuery OperatorBuilder::BuildCommon(const PhysicalNode& node, uint32_t numb
   query.input = first.size() == 1 ? std::move(first[0]) : MakeAppend(std::move(first));
   query.step = Build(*node.inputs.back());
   if (!node.As<PhysicalSetOperation>().all)
-    for (const auto& column : node.output) query.distinct.push_back(EqualityType(column.type));
+    for (const auto& column : node.output) query.distinct.push_back(Comparator(column.type));
   return query;
 }
 

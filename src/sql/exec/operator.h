@@ -12,6 +12,7 @@
 
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/optimizer/lock_rows.h"
+#include "orrery/sql/types/compare.h"
 #include "sql/exec/evaluate.h"
 #include "sql/exec/row_batch.h"
 
@@ -168,7 +169,7 @@ OperatorPtr MakeSetOperation(const PhysicalSetOperation& node, OperatorPtr left,
 struct CommonQuery {
   OperatorPtr input;
   OperatorPtr step;          // null: it does not read itself
-  std::vector<Oid> distinct;  // UNION: the types of the rows, of which equal ones are one
+  std::vector<Comparator> distinct;  // UNION: the types of the rows, of which equal ones are one
 };
 OperatorPtr MakeWith(const PhysicalWith& node, OperatorPtr input, std::vector<CommonQuery> commons);  // common_table.cc
 OperatorPtr MakeCommonScan(const PhysicalCommonScan& node);

@@ -49,11 +49,11 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
   const PhysicalSubplan& plan = state_->plan.subplans[e.index];
   const size_t variables = plan.variables.size();
   absl::InlinedVector<Datum, 4> values(variables + e.args.size());
-  absl::InlinedVector<Oid, 4> types(values.size());
+  absl::InlinedVector<Comparator, 4> types(values.size());
   for (size_t i = 0; i < values.size(); ++i) {
     const Expr& value = i < variables ? *plan.variables[i].value : *e.args[i - variables];
     RETURN_IF_ERROR(sql::Evaluate(value, state_->expr, row, &values[i]));
-    types[i] = value.type.oid;
+    types[i] = Comparator::ForOperand(value.type);
   }
   const auto left = std::span<const Datum>(values).subspan(variables);
   if (VersionOfCommons(*state_, plan.commons) != subplan.commons_version) ForgetAnswers(subplan);
@@ -130,7 +130,7 @@ Status Subplans::Keep(const Expr& e, Subplan& subplan, std::span<const Datum> ro
 uint64_t Subplans::HashOf(const Expr& e, std::span<const Datum> row) const {
   const auto& columns = state_->plan.subplans[e.index].root->output;
   uint64_t hash = 0;
-  for (size_t i = 0; i < e.args.size(); ++i) hash = HashDatum(columns[i].type.oid, row[i], hash);
+  for (size_t i = 0; i < e.args.size(); ++i) hash = Comparator::ForOperand(columns[i].type).Hash(row[i], hash);
   return hash;
 }
 
@@ -214,7 +214,7 @@ Status Subplans::Compare(const Expr& e, const Subplan& subplan, std::span<const 
 Status Subplans::CompareByHash(const Expr& e, const Subplan& subplan, std::span<const Datum> left, Datum* out) {
   const bool any = e.subquery_kind == Kind::kAny;
   uint64_t hash = 0;
-  for (size_t i = 0; i < left.size(); ++i) hash = HashDatum(e.args[i]->type.oid, left[i], hash);
+  for (size_t i = 0; i < left.size(); ++i) hash = Comparator::ForOperand(e.args[i]->type).Hash(left[i], hash);
   for (int32_t at = subplan.index.First(hash); at != HashIndex::kNone; at = subplan.index.Next(at)) {
     Datum result;
     RETURN_IF_ERROR(CompareRow(e, subplan.rows[size_t(at)], left, &result));

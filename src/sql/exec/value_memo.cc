@@ -24,9 +24,9 @@ bool Identical(const Datum& a, const Datum& b) {
 
 }  // namespace
 
-uint64_t ValueMemo::Hash(std::span<const Datum> values, std::span<const Oid> types) {
+uint64_t ValueMemo::Hash(std::span<const Datum> values, std::span<const Comparator> types) {
   uint64_t hash = 0;
-  for (size_t i = 0; i < values.size(); ++i) hash = HashDatum(types[i], values[i], hash);
+  for (size_t i = 0; i < values.size(); ++i) hash = types[i].Hash(values[i], hash);
   return hash;
 }
 

@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/hash_index.h"
 #include "orrery/sql/types/oid.h"
@@ -22,7 +23,7 @@ class ValueMemo {
     index_.Clear();
     values_.clear();
   }
-  static uint64_t Hash(std::span<const Datum> values, std::span<const Oid> types);
+  static uint64_t Hash(std::span<const Datum> values, std::span<const Comparator> types);
   // Values are the same to the last digit: 1.0 and 1.00 are equal, but what depends on them may show them.
   static bool AreIdentical(std::span<const Datum> a, std::span<const Datum> b);
   std::optional<size_t> Find(std::span<const Datum> values, uint64_t hash) const;

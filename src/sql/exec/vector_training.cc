@@ -26,7 +26,7 @@ struct VectorSample {
     const size_t bytes = vector.as_bytes().size();
     ++seen;
     if (!vectors.empty() && vectors[0].values().size_bytes() != bytes) return;
-    const uint64_t place = HashDatum(oid::kInt8, Datum::Int(int64_t(seen)), 0) % seen;
+    const uint64_t place = Comparator().Hash(Datum::Int(int64_t(seen)), 0) % seen;
     if (vectors.size() * (bytes + 2 * sizeof(IndexedVector)) <= bytes_max) {
       vectors.emplace_back(metric, vector);
       std::swap(vectors.back(), vectors[place % vectors.size()]);

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/record.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/containers/record_fields.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {
@@ -42,9 +43,9 @@ StatusOr<bool> AreSame(Oid type, const Datum& a, const Datum& b, Comparison by) 
   return order == 0;
 }
 
-Status CheckAlike(std::span<const Oid> types, std::span<const Datum> a, std::span<const Datum> b) {
+Status CheckAlike(std::span<const Comparator> types, std::span<const Datum> a, std::span<const Datum> b) {
   for (size_t i = 0; i < types.size(); ++i) {
-    ASSIGN_OR_RETURN(const bool same, AreSame(types[i], a[i], b[i], Comparison::kOrder));
+    ASSIGN_OR_RETURN(const bool same, AreSame(types[i].type(), a[i], b[i], Comparison::kOrder));
     if (!same) break;
   }
   return OkStatus();

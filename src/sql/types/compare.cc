@@ -182,4 +182,19 @@ uint64_t HashDatum(Oid type, const Datum& value, uint64_t seed) {
   ORRERY_ASSERT(false, "HashDatum: kinds are covered");
 }
 
+Comparator::Comparator(const Type& type) : type_(type.oid) {
+  if (const Oid collation = NondeterministicCollation(type.collation)) type_ = ComparedAs(type.oid, collation);
+}
+
+std::strong_ordering Comparator::Compare(const Datum& a, const Datum& b) const { return CompareDatums(type_, a, b); }
+
+std::strong_ordering Comparator::Order(const Datum& a, const Datum& b, SortDirection direction,
+                                       NullsOrder nulls) const {
+  return CompareForSort(type_, a, b, direction, nulls);
+}
+
+bool Comparator::Equal(const Datum& a, const Datum& b) const { return NotDistinct(type_, a, b); }
+
+uint64_t Comparator::Hash(const Datum& value, uint64_t seed) const { return HashDatum(type_, value, seed); }
+
 }  // namespace orrery::sql

@@ -13,6 +13,7 @@
 #include "orrery/sql/types/aggregates.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/functions.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 

@@ -4,10 +4,18 @@
 #include <compare>
 #include <string_view>
 
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/oid.h"
 
 namespace orrery::sql {
+
+// The implementation of Comparator. `type` must be a collated type if a collation applies.
+std::strong_ordering CompareDatums(Oid type, const Datum& a, const Datum& b);
+bool NotDistinct(Oid type, const Datum& a, const Datum& b);
+std::strong_ordering CompareForSort(Oid type, const Datum& a, const Datum& b, SortDirection direction,
+                                    NullsOrder nulls);
+uint64_t HashDatum(Oid type, const Datum& value, uint64_t seed = 0);
 
 // −inf < … < −0 = 0 < … < inf < NaN = NaN.
 std::strong_ordering CompareFloats(double a, double b);

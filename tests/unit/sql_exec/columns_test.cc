@@ -42,7 +42,7 @@ TEST(ColumnsTest, AnyThreeNumericsKeepTheirValuesAndScales) {
 }
 
 TEST(ColumnsTest, EqualKeysOfDifferentFormsAreOneGroup) {
-  KeyTable table({oid::kNumeric});
+  KeyTable table({Comparator(Type{oid::kNumeric})});
   Vector mixed;
   for (const char* text : {"NaN", "1.00", "1"}) mixed.Append(Numeric::Parse(text)->ToDatum());
   EXPECT_EQ(table.FindOrAdd(std::vector{Repeat(Numeric::Parse("1.0")->ToDatum(), 1)}, 1), Selection{0});

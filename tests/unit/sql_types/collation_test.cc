@@ -14,6 +14,7 @@
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/type.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

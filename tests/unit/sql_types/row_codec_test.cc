@@ -10,6 +10,7 @@
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/type.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

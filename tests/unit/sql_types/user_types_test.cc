@@ -7,6 +7,7 @@
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

@@ -44,7 +44,7 @@ struct Expr {
     kCase,  // args: when, then, when, then, …, else
     kCoalesce,
     kNullIf,    // args a, b after casts for `function` (equality); result is args[2], a before casts
-    kGreatest,  // all args of type `type`; order of CompareDatums; NULLs ignored
+    kGreatest,  // all args of type `type`; order of Comparator; NULLs ignored
     kLeast,
     kDistinct,  // args a, b; IS DISTINCT FROM by `function` (equality); negated: IS NOT DISTINCT FROM
     kIn,        // args[0] = any of args[1…] by `function` (equality, on equal types); negated: NOT IN

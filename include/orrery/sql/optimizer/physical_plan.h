@@ -203,7 +203,7 @@ struct PhysicalLimit : PhysicalNode {
 };
 struct PartitionPruning;  // partition_pruning.h
 
-// Rows equal in all slots are one (NotDistinct); `all` keeps counts as SQL says. UNION ALL is an append. A UNION has
+// Rows equal in all slots are one (Comparator::Equal); `all` keeps counts as SQL says. UNION ALL is an append. A UNION has
 // two inputs or more, the others two.
 struct PhysicalSetOperation : PhysicalNode {
   PhysicalSetOperation() : PhysicalNode(PhysicalKind::kSetOperation) {}

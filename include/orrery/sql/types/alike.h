@@ -7,6 +7,7 @@
 #include <span>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/oid.h"
 
@@ -33,6 +34,6 @@ StatusOr<bool> AreSame(Oid type, const Datum& a, const Datum& b, Comparison by =
 
 // For rows that lie beside each other when they are sorted: the fault that comparing them has. Whoever groups by hash
 // says by this what PostgreSQL says, which sorts such rows.
-Status CheckAlike(std::span<const Oid> types, std::span<const Datum> a, std::span<const Datum> b);
+Status CheckAlike(std::span<const Comparator> types, std::span<const Datum> a, std::span<const Datum> b);
 
 }  // namespace orrery::sql

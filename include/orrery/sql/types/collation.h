@@ -61,6 +61,8 @@ inline constexpr Oid kFirstCollatedType = 0x80000000;
 constexpr bool IsCollated(Oid type) { return type >= kFirstCollatedType; }
 // `type` itself if it has no strings to be ordered.
 Oid CollatedType(Oid type, Oid collation);
+// Like CollatedType, but also for an array of a domain. Index keys of such arrays are ordered by bytes, and stay so.
+Oid ComparedAs(Oid type, Oid collation);
 // The type without its collation, below all domains if it has one; any other is its own.
 Oid PlainType(Oid type);
 // 0: of a plain type.
@@ -75,7 +77,7 @@ inline Oid NondeterministicCollation(uint32_t collation) {
 inline bool IsNondeterministic(Oid type) {
   return IsCollated(type) && NondeterministicCollation(CollationOfType(type)) != 0;
 }
-// The type by which values are grouped and made distinct.
+// The type by which equal values are encoded as equal keys.
 inline Oid EqualityType(Type type) {
   const Oid collation = NondeterministicCollation(type.collation);
   return collation == 0 || IsCollated(type.oid) ? type.oid : CollatedType(type.oid, collation);

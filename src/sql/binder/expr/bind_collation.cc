@@ -59,13 +59,6 @@ bool HasValues(const Expr& expr) {
   }
 }
 
-// Like CollatedType, but also for an array of a domain. Index keys of such arrays are ordered by bytes, and stay so.
-Oid ComparedAs(Oid type, Oid collation) {
-  const Oid element = IsCollated(type) ? oid::kInvalid : ElementTypeOf(BaseTypeOf(type));
-  const Oid collated = CollatedType(element == oid::kInvalid ? type : ArrayTypeOf(BaseTypeOf(element)), collation);
-  return IsCollated(collated) ? collated : type;
-}
-
 ExprPtr AsCollated(const ExprPtr& expr, Oid collation) {
   const Oid type = ComparedAs(expr->type.oid, collation);
   if (type == expr->type.oid) return expr;

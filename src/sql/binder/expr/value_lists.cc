@@ -35,25 +35,25 @@ Status ValueLists::Read(const Expr& e, ScalarEnv& env, List& list) {
     return OkStatus();
   }
   std::vector<Datum> values;
-  list.type = e.args[1]->type.oid;
+  Type type = e.args[1]->type;
   if (e.kind == Kind::kIn) {
     values.resize(e.args.size() - 1);
     for (size_t i = 0; i < values.size(); ++i) RETURN_IF_ERROR(Evaluate(*e.args[i + 1], env, {}, &values[i]));
   } else {
-    list.type = ElementTypeOf(list.type);
+    type.oid = ElementTypeOf(type.oid);
     Datum array;
     RETURN_IF_ERROR(Evaluate(*e.args[1], env, {}, &array));
     list.is_null = array.is_null();
     if (!list.is_null) values = Array::Unpack(array).elements;
   }
-  if (IsNondeterministic(e.args[0]->type.oid)) list.type = e.args[0]->type.oid;
+  list.comparator = Comparator::ForOperand(IsNondeterministic(e.args[0]->type.oid) ? e.args[0]->type : type);
   for (const Datum& value : values) {
     if (value.is_null()) {
       list.has_null = true;
       continue;
     }
     list.values.push_back(value.Owned());
-    list.index.Add(HashDatum(list.type, value, 0));
+    list.index.Add(list.comparator.Hash(value, 0));
   }
   list.usable = true;
   return OkStatus();
@@ -75,9 +75,9 @@ StatusOr<bool> ValueLists::Answer(const Expr& e, ScalarEnv& env, const Datum& va
     if (empty) *out = Datum::Bool(e.negated);
     return true;
   }
-  for (int32_t at = list->index.First(HashDatum(e.args[0]->type.oid, value, 0)); at != HashIndex::kNone;
+  for (int32_t at = list->index.First(Comparator::ForOperand(e.args[0]->type).Hash(value, 0)); at != HashIndex::kNone;
        at = list->index.Next(at)) {
-    if (CompareDatums(list->type, value, list->values[size_t(at)]) != 0) continue;
+    if (list->comparator.Compare(value, list->values[size_t(at)]) != 0) continue;
     *out = Datum::Bool(!e.negated);
     return true;
   }

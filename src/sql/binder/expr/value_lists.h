@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "orrery/sql/binder/evaluate.h"
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/hash_index.h"
 
 namespace orrery::sql {
@@ -23,7 +24,7 @@ class ValueLists {
     bool usable = false;
     bool is_null = false;   // the array
     bool has_null = false;  // an element
-    Oid type = oid::kInvalid;
+    Comparator comparator;
     std::vector<Datum> values;  // without NULLs
     HashIndex index;
   };

@@ -39,8 +39,8 @@ Status NoSeed() { return {Code::kInvalidArgument, "2202G", "TABLESAMPLE REPEATAB
 Status SampleByKey(EvalContext& context, std::span<const Datum> args, Datum* out) {
   ASSIGN_OR_RETURN(const double share, ShareOf(args[0]));
   if (args[1].is_null()) return NoSeed();
-  uint64_t hash = HashDatum(oid::kFloat8, args[1], 0);
-  for (size_t i = 2; i < args.size(); ++i) hash = HashDatum(context.argument_types[i], args[i], hash);
+  uint64_t hash = Comparator(Type{oid::kFloat8}).Hash(args[1], 0);
+  for (size_t i = 2; i < args.size(); ++i) hash = Comparator(Type{context.argument_types[i]}).Hash(args[i], hash);
   *out = Datum::Bool(IsInSample(hash * 0x9E3779B97F4A7C15U, share));
   return OkStatus();
 }

@@ -59,8 +59,8 @@ bool IsFedByColumns(const PhysicalNode& node, const PhysicalNode* root, int dept
   return IsAppend(node) ? std::ranges::any_of(node.inputs, is_fed) : is_fed(node.inputs[0]);
 }
 
-// Whether any task can order such values. A partition key has its collation only in Type::collation.
-bool IsPlainSortKey(const ExprPtr& key) { return HashedType(EqualityType(key->type)) == key->type.oid; }
+// Whether any task can order such values.
+bool IsPlainSortKey(const ExprPtr& key) { return PortableEquality(Comparator(key->type)) == Comparator(key->type); }
 
 // None unless it is a full sort or a window that a step can compute.
 std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
@@ -78,7 +78,7 @@ std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
       keys.push_back({key});
       if (key->kind != Expr::Kind::kSlot) continue;
       out.step.keys.push_back(key->index);
-      out.step.types.push_back(key->type.oid);
+      out.step.types.emplace_back(key->type);
     }
     keys.insert(keys.end(), window.order_by.begin(), window.order_by.end());
     for (const WindowCall& call : window.calls)
@@ -86,7 +86,7 @@ std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
   }
   for (const SortKey& key : keys) {
     if (!IsPlainSortKey(key.expr)) return std::nullopt;
-    out.step.order.push_back({out.exprs.size(), key.expr->type.oid, key.direction, key.nulls});
+    out.step.order.push_back({out.exprs.size(), Comparator(key.expr->type), key.direction, key.nulls});
     out.exprs.push_back(key.expr);
   }
   return out;
@@ -142,7 +142,7 @@ class PipelinePlanner {
     Step top{.kind = Step::Kind::kTopRows};
     for (size_t i = 0; const uint32_t column : AddKeys(out, input, keys)) {
       const SortKey& key = sort.keys[i++];
-      top.order.push_back({column, key.expr->type.oid, key.direction, key.nulls});
+      top.order.push_back({column, Comparator::ForOperand(key.expr->type), key.direction, key.nulls});
     }
     Add(out, {.step = std::move(top), .limit = sort.top}, out.width);
     return RowsOf(std::move(out), input);
@@ -155,7 +155,8 @@ class PipelinePlanner {
 
   bool SupportsJoin(const PhysicalHashJoin& join) const {
     const auto family = [](const ExprPtr& key) {
-      const Oid type = HashedType(key->type.oid);
+      const std::optional<Comparator> portable = PortableEquality(Comparator::ForOperand(key->type));
+      const Oid type = portable ? portable->type() : 0;
       return IsIntegerType(type) ? oid::kInt8 : type == oid::kVarchar ? oid::kText : type;
     };
     for (size_t i = 0; i < join.equals.size(); ++i) {
@@ -240,7 +241,8 @@ class PipelinePlanner {
                 .right = std::make_shared<Pipeline>(Plan(*join.inputs[1]))};
     stage.step.keys = AddKeys(out, *join.inputs[0], join.left_keys);
     stage.right_keys = AddKeys(*stage.right, *join.inputs[1], join.right_keys);
-    for (const ExprPtr& key : join.left_keys) stage.step.types.push_back(HashedType(key->type.oid));
+    for (const ExprPtr& key : join.left_keys)
+      stage.step.types.push_back(PortableEquality(Comparator::ForOperand(key->type)).value());
     Add(out, std::move(stage), join.output.size());
     return out;
   }

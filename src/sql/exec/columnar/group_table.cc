@@ -227,7 +227,7 @@ class OtherAccumulator final : public Accumulator {
 
 }  // namespace
 
-GroupTable::GroupTable(std::vector<Oid> key_types, std::vector<Measurement> measures, EvalContext& eval)
+GroupTable::GroupTable(std::vector<Comparator> key_types, std::vector<Measurement> measures, EvalContext& eval)
     : key_count_(key_types.size()), measures_(std::move(measures)), keys_(std::move(key_types)) {
   for (const Measurement& measure : measures_) {
     switch (measure.kind) {

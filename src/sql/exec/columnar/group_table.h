@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/functions.h"
 #include "sql/exec/columnar/column_batch.h"
 #include "sql/exec/columnar/key_table.h"
@@ -29,7 +30,7 @@ class Accumulator;
 
 class GroupTable {
  public:
-  GroupTable(std::vector<Oid> key_types, std::vector<Measurement> measures, EvalContext& eval);
+  GroupTable(std::vector<Comparator> key_types, std::vector<Measurement> measures, EvalContext& eval);
   ~GroupTable();
 
   // The batch has the keys, then the input of each measure.

@@ -15,7 +15,7 @@ namespace {
 // segment with a single value of these keys can spill, because spilling loses the order.
 class MergeStream final : public Stream {
  public:
-  MergeStream(StreamPtr input, std::vector<Oid> types, std::vector<Measurement> measures,
+  MergeStream(StreamPtr input, std::vector<Comparator> types, std::vector<Measurement> measures,
               std::span<const uint32_t> presorted, TaskTeam& team, ExecState& state)
       : input_(std::move(input)),
         types_(std::move(types)),
@@ -105,7 +105,7 @@ class MergeStream final : public Stream {
   }
 
   StreamPtr input_;
-  const std::vector<Oid> types_;
+  const std::vector<Comparator> types_;
   const size_t width_;
   const std::span<const uint32_t> presorted_;
   ExecState& state_;
@@ -186,9 +186,10 @@ ExprPtr ArgumentOf(const PhysicalAggregateCall& call) {
 
 }  // namespace
 
-Oid HashedType(Oid type) {
-  const Oid form = RepresentedAs(PlainType(type));
-  return form < kFirstUserOid && IsKeyType(form) && !IsNondeterministic(type) ? form : 0;
+std::optional<Comparator> PortableEquality(Comparator comparator) {
+  const Oid form = RepresentedAs(PlainType(comparator.type()));
+  if (form >= kFirstUserOid || !IsKeyType(form) || IsNondeterministic(comparator.type())) return std::nullopt;
+  return Comparator(Type{form});
 }
 
 std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
@@ -205,8 +206,11 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
     out.partial.measures.insert(out.partial.measures.end(), measures.begin(), measures.end());
     arguments.resize(out.partial.measures.size(), ArgumentOf(call));
   }
-  for (const ExprPtr& key : out.inputs)
-    if (out.partial.types.emplace_back(HashedType(EqualityType(key->type))) == 0) return std::nullopt;
+  for (const ExprPtr& key : out.inputs) {
+    const std::optional<Comparator> portable = PortableEquality(Comparator(key->type));
+    if (!portable) return std::nullopt;
+    out.partial.types.push_back(*portable);
+  }
   for (const SortKey& key : node.presorted) {
     const auto found =
         std::ranges::find_if(node.groups, [&](const ExprPtr& group) { return SameExpr(*group, *key.expr); });
@@ -219,7 +223,7 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
 
 StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state) {
   const PhysicalAggregate& node = *grouping.node;
-  std::vector<Oid> types = grouping.partial.types;
+  std::vector<Comparator> types = grouping.partial.types;
   std::vector<Measurement> measures;
   for (const PhysicalAggregateCall& call : node.aggregates)
     for (const Measurement& one : MeasurementsOf(*call.function))
@@ -231,7 +235,7 @@ StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam&
         std::make_unique<MergeStream>(std::move(partials), types, std::move(first), grouping.presorted, team, state);
     partials = std::make_unique<RegroupStream>(grouping, std::move(partials));
     types.resize(node.groups.size());
-    if (!node.grouping_sets.empty()) types.push_back(oid::kInt4);
+    if (!node.grouping_sets.empty()) types.emplace_back();
   }
   std::vector<ColumnBatch> totals;  // they have a row even without input
   const ColumnBatch nothing{1, std::vector<Column>(types.size() + measures.size())};

@@ -23,7 +23,7 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node);
 // The node's output from that of the partial step. The references must outlive the stream.
 StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state);
 
-// The type by which any task can hash and compare such values for equality. 0 if there is none.
-Oid HashedType(Oid type);
+// A comparator with the same equality that needs no user-defined type or collation, so that any node can use it.
+std::optional<Comparator> PortableEquality(Comparator comparator);
 
 }  // namespace orrery::sql::columnar

@@ -37,7 +37,7 @@ Selection KeyFilter::Select(std::span<const uint64_t> hashes) const {
   return rows;
 }
 
-JoinTable::JoinTable(ColumnBatch rows, std::vector<uint32_t> keys, std::vector<Oid> types)
+JoinTable::JoinTable(ColumnBatch rows, std::vector<uint32_t> keys, std::vector<Comparator> types)
     : rows_(std::move(rows)), keys_(std::move(keys)), types_(std::move(types)) {
   const Vector& first_key = *rows_.Values(keys_)[0];
   if (first_key.form == Form::kInt) bounds_ = BoundsOf(first_key);
@@ -45,7 +45,7 @@ JoinTable::JoinTable(ColumnBatch rows, std::vector<uint32_t> keys, std::vector<O
 }
 
 StatusOr<std::shared_ptr<const JoinTable>> JoinTable::Build(ColumnBatch rows, std::vector<uint32_t> keys,
-                                                            std::vector<Oid> types, TaskTeam* team) {
+                                                            std::vector<Comparator> types, TaskTeam* team) {
   const std::shared_ptr<JoinTable> table(new JoinTable(std::move(rows), std::move(keys), std::move(types)));
   if (table->is_dense_) {
     table->LinkDense();
@@ -189,7 +189,7 @@ uint64_t JoinTableBuilder::table_bytes() const {
   return row_bytes() + (numbers == 0 ? hashed : std::min(hashed, 4 * (numbers + size())));
 }
 
-StatusOr<std::shared_ptr<const JoinTable>> JoinTableBuilder::Build(std::vector<Oid> types, TaskTeam& team) {
+StatusOr<std::shared_ptr<const JoinTable>> JoinTableBuilder::Build(std::vector<Comparator> types, TaskTeam& team) {
   rows_.AddRow(std::vector<Datum>(width_));
   return JoinTable::Build(rows_.Finish(), keys_, std::move(types), &team);
 }

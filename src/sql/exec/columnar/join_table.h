@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/types/compare.h"
 #include "sql/exec/columnar/column_batch.h"
 #include "sql/exec/columnar/key_table.h"
 
@@ -28,7 +29,7 @@ class JoinTable {
   // The last of `rows` is all NULL and not part of the table: outer joins pair it with rows that have no match.
   // Without a team, the caller does all the work.
   static StatusOr<std::shared_ptr<const JoinTable>> Build(ColumnBatch rows, std::vector<uint32_t> keys,
-                                                          std::vector<Oid> types, TaskTeam* team);
+                                                          std::vector<Comparator> types, TaskTeam* team);
   // About the memory that so many rows need, beside their columns.
   static uint64_t IndexBytes(size_t rows, size_t keys) { return rows * (16 + 16 * keys); }
 
@@ -53,7 +54,7 @@ class JoinTable {
     KeyTable numbers;
     uint32_t first_number = 0;
   };
-  JoinTable(ColumnBatch rows, std::vector<uint32_t> keys, std::vector<Oid> types);
+  JoinTable(ColumnBatch rows, std::vector<uint32_t> keys, std::vector<Comparator> types);
   void LinkDense();
   Status LinkHashed(TaskTeam* team);
   bool LinkPartition(Partition& partition, const Selection& rows);
@@ -63,7 +64,7 @@ class JoinTable {
 
   ColumnBatch rows_;
   const std::vector<uint32_t> keys_;
-  const std::vector<Oid> types_;
+  const std::vector<Comparator> types_;
   std::pair<int64_t, int64_t> bounds_{INT64_MIN, INT64_MAX};
   // Integers that lie close together are their own numbers, counted from the lowest. Other keys are hashed.
   bool is_dense_ = false;
@@ -85,7 +86,7 @@ class JoinTableBuilder {
   uint64_t table_bytes() const;  // about what the table will take
 
   // One of these ends it.
-  StatusOr<std::shared_ptr<const JoinTable>> Build(std::vector<Oid> types, TaskTeam& team);
+  StatusOr<std::shared_ptr<const JoinTable>> Build(std::vector<Comparator> types, TaskTeam& team);
   ColumnBatch TakeRows() { return rows_.Finish(); }
 
  private:

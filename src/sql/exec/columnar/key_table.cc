@@ -15,7 +15,7 @@ uint64_t MixHash(uint64_t hash, uint64_t value) {
 
 }  // namespace
 
-Buffer<uint64_t> HashKeys(std::span<const Oid> types, std::span<const VectorPtr> keys, size_t size) {
+Buffer<uint64_t> HashKeys(std::span<const Comparator> types, std::span<const VectorPtr> keys, size_t size) {
   Buffer<uint64_t> hashes(size, 1);
   for (size_t k = 0; k < keys.size(); ++k) {
     const Vector& key = *keys[k];
@@ -26,7 +26,7 @@ Buffer<uint64_t> HashKeys(std::span<const Oid> types, std::span<const VectorPtr>
     const auto hash_of = [&](size_t i) -> uint64_t {
       if (key.IsNull(i)) return INT64_MAX;
       if (key.form == Form::kInt) return uint64_t(key.words[i]);
-      return key.has_datums() ? HashDatum(types[k], key.Stored(i)) : HashDatum(types[k], key.At(i));
+      return key.has_datums() ? types[k].Hash(key.Stored(i)) : types[k].Hash(key.At(i));
     };
     const auto repeats = key.form == Form::kInt ? std::nullopt : FindRepetitions(keys.subspan(k, 1), size);
     Buffer<uint64_t> known;
@@ -38,12 +38,13 @@ Buffer<uint64_t> HashKeys(std::span<const Oid> types, std::span<const VectorPtr>
   return hashes;
 }
 
-bool AreNotDistinct(Oid type, const Vector& a, size_t i, const Vector& b, size_t j) {
+bool AreNotDistinct(Comparator type, const Vector& a, size_t i, const Vector& b, size_t j) {
   if (a.IsNull(i) || b.IsNull(j)) return a.IsNull(i) == b.IsNull(j);
   if (a.HasWordsLike(b) && a.form != Form::kFloat) return a.words[i] == b.words[j];
-  if (!a.has_datums() || !b.has_datums()) return NotDistinct(type, a.At(i), b.At(j));
-  if (type == oid::kText || type == oid::kVarchar) return a.Stored(i).as_bytes() == b.Stored(j).as_bytes();
-  return NotDistinct(type, a.Stored(i), b.Stored(j));
+  if (!a.has_datums() || !b.has_datums()) return type.Equal(a.At(i), b.At(j));
+  if (type.type() == oid::kText || type.type() == oid::kVarchar)
+    return a.Stored(i).as_bytes() == b.Stored(j).as_bytes();
+  return type.Equal(a.Stored(i), b.Stored(j));
 }
 
 bool KeyTable::HasKey(size_t number, std::span<const VectorPtr> keys, size_t row) const {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/oid.h"
 #include "sql/exec/columnar/vector.h"
 
@@ -14,12 +15,12 @@ namespace orrery::sql::columnar {
 inline constexpr uint32_t kNoRow = UINT32_MAX;
 
 // The same on every node and for every form.
-Buffer<uint64_t> HashKeys(std::span<const Oid> types, std::span<const VectorPtr> keys, size_t size);
-bool AreNotDistinct(Oid type, const Vector& a, size_t i, const Vector& b, size_t j);
+Buffer<uint64_t> HashKeys(std::span<const Comparator> types, std::span<const VectorPtr> keys, size_t size);
+bool AreNotDistinct(Comparator type, const Vector& a, size_t i, const Vector& b, size_t j);
 
 class KeyTable {
  public:
-  explicit KeyTable(std::vector<Oid> types) : types_(std::move(types)), keys_(types_.size()) {}
+  explicit KeyTable(std::vector<Comparator> types) : types_(std::move(types)), keys_(types_.size()) {}
 
   // The number of each row's key.
   Selection FindOrAdd(std::span<const VectorPtr> keys, size_t size);
@@ -49,7 +50,7 @@ class KeyTable {
   }
   bool HasKey(size_t number, std::span<const VectorPtr> keys, size_t row) const;
 
-  std::vector<Oid> types_;
+  std::vector<Comparator> types_;
   std::vector<Vector> keys_;
   std::vector<Slot> slots_ = std::vector<Slot>(1);  // a power of two, at most half in use
   size_t size_ = 0;

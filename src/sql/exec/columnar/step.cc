@@ -236,7 +236,7 @@ class TopRowsStream final : public StepStream {
   static std::strong_ordering CompareRows(const RowSorter::Key& key, const Vector& v, size_t a, size_t b) {
     const bool is_number = v.form == Form::kDecimal || v.form == Form::kInt;
     if (!is_number || v.IsNull(a) || v.IsNull(b))
-      return CompareForSort(key.type, v.At(a), v.At(b), key.direction, key.nulls);
+      return key.comparator.Order(v.At(a), v.At(b), key.direction, key.nulls);
     return key.direction == SortDirection::kAscending ? v.words[a] <=> v.words[b] : v.words[b] <=> v.words[a];
   }
 };

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "orrery/sql/types/compare.h"
 #include "sql/exec/columnar/batch_expr.h"
 #include "sql/exec/columnar/group_table.h"
 #include "sql/exec/columnar/join_table.h"
@@ -43,7 +44,7 @@ struct Step {
   ColumnMask reads = {};  // the input columns that this step or a later one needs
   std::vector<BatchExpr> exprs = {};
   std::vector<uint32_t> keys = {};
-  std::vector<Oid> types = {};  // of the keys
+  std::vector<Comparator> types = {};  // of the keys
   JoinType join = JoinType::kInner;
   uint32_t width = 0;
   std::shared_ptr<const JoinTable> table = {};

@@ -262,7 +262,6 @@ class StepEncoder {
     StepMessage out{.kind = step.kind,
                     .reads = {step.reads.begin(), step.reads.end()},
                     .keys = step.keys,
-                    .types = step.types,
                     .join = step.join,
                     .width = step.width,
                     .filter = step.filter.words,
@@ -271,7 +270,9 @@ class StepEncoder {
                     .partition_keys = step.partition_keys};
     for (const BatchExpr& e : step.exprs) out.exprs.push_back(Encode(*e.expr));
     for (const Measurement& measure : step.measures) out.measures.push_back({measure.kind, OidOf(measure.function)});
-    for (const RowSorter::Key& key : step.order) out.order.push_back({key.cell, key.type, key.direction, key.nulls});
+    for (const Comparator key : step.types) out.types.push_back(key.type());
+    for (const RowSorter::Key& key : step.order)
+      out.order.push_back({key.cell, key.comparator.type(), key.direction, key.nulls});
     for (const WindowColumn& call : step.calls) {
       out.calls.push_back({call.kind, OidOf(call.function), call.argument, call.counts_rows, call.start, call.end,
                            call.start_offset, call.end_offset});
@@ -364,7 +365,6 @@ StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& fun
   Step step{.kind = message.kind,
             .reads = ColumnMask(message.reads.begin(), message.reads.end()),
             .keys = message.keys,
-            .types = message.types,
             .join = message.join,
             .width = message.width,
             .filter = {message.filter},
@@ -379,7 +379,9 @@ StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& fun
     ASSIGN_OR_RETURN(const Function* const function, DecodeFunction(measure.function, functions));
     step.measures.push_back({measure.kind, function});
   }
-  for (const OrderMessage& key : message.order) step.order.push_back({key.column, key.type, key.direction, key.nulls});
+  for (const Oid type : message.types) step.types.push_back(Comparator::Decode(type));
+  for (const OrderMessage& key : message.order)
+    step.order.push_back({key.column, Comparator::Decode(key.type), key.direction, key.nulls});
   for (const WindowMessage& call : message.calls) {
     OwnedRow missing;
     RETURN_IF_ERROR(DecodeDatums(call.missing, missing));

@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "orrery/sql/types/compare.h"
 #include "sql/exec/fragments/fragment_stream.h"
 
 namespace orrery::sql::columnar {
@@ -16,7 +17,7 @@ struct ShuffleInput {
 struct ShufflePlan {
   const PhysicalNode& node;          // the hash join or the window
   std::vector<ShuffleInput> inputs;  // as in Bucket
-  std::vector<Oid> key_types;
+  std::vector<Comparator> key_types;
   std::span<const Step> steps;  // that of the node, then others that do not need their whole input
   const ColumnMask& output;
   std::span<StepCounts> counts;

@@ -19,12 +19,12 @@ namespace {
 // Distinct rows in order of arrival, with an index by hash. NULLs are equal to each other.
 class RowSet {
  public:
-  explicit RowSet(std::vector<Oid> types) : types_(std::move(types)) {}
+  explicit RowSet(std::vector<Comparator> types) : types_(std::move(types)) {}
   void Clear() { *this = RowSet(std::move(types_)); }
   uint64_t Hash(std::span<const Datum> row) const {
     uint64_t hash = 0;
     for (size_t i = 0; i < types_.size(); ++i) {
-      hash = row[i].is_null() ? hash * 31 + 7 : HashDatum(types_[i], row[i], hash);
+      hash = row[i].is_null() ? hash * 31 + 7 : types_[i].Hash(row[i], hash);
     }
     return hash;
   }
@@ -47,7 +47,7 @@ class RowSet {
   }
   // 42804 if two of the rows have values that do not compare (orrery/sql/types/alike.h).
   Status CheckRows() const {
-    if (std::none_of(types_.begin(), types_.end(), MayBeUnlike)) return OkStatus();
+    if (std::ranges::none_of(types_, MayBeUnlike, &Comparator::type)) return OkStatus();
     if (met_again_ >= 0) RETURN_IF_ERROR(CheckAlike(types_, row(size_t(met_again_)), row(size_t(met_again_))));
     std::vector<std::span<const Datum>> sorted;
     for (size_t i = 0; i < size(); ++i) sorted.push_back(row(i));
@@ -60,7 +60,7 @@ class RowSet {
   }
   bool Same(std::span<const Datum> a, std::span<const Datum> b) const {
     for (size_t i = 0; i < types_.size(); ++i) {
-      if (!NotDistinct(types_[i], a[i], b[i])) return false;
+      if (!types_[i].Equal(a[i], b[i])) return false;
     }
     return true;
   }
@@ -70,21 +70,21 @@ class RowSet {
  private:
   bool Less(std::span<const Datum> a, std::span<const Datum> b) const {
     for (size_t i = 0; i < types_.size(); ++i) {
-      const auto order = CompareForSort(types_[i], a[i], b[i], SortDirection::kAscending, NullsOrder::kLast);
+      const auto order = types_[i].Order(a[i], b[i]);
       if (order != 0) return order < 0;
     }
     return false;
   }
-  std::vector<Oid> types_;
+  std::vector<Comparator> types_;
   std::vector<Datum> cells_;  // row by row
   std::vector<int> next_;     // a row: the next one of the same hash
   absl::flat_hash_map<uint64_t, int> first_;  // looked up only
   int met_again_ = -1;        // a row that came more than once
 };
 
-std::vector<Oid> TypesOf(const std::vector<ExprPtr>& exprs) {
-  std::vector<Oid> types;
-  for (const ExprPtr& e : exprs) types.push_back(EqualityType(e->type));
+std::vector<Comparator> TypesOf(const std::vector<ExprPtr>& exprs) {
+  std::vector<Comparator> types;
+  for (const ExprPtr& e : exprs) types.push_back(Comparator(e->type));
   return types;
 }
 
@@ -180,7 +180,7 @@ class AggregateState {
     if (seen_->Find(args, RowSet::Mode::kFind) >= 0) return OkStatus();
     if (!space_->unseen) {
       std::vector<RowSorter::Key> keys(1);
-      for (const ExprPtr& arg : call_->args) keys.push_back({keys.size(), EqualityType(arg->type)});
+      for (const ExprPtr& arg : call_->args) keys.push_back({keys.size(), Comparator(arg->type)});
       space_->unseen = std::make_unique<RowSorter>(state, std::move(keys));
     }
     return space_->unseen->Add(group_, args);
@@ -227,7 +227,7 @@ class AggregateState {
   bool Less(std::span<const Datum> a, std::span<const Datum> b) const {
     for (size_t i = 0; i < call_->order_by.size(); ++i) {
       const SortKey& key = call_->order_by[i];
-      auto order = CompareForSort(key.expr->type.oid, a[i], b[i], key.direction, key.nulls);
+      auto order = Comparator::ForOperand(key.expr->type).Order(a[i], b[i], key.direction, key.nulls);
       if (order != 0) return order < 0;
     }
     return false;
@@ -282,9 +282,9 @@ class AggregateOperator final : public RowOperator {
   bool CellsLiveWithPins() const override { return true; }
 
  private:
-  static std::vector<Oid> TypesOfGroups(const PhysicalAggregate& node) {
-    std::vector<Oid> types = TypesOf(node.groups);
-    if (!node.grouping_sets.empty()) types.push_back(oid::kInt4);  // the number of the set
+  static std::vector<Comparator> TypesOfGroups(const PhysicalAggregate& node) {
+    std::vector<Comparator> types = TypesOf(node.groups);
+    if (!node.grouping_sets.empty()) types.emplace_back();  // the number of the set
     return types;
   }
 
@@ -454,9 +454,9 @@ class SetOperationOperator final : public RowOperator {
   }
 
  private:
-  static std::vector<Oid> Types(const PhysicalSetOperation& node) {
-    std::vector<Oid> types;
-    for (const OutputColumn& column : node.output) types.push_back(EqualityType(column.type));
+  static std::vector<Comparator> Types(const PhysicalSetOperation& node) {
+    std::vector<Comparator> types;
+    for (const OutputColumn& column : node.output) types.push_back(Comparator(column.type));
     return types;
   }
   void ClearRows() {
@@ -508,7 +508,8 @@ class SetOperationOperator final : public RowOperator {
   OperatorPtr left_;
   OperatorPtr right_;
   RowSet rows_;
-  const bool may_be_unlike_ = std::ranges::any_of(Types(node_), MayBeUnlike);  // then all rows must be compared
+  const bool may_be_unlike_ =
+      std::ranges::any_of(Types(node_), MayBeUnlike, &Comparator::type);  // then all rows must be compared
   std::optional<SpillBudget> budget_;
   std::unique_ptr<RowSorter> overflow_;          // hash, side, row
   std::vector<std::array<uint64_t, 2>> counts_;  // by row and side

@@ -110,11 +110,11 @@ class CommonTable {
   // Whether no row equals this one, which is about to be added.
   bool IsNew(std::span<const Datum> row) {
     uint64_t hash = 0;
-    for (size_t i = 0; i < row.size(); ++i) hash = HashDatum(query_.distinct[i], row[i], hash);
+    for (size_t i = 0; i < row.size(); ++i) hash = query_.distinct[i].Hash(row[i], hash);
     const auto equals = [&](std::span<const Datum> other) {
       for (size_t i = 0; i < row.size(); ++i) {
         if (row[i].is_null() != other[i].is_null()) return false;
-        if (!row[i].is_null() && CompareDatums(query_.distinct[i], row[i], other[i]) != 0) return false;
+        if (!row[i].is_null() && query_.distinct[i].Compare(row[i], other[i]) != 0) return false;
       }
       return true;
     };

@@ -68,7 +68,7 @@ class HashedFilterOperator final : public RowOperator {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*e, state.expr, row, &value));
       if (value.is_null()) return false;
-      hash = HashDatum(e->type.oid, value, hash);
+      hash = Comparator::ForOperand(e->type).Hash(value, hash);
     }
     return true;
   }

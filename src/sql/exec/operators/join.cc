@@ -143,7 +143,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     if (i >= batch.count() || keys.size() != 1 || keys[0]->kind != Expr::Kind::kSlot) return;
     const Expr& key = *keys[0];
     const Datum& value = batch.row(i)[key.index];
-    if (!value.is_null()) index_.Prefetch(HashDatum(key.type.oid, value, 0));
+    if (!value.is_null()) index_.Prefetch(Comparator::ForOperand(key.type).Hash(value, 0));
   }
 
   // Hashes keys; false if one is NULL: then nothing equals them.
@@ -151,7 +151,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     hash = 0;
     for (size_t i = 0; i < keys.size(); ++i) {
       if (keys[i].is_null()) return false;
-      hash = HashDatum(exprs[i]->type.oid, keys[i], hash);
+      hash = Comparator::ForOperand(exprs[i]->type).Hash(keys[i], hash);
     }
     return true;
   }
@@ -188,7 +188,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     for (int32_t at = index_.First(hash); at != HashIndex::kNone; at = index_.Next(at)) {
       bool same = true;
       for (size_t i = 0; i < right_keys_.size() && same; ++i) {
-        same = NotDistinct(node_.right_keys[i]->type.oid, right_keys_[i], KeyAt(size_t(at), i));
+        same = Comparator::ForOperand(node_.right_keys[i]->type).Equal(right_keys_[i], KeyAt(size_t(at), i));
       }
       if (same) return true;
     }

@@ -90,7 +90,7 @@ class NestedLoopJoinOperator final : public RowOperator {
       const VariableBinding& binding = node_.variables[i];
       RETURN_IF_ERROR(Evaluate(*binding.value, state.expr, left, &values_[i]));
       values_[i] = values_[i].Owned();
-      types_[i] = binding.value->type.oid;
+      types_[i] = Comparator::ForOperand(binding.value->type);
       state.variables[binding.variable] = values_[i];
     }
     opened_ = false;
@@ -210,7 +210,7 @@ class NestedLoopJoinOperator final : public RowOperator {
   bool left_done_ = false;
   // Lateral: the values of the variables now, and right sides of others.
   std::vector<Datum> values_;
-  std::vector<Oid> types_;
+  std::vector<Comparator> types_;
   uint64_t hash_ = 0;
   ValueMemo memo_;
   std::vector<std::vector<OwnedRow>> remembered_;

@@ -61,7 +61,7 @@ class SetValues {
       if (!done_) *out = elements_[next_++].Owned();
       return !done_;
     }
-    const auto order = CompareDatums(type(), args_[0], args_[1]);
+    const auto order = Comparator(Type{type()}).Compare(args_[0], args_[1]);
     done_ = ascending_ ? order > 0 : order < 0;
     if (done_) return false;
     *out = args_[0];
@@ -106,8 +106,8 @@ class SetValues {
     if (args_.size() < 3) args_.push_back(numeric ? Numeric::FromInt(1).ToDatum() : Datum::Int(1));
     if (numeric) RETURN_IF_ERROR(CheckFinite());
     const auto sign = integral() ? args_[2].as_int() <=> 0
-                      : numeric  ? CompareDatums(oid::kNumeric, args_[2], Numeric().ToDatum())
-                                 : CompareDatums(oid::kInterval, args_[2], Datum::OfInterval({}));
+                      : numeric  ? Comparator(Type{oid::kNumeric}).Compare(args_[2], Numeric().ToDatum())
+                                 : Comparator(Type{oid::kInterval}).Compare(args_[2], Datum::OfInterval({}));
     if (sign == 0) return BadArgument("step size cannot equal zero");
     ascending_ = sign > 0;
     return OkStatus();

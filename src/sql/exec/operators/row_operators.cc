@@ -128,7 +128,7 @@ class LimitOperator final : public RowOperator {
       for (; kept < out.count(); ++kept) {
         ASSIGN_OR_RETURN(const OwnedRow keys, KeysOf(state, out.row(kept)));
         for (size_t i = 0; i < keys.size(); ++i) {
-          ended_ = ended_ || !NotDistinct(node_.ties[i].expr->type.oid, keys[i], last_[i]);
+          ended_ = ended_ || !Comparator::ForOperand(node_.ties[i].expr->type).Equal(keys[i], last_[i]);
         }
         if (ended_) break;
       }
@@ -187,14 +187,13 @@ class DistinctOnOperator final : public RowOperator {
 
  private:
   bool Same(std::span<const Datum> a, std::span<const Datum> b) const {
-    return std::all_of(node_.on.begin(), node_.on.end(), [&](uint32_t slot) {
-      return NotDistinct(EqualityType(node_.output[slot].type), a[slot], b[slot]);
-    });
+    return std::all_of(node_.on.begin(), node_.on.end(),
+                       [&](uint32_t slot) { return Comparator(node_.output[slot].type).Equal(a[slot], b[slot]); });
   }
   bool SameAsLast(std::span<const Datum> row) const {
     if (!started_ || last_.size() != node_.on.size()) return false;
     for (size_t i = 0; i < node_.on.size(); ++i) {
-      if (!NotDistinct(EqualityType(node_.output[node_.on[i]].type), last_[i], row[node_.on[i]])) return false;
+      if (!Comparator(node_.output[node_.on[i]].type).Equal(last_[i], row[node_.on[i]])) return false;
     }
     return true;
   }

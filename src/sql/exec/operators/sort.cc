@@ -45,7 +45,7 @@ class SortOperator final : public RowOperator {
     std::vector<RowSorter::Key> keys;
     for (size_t next = 0; const SortKey& key : node_.keys) {
       const size_t cell = key.expr->kind == Expr::Kind::kSlot ? computed_.size() + key.expr->index : next++;
-      keys.push_back({cell, key.expr->type.oid, key.direction, key.nulls});
+      keys.push_back({cell, Comparator::ForOperand(key.expr->type), key.direction, key.nulls});
     }
     sorter_.emplace(state, std::move(keys), wanted_);
     OwnedRow values(computed_.size());

@@ -57,7 +57,7 @@ class InputCursor {
 
 std::strong_ordering CompareKeyValues(std::span<const SortKey> keys, const OwnedRow& a, const OwnedRow& b) {
   for (size_t i = 0; i < keys.size(); ++i) {
-    const auto order = CompareForSort(keys[i].expr->type.oid, a[i], b[i], keys[i].direction, keys[i].nulls);
+    const auto order = Comparator::ForOperand(keys[i].expr->type).Order(a[i], b[i], keys[i].direction, keys[i].nulls);
     if (order != 0) return order;
   }
   return std::strong_ordering::equal;
@@ -179,7 +179,7 @@ class MergeJoinOperator final : public RowOperator {
  public:
   MergeJoinOperator(const PhysicalHashJoin& node, OperatorPtr left, OperatorPtr right)
       : node_(node),
-        type_(node.left_keys[0]->type.oid),
+        type_(Comparator::ForOperand(node.left_keys[0]->type)),
         left_(std::move(left)),
         right_(std::move(right)),
         width_(node.inputs[1]->output.size()),
@@ -210,7 +210,7 @@ class MergeJoinOperator final : public RowOperator {
   Status StartLeft(ExecState& state) {
     Datum key;
     RETURN_IF_ERROR(Evaluate(*node_.left_keys[0], state.expr, left_.row(), &key));
-    if (key.is_null() || !NotDistinct(type_, key, key_)) {
+    if (key.is_null() || !type_.Equal(key, key_)) {
       key_ = key.Owned();
       RETURN_IF_ERROR(ReadGroup(state));
     }
@@ -231,7 +231,7 @@ class MergeJoinOperator final : public RowOperator {
       if (right_.ended()) break;
       Datum key;
       RETURN_IF_ERROR(Evaluate(*node_.right_keys[0], state.expr, right_.row(), &key));
-      const auto order = CompareForSort(type_, key, key_, SortDirection::kAscending, NullsOrder::kLast);
+      const auto order = type_.Order(key, key_);
       if (order > 0) break;
       if (order < 0) continue;
       RETURN_IF_ERROR(group_->Add(right_.row()));
@@ -256,7 +256,7 @@ class MergeJoinOperator final : public RowOperator {
   }
 
   const PhysicalHashJoin& node_;
-  const Oid type_;
+  const Comparator type_;
   InputCursor left_;
   InputCursor right_;
   const size_t width_;  // of a right row

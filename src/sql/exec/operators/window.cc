@@ -75,9 +75,9 @@ class WindowOperator final : public RowOperator {
  private:
   Status Sort(ExecState& state) {
     std::vector<RowSorter::Key> keys;
-    for (const ExprPtr& e : node_.partition_by) keys.push_back({keys.size(), EqualityType(e->type)});
+    for (const ExprPtr& e : node_.partition_by) keys.push_back({keys.size(), Comparator(e->type)});
     for (const SortKey& key : node_.order_by)
-      keys.push_back({keys.size(), key.expr->type.oid, key.direction, key.nulls});
+      keys.push_back({keys.size(), Comparator::ForOperand(key.expr->type), key.direction, key.nulls});
     sorter_.emplace(state, std::move(keys));
     RETURN_IF_ERROR(DrainRows(state, *input_, [&](std::span<const Datum> row) { return Add(state, row); }));
     return sorter_->Finish();
@@ -136,10 +136,10 @@ class WindowOperator final : public RowOperator {
 
   // 42804 if two of the rows have keys that do not compare (orrery/sql/types/alike.h).
   Status CheckKeys() {
-    std::vector<Oid> types;
-    for (const ExprPtr& e : node_.partition_by) types.push_back(e->type.oid);
-    for (const SortKey& key : node_.order_by) types.push_back(key.expr->type.oid);
-    if (std::none_of(types.begin(), types.end(), MayBeUnlike)) return OkStatus();
+    std::vector<Comparator> types;
+    for (const ExprPtr& e : node_.partition_by) types.emplace_back(e->type);
+    for (const SortKey& key : node_.order_by) types.push_back(Comparator::ForOperand(key.expr->type));
+    if (std::ranges::none_of(types, MayBeUnlike, &Comparator::type)) return OkStatus();
     for (size_t i = 1; i < entries_->size(); ++i)
       RETURN_IF_ERROR(CheckAlike(types, entries_->At(i - 1).first(types.size()), entries_->At(i).first(types.size())));
     return OkStatus();

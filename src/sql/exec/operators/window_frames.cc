@@ -16,8 +16,8 @@ bool IsNegative(Oid type, const Datum& value) {
     case oid::kInt4:
     case oid::kInt8: return value.as_int() < 0;
     case oid::kFloat8: return value.as_float() < 0;
-    case oid::kNumeric: return CompareDatums(type, value, Numeric().ToDatum()) < 0;
-    default: return CompareDatums(type, value, Datum::OfInterval({})) < 0;
+    case oid::kNumeric: return Comparator(Type{type}).Compare(value, Numeric().ToDatum()) < 0;
+    default: return Comparator(Type{type}).Compare(value, Datum::OfInterval({})) < 0;
   }
 }
 
@@ -36,8 +36,7 @@ bool HaveSameKeys(const PhysicalWindow& node, std::span<const Datum> a, std::spa
   const size_t partitions = node.partition_by.size();
   for (size_t i = 0; i < keys; ++i) {
     const ExprPtr& key = i < partitions ? node.partition_by[i] : node.order_by[i - partitions].expr;
-    if (CompareForSort(EqualityType(key->type), a[i], b[i], SortDirection::kAscending, NullsOrder::kLast) != 0)
-      return false;
+    if (Comparator(key->type).Order(a[i], b[i]) != 0) return false;
   }
   return true;
 }
@@ -122,8 +121,8 @@ size_t WindowFrames::FindGroup(Bound bound, int64_t offset, Side side) {
 std::strong_ordering WindowFrames::Compare(const Datum& key, const Edge& edge) const {
   const SortKey& order = node_.order_by[0];
   if (key.is_null() || edge.beyond == 0)
-    return CompareForSort(frame_.range_key->type.oid, key, edge.beyond ? Datum::Bool(true) : edge.value,
-                          order.direction, order.nulls);
+    return Comparator::ForOperand(frame_.range_key->type)
+        .Order(key, edge.beyond ? Datum::Bool(true) : edge.value, order.direction, order.nulls);
   return edge.beyond < 0 ? std::strong_ordering::greater : std::strong_ordering::less;
 }
 

@@ -9,13 +9,13 @@ namespace orrery::sql::columnar {
 struct PartitionedGroups::Partition {
   BatchEvaluator evaluator;
   GroupTable table;
-  Partition(const std::vector<Oid>& types, const std::vector<Measurement>& measures, TaskTeam& team)
+  Partition(const std::vector<Comparator>& types, const std::vector<Measurement>& measures, TaskTeam& team)
       : evaluator(team.context(), team.options().format, team.options().text_bytes_max),
         table(types, measures, evaluator.eval()) {}
   Status Add(ColumnBatch& batch, bool has_states) { return has_states ? table.AddStates(batch) : table.Add(batch); }
 };
 
-PartitionedGroups::PartitionedGroups(std::vector<Oid> key_types, std::vector<Measurement> measures, Order order,
+PartitionedGroups::PartitionedGroups(std::vector<Comparator> key_types, std::vector<Measurement> measures, Order order,
                                      TaskTeam& team)
     : key_types_(std::move(key_types)), measures_(std::move(measures)), order_(order), team_(team) {
   AddPartition();

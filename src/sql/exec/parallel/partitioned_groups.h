@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "orrery/sql/types/compare.h"
 #include "sql/exec/columnar/group_table.h"
 #include "sql/exec/parallel/task_team.h"
 
@@ -14,7 +15,7 @@ class PartitionedGroups {
  public:
   enum class Order : uint8_t { kAny, kKept };
   // The team must outlive it.
-  PartitionedGroups(std::vector<Oid> key_types, std::vector<Measurement> measures, Order order, TaskTeam& team);
+  PartitionedGroups(std::vector<Comparator> key_types, std::vector<Measurement> measures, Order order, TaskTeam& team);
   ~PartitionedGroups();
 
   // As in GroupTable. An error may be that of an earlier batch.
@@ -35,7 +36,7 @@ class PartitionedGroups {
   void Enqueue(ColumnBatch batch, bool has_states);
   Status Flush();
 
-  const std::vector<Oid> key_types_;
+  const std::vector<Comparator> key_types_;
   const std::vector<Measurement> measures_;
   const Order order_;
   TaskTeam& team_;

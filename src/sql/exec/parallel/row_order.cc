@@ -98,7 +98,7 @@ Status AppendCodes(OrderCodes& to, OrderCodes more, TaskTeam& team) {
 }
 
 // The ascending rank of each row's value. That of a NULL is arbitrary.
-StatusOr<VectorPtr> RankValues(const VectorPtr& values, size_t size, Oid type, TaskTeam& team) {
+StatusOr<VectorPtr> RankValues(const VectorPtr& values, size_t size, Comparator type, TaskTeam& team) {
   KeyTable table({type});
   const auto ranks = NewVector(Form::kInt, size);
   for (size_t begin = 0; begin < size; begin += kBatchRows) {
@@ -113,10 +113,8 @@ StatusOr<VectorPtr> RankValues(const VectorPtr& values, size_t size, Oid type, T
     uint32_t number;
   };
   Buffer<Item> items(distinct.size());
-  for (uint32_t i = 0; i < items.size(); ++i) items[i] = {AbbreviateSortKey({.type = type}, distinct.At(i)), i};
-  const auto compare = [type](const Datum& a, const Datum& b) {
-    return CompareForSort(type, a, b, SortDirection::kAscending, NullsOrder::kLast) < 0;
-  };
+  for (uint32_t i = 0; i < items.size(); ++i) items[i] = {AbbreviateSortKey({.comparator = type}, distinct.At(i)), i};
+  const auto compare = [type](const Datum& a, const Datum& b) { return type.Order(a, b) < 0; };
   const auto less = [&](const Item& a, const Item& b) {
     if (a.abbreviation != b.abbreviation) return a.abbreviation < b.abbreviation;
     return distinct.has_datums() ? compare(distinct.datums[a.number], distinct.datums[b.number])
@@ -136,8 +134,8 @@ StatusOr<OrderCodes> CodesOf(VectorPtr values, size_t size, const RowSorter::Key
     Vector ordered = *values;
     for (int64_t& word : ordered.words) word = OrderOfFloat(word);
     values = Share(std::move(ordered));
-  } else if (values->form != Form::kDecimal && !IsOrderedLikeWords(key.type)) {
-    ASSIGN_OR_RETURN(values, RankValues(values, size, key.type, team));
+  } else if (values->form != Form::kDecimal && !IsOrderedLikeWords(key.comparator.type())) {
+    ASSIGN_OR_RETURN(values, RankValues(values, size, key.comparator, team));
   }
   const auto [min, max] = BoundsOf(*values);
   const uint64_t range = min < max ? uint64_t(max) - uint64_t(min) : 0;

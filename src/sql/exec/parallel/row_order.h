@@ -19,7 +19,7 @@ struct RowOrder {
   Buffer<RowChange> changes;  // for each of `rows`
 };
 
-// keys[i].cell is a position in `columns`, and the types are those of HashedType. The first `partition_keys` of them
+// keys[i].cell is a position in `columns`, and the comparators are portable. The first `partition_keys` of them
 // define the partitions.
 StatusOr<RowOrder> OrderRows(std::span<const VectorPtr> columns, size_t size, std::span<const RowSorter::Key> keys,
                              size_t partition_keys, TaskTeam& team);

@@ -11,7 +11,7 @@ namespace orrery::sql {
 uint64_t AbbreviateSortKey(const RowSorter::Key& key, const Datum& value) {
   if (value.is_null()) return key.nulls == NullsOrder::kLast ? UINT64_MAX : 0;
   uint64_t bits = 0;
-  switch (key.type) {
+  switch (key.comparator.type()) {
     case oid::kInt2:
     case oid::kInt4:
     case oid::kInt8:
@@ -24,7 +24,7 @@ uint64_t AbbreviateSortKey(const RowSorter::Key& key, const Datum& value) {
     case oid::kBytea:
     case oid::kUuid: {
       std::string_view bytes = value.as_bytes();
-      const bool padded = key.type == oid::kBpchar;
+      const bool padded = key.comparator.type() == oid::kBpchar;
       while (padded && !bytes.empty() && bytes.back() == ' ') bytes.remove_suffix(1);
       for (size_t i = 0; i < sizeof bits; ++i) bits = bits << 8 | (i < bytes.size() ? uint8_t(bytes[i]) : 0);
       break;
@@ -37,9 +37,10 @@ uint64_t AbbreviateSortKey(const RowSorter::Key& key, const Datum& value) {
 RowSorter::RowSorter(ExecState& state, std::vector<Key> keys, uint64_t top)
     : state_(state), keys_(std::move(keys)), top_(top), budget_(state.env.memory, state.env.workspace) {
   constexpr Oid kExact[] = {oid::kInt2, oid::kInt4, oid::kInt8, oid::kDate, oid::kTimestamp, oid::kTimestamptz};
-  while (exact_keys_ < std::min<size_t>(2, keys_.size()) && std::ranges::count(kExact, keys_[exact_keys_].type) > 0)
+  while (exact_keys_ < std::min<size_t>(2, keys_.size()) &&
+         std::ranges::count(kExact, keys_[exact_keys_].comparator.type()) > 0)
     ++exact_keys_;
-  may_be_unlike_ = std::ranges::any_of(keys_, MayBeUnlike, &Key::type);
+  may_be_unlike_ = std::ranges::any_of(keys_, [](const Key& key) { return MayBeUnlike(key.comparator.type()); });
 }
 
 RowSorter::Abbreviations RowSorter::AbbreviationsOf(const Datum* cells) {
@@ -58,7 +59,7 @@ template <class Row>
   if (a.abbreviations[0] != b.abbreviations[0]) return a.abbreviations[0] <=> b.abbreviations[0];
   if (exact_keys_ > 0 && a.abbreviations[1] != b.abbreviations[1]) return a.abbreviations[1] <=> b.abbreviations[1];
   for (const Key& key : std::span(keys_).subspan(exact_keys_)) {
-    const auto order = CompareForSort(key.type, CellsOf(a)[key.cell], CellsOf(b)[key.cell], key.direction, key.nulls);
+    const auto order = key.comparator.Order(CellsOf(a)[key.cell], CellsOf(b)[key.cell], key.direction, key.nulls);
     if (order != 0) return order;
   }
   return std::strong_ordering::equal;
@@ -201,11 +202,11 @@ Status RowSorter::Advance() {
 }
 
 Status RowSorter::CheckKeys(const Datum* a, const Datum* b) const {
-  std::vector<Oid> types;
+  std::vector<Comparator> types;
   OwnedRow first;
   OwnedRow second;
   for (const Key& key : keys_) {
-    types.push_back(key.type);
+    types.push_back(key.comparator);
     first.push_back(a[key.cell]);
     second.push_back(b[key.cell]);
   }

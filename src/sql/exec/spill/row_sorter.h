@@ -19,7 +19,7 @@ class RowSorter {
  public:
   struct Key {
     size_t cell = 0;
-    Oid type = oid::kInt8;
+    Comparator comparator;
     SortDirection direction = SortDirection::kAscending;
     NullsOrder nulls = NullsOrder::kLast;
   };

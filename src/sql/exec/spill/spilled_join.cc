@@ -23,7 +23,7 @@ void SpilledJoin::SetHash(const std::vector<ExprPtr>& keys, int64_t of_null) {
   uint64_t hash = 0;
   for (size_t i = 0; i < keys_; ++i) {
     if (head_[1 + i].is_null()) return;
-    hash = HashDatum(keys[i]->type.oid, head_[1 + i], hash);
+    hash = Comparator::ForOperand(keys[i]->type).Hash(head_[1 + i], hash);
   }
   head_[0] = Datum::Int(int64_t(hash >> 1));
 }

@@ -23,7 +23,7 @@ constexpr double kWindowRowCost = 0.4;
 
 // An order in which equal values are adjacent.
 SortKey GroupingOrder(const ExprPtr& value) {
-  const Type type{EqualityType(value->type), -1, value->type.collation};
+  const Type type{Comparator(value->type).type(), -1, value->type.collation};
   if (type.oid == value->type.oid) return {value};
   const auto cast = std::make_shared<Expr>(*MakeExpr(Expr::Kind::kCast, type, {value}));
   cast->cast = std::make_shared<const CastPath>(CastPath{.source = value->type.oid, .target = {type.oid}});

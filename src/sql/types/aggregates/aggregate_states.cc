@@ -6,6 +6,7 @@
 #include "orrery/sql/types/compare.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/errors.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

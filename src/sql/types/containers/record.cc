@@ -11,6 +11,7 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/containers/record_fields.h"
 #include "sql/types/user_type_io.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

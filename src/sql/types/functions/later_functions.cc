@@ -20,6 +20,7 @@
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/numeric/random_numbers.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

@@ -8,6 +8,7 @@
 #include "sql/types/scalar_io.h"
 #include "sql/types/text/string_helpers.h"
 #include "sql/types/text/utf8.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/compare.h"
 #include "sql/types/text/collator.h"
 #include "sql/types/text/patterns.h"
+#include "sql/types/value_order.h"
 
 namespace orrery::sql {
 namespace {

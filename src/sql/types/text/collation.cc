@@ -7,6 +7,7 @@
 #include <iterator>
 #include <vector>
 
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/type.h"
 #include "sql/types/text/collation_locales.h"
@@ -109,6 +110,12 @@ Oid CollatedType(Oid type, Oid collation) {
   const auto* const place = std::ranges::find(kTexts, BaseTypeOf(type));
   if (collation == 0 || place == std::end(kTexts) || collation > kCollationMask) return type;
   return kFirstCollatedType | Oid(place - std::begin(kTexts)) << kCollationBits | collation;
+}
+
+Oid ComparedAs(Oid type, Oid collation) {
+  const Oid element = IsCollated(type) ? oid::kInvalid : ElementTypeOf(BaseTypeOf(type));
+  const Oid collated = CollatedType(element == oid::kInvalid ? type : ArrayTypeOf(BaseTypeOf(element)), collation);
+  return IsCollated(collated) ? collated : type;
 }
 
 Oid PlainType(Oid type) { return IsCollated(type) ? kTexts[(type & ~kFirstCollatedType) >> kCollationBits] : type; }
