@@ -8,6 +8,7 @@
 #include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/hashed_equality.h"
 
 namespace orrery::sql {
 namespace {
@@ -16,14 +17,16 @@ using Kind = Expr::SubqueryKind;
 
 constexpr size_t kFewRows = 8;  // are compared faster than hashed
 
-// Whether equal values are found by their hash: `= ANY`, and `<> ALL`, which is its opposite.
+// Whether equal values are found by their hash. The binder writes `<> ALL` as the opposite of `= ANY`.
 bool IsMembership(const Expr& e) {
-  if (e.subquery_kind == Kind::kAny) {
-    return std::all_of(e.operators.begin(), e.operators.end(),
-                       [](const Operator* op) { return op->name == "=" && op->hashes; });
-  }
-  return e.subquery_kind == Kind::kAll && e.operators.size() == 1 && e.operators[0]->name == "<>" &&
-         e.operators[0]->left == e.operators[0]->right;
+  return e.subquery_kind == Kind::kAny && std::ranges::all_of(e.operators, [](const Operator* op) {
+           return IsHashedEquality(*op) || (op->name == "=" && WiderTimeType(*op) != 0);
+         });
+}
+
+uint64_t HashOperand(const Operator& op, Type type, const Datum& value, const FormatContext& format, uint64_t seed) {
+  if (WiderTimeType(op) == 0) return Comparator::ForOperand(type).Hash(value, seed);
+  return Comparator().Hash(AsWiderTime(op, BaseTypeOf(type.oid), value, format), seed);
 }
 
 bool HasNull(std::span<const Datum> values) {
@@ -130,7 +133,8 @@ Status Subplans::Keep(const Expr& e, Subplan& subplan, std::span<const Datum> ro
 uint64_t Subplans::HashOf(const Expr& e, std::span<const Datum> row) const {
   const auto& columns = state_->plan.subplans[e.index].root->output;
   uint64_t hash = 0;
-  for (size_t i = 0; i < e.args.size(); ++i) hash = Comparator::ForOperand(columns[i].type).Hash(row[i], hash);
+  for (size_t i = 0; i < e.args.size(); ++i)
+    hash = HashOperand(*e.operators[i], columns[i].type, row[i], state_->env.eval.format, hash);
   return hash;
 }
 
@@ -212,14 +216,14 @@ Status Subplans::Compare(const Expr& e, const Subplan& subplan, std::span<const 
 // The same for equality, with a left side without NULLs: a row equal to it decides, else one with NULLs may leave it
 // open.
 Status Subplans::CompareByHash(const Expr& e, const Subplan& subplan, std::span<const Datum> left, Datum* out) {
-  const bool any = e.subquery_kind == Kind::kAny;
   uint64_t hash = 0;
-  for (size_t i = 0; i < left.size(); ++i) hash = Comparator::ForOperand(e.args[i]->type).Hash(left[i], hash);
+  for (size_t i = 0; i < left.size(); ++i)
+    hash = HashOperand(*e.operators[i], e.args[i]->type, left[i], state_->env.eval.format, hash);
   for (int32_t at = subplan.index.First(hash); at != HashIndex::kNone; at = subplan.index.Next(at)) {
     Datum result;
     RETURN_IF_ERROR(CompareRow(e, subplan.rows[size_t(at)], left, &result));
-    if (result.is_null() || result.as_bool() != any) continue;
-    *out = Datum::Bool(any != e.negated);
+    if (result.is_null() || !result.as_bool()) continue;
+    *out = Datum::Bool(!e.negated);
     return OkStatus();
   }
   for (const size_t i : subplan.null_rows) {
@@ -229,7 +233,7 @@ Status Subplans::CompareByHash(const Expr& e, const Subplan& subplan, std::span<
     *out = Datum::Null();
     return OkStatus();
   }
-  *out = Datum::Bool(any == e.negated);
+  *out = Datum::Bool(e.negated);
   return OkStatus();
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/hashed_equality.h"
 #include "orrery/sql/types/record.h"
 
 namespace orrery::sql::optimizer {
@@ -126,7 +127,7 @@ bool PassesThrough(const Relation& project, size_t i) {
 }
 
 std::optional<OuterEquality> AsOuterEquality(const ExprPtr& e, const ColumnSet& columns) {
-  if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || !e->op->hashes) return std::nullopt;
+  if (e->kind != Expr::Kind::kFunction || !e->op || !IsHashedEquality(*e->op)) return std::nullopt;
   if (VolatilityOf(*e) == Volatility::kVolatile || LacksCollation(*e)) return std::nullopt;  // subqueries too
   for (const bool swapped : {false, true}) {
     const ColumnSet own = Reads(e->args[swapped ? 1 : 0]);

@@ -535,7 +535,7 @@ Status ExpressionBinder::UseCollationKeys(std::string_view name, std::vector<Exp
     if (NondeterministicCollation(collations_.MergedCollation(sides)) == 0) continue;
     ASSIGN_OR_RETURN(const ExprPtr test, functions_.ApplyOperator(name, sides[0], sides[1], sides[0]->position));
     const Oid type = test->args[0]->type.oid;
-    if (!IsNondeterministic(type) || !IsStringType(PlainType(type)) || type != test->args[1]->type.oid) continue;
+    if (!IsNondeterministic(type) || type != test->args[1]->type.oid) continue;
     left[i] = CollationKey(test->args[0]);
     keys->exprs[i] = CollationKey(test->args[1]);
     column = {context_.NewColumn(), column.name, left[i]->type};
@@ -561,8 +561,13 @@ StatusOr<ExprPtr> ExpressionBinder::QuantifiedSubquery(const ParsedExpr& expr, c
   const std::string& name = expr.names.back();
   auto out = New(Expr::Kind::kSubquery, {oid::kBool}, expr.position);
   out->subquery_kind = expr.subquery_kind;
-  // (a, b) <> ALL (…) is NOT ((a, b) = ANY (…)).
-  const bool turned = left.size() > 1 && name == "<>" && expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
+  // x <> ALL (…) is NOT (x = ANY (…)), which can be hashed.
+  bool turned = name == "<>" && expr.subquery_kind == ParsedExpr::SubqueryKind::kAll;
+  if (turned && left.size() == 1) {
+    const auto unequal = functions_.ChooseOperator("<>", left[0]->type.oid, output.result[0].type.oid);
+    const auto equal = functions_.ChooseOperator("=", left[0]->type.oid, output.result[0].type.oid);
+    turned = context_.mode().folds && unequal.ok() && equal.ok() && unequal->op->negator == equal->op->oid;
+  }
   const ExprPtr pair[] = {left[0], MakeColumn(0, output.result[0].type, "")};
   bool by_rules = name != "=" && name != "<>" && SortsByRules(collations_.Effective(collations_.MergedCollation(pair)));
   if (context_.mode().folds && (name == "=" || name == "<>")) RETURN_IF_ERROR(UseCollationKeys(name, left, output));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/row_codec.h"
 #include "sql/binder/expr/collations.h"
@@ -43,7 +44,16 @@ ExprPtr CollationKey(ExprPtr value) {
     f.needs_argument_types = true;
     f.evaluate = [](EvalContext& context, std::span<const Datum> args, Datum* out) {
       std::string key;
-      AppendKeyColumn(key, context.argument_types[0], args[0]);
+      const Oid type = context.argument_types[0];
+      if (const Oid element = ElementTypeOf(PlainType(type)); element == oid::kInvalid) {
+        AppendKeyColumn(key, type, args[0]);
+      } else {
+        const Array array = Array::Unpack(args[0]);
+        for (const ArrayDimension& dimension : array.dimensions)
+          key += std::to_string(dimension.lower) + ":" + std::to_string(dimension.length) + ",";
+        key += "=";
+        for (const Datum& one : array.elements) AppendKeyColumn(key, CollatedType(element, CollationOfType(type)), one);
+      }
       *out = Datum::Bytes(key);
       return OkStatus();
     };

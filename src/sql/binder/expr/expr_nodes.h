@@ -12,7 +12,7 @@ ExprPtr CastExpr(ExprPtr arg, CastPath path);
 ExprPtr WithoutModifier(const ExprPtr& expr);
 // Relabels the value as another type with the same representation.
 ExprPtr Represented(const ExprPtr& expr, Oid type);
-// Returns a bytea that is equal for the strings that are equal under the value's collated type.
+// Returns a bytea that is equal for the strings or arrays that are equal under the value's collated type.
 ExprPtr CollationKey(ExprPtr value);
 
 // Errors about a whole expression point to where it begins: `a + b` begins at a, and `f(a)` at f.

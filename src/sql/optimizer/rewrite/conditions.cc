@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/types/hashed_equality.h"
 #include "orrery/sql/types/row_codec.h"
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/guards.h"
@@ -104,12 +105,11 @@ ExprPtr WidenedTime(const FunctionCatalog& functions, const ExprPtr& value, Oid 
 ExprPtr TimeEqualityAsRange(const FunctionCatalog& functions, const ExprPtr& e) {
   if (!IsOperator(*e, "=")) return e;
   const Operator& op = *e->op;
-  if (op.left == op.right || !IsDateOrTimestamp(op.left) || !CanSubstitute(e)) return e;
+  if (WiderTimeType(op) == 0 || !CanSubstitute(e)) return e;
   Conjuncts all = {MakeOperator(*functions.ExactOperator(">=", op.left, op.right), e->args[0], e->args[1]),
                    MakeOperator(*functions.ExactOperator("<=", op.left, op.right), e->args[0], e->args[1])};
   if (!Reads(e->args[0]).empty() && !Reads(e->args[1]).empty()) {
-    const Oid wider =
-        op.left == oid::kTimestamptz || op.right == oid::kTimestamptz ? oid::kTimestamptz : oid::kTimestamp;
+    const Oid wider = WiderTimeType(op);
     all.push_back(MakeOperator(*functions.ExactOperator("=", wider, wider),
                                WidenedTime(functions, e->args[0], op.left, wider),
                                WidenedTime(functions, e->args[1], op.right, wider)));

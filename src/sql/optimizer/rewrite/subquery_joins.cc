@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "orrery/sql/types/hashed_equality.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/properties.h"
@@ -274,9 +275,8 @@ RelationPtr AttachScalarJoins(Normalizer& normalizer, RelationPtr r, std::vector
 }
 
 std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
-  if (e->kind != Expr::Kind::kFunction || !e->op || e->op->name != "=" || LacksCollation(*e)) return std::nullopt;
-  // Values of one type can be hashed wherever PostgreSQL can sort them; money is such a type.
-  if (!e->op->hashes && !(e->op->merges && e->op->left == e->op->right)) return std::nullopt;
+  if (e->kind != Expr::Kind::kFunction || !e->op || !IsHashedEquality(*e->op) || LacksCollation(*e))
+    return std::nullopt;
   if (HasSubquery(*e) && !IsSteady(e)) return std::nullopt;
   const ColumnSet a = Reads(e->args[0]);
   const ColumnSet b = Reads(e->args[1]);

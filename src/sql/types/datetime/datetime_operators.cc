@@ -1,6 +1,7 @@
 // Operators and casts on dates, times, timestamps and intervals: PostgreSQL documentation, section 9.9.
 #include <cmath>
 
+#include "orrery/sql/types/hashed_equality.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -360,6 +361,22 @@ void RegisterDateTimeOperators(EvaluatorTable& table) {
   AddTimeArithmetic(table);
   AddIntervalArithmetic(table);
   AddCasts(table);
+}
+
+Oid WiderTimeType(const Operator& op) {
+  const auto is_time = [](Oid type) {
+    return type == oid::kDate || type == oid::kTimestamp || type == oid::kTimestamptz;
+  };
+  if (op.left == op.right || !is_time(op.left) || !is_time(op.right) || op.oid >= kFirstUserOid) return 0;
+  return op.left == oid::kTimestamptz || op.right == oid::kTimestamptz ? oid::kTimestamptz : oid::kTimestamp;
+}
+
+Datum AsWiderTime(const Operator& op, Oid type, const Datum& value, const FormatContext& format) {
+  const Oid wider = WiderTimeType(op);
+  if (value.is_null() || type == wider) return value;
+  StatusOr<int64_t> time = type == oid::kDate ? TimestampFromDate(value.as_int()) : value.as_int();
+  if (time.ok() && wider == oid::kTimestamptz) time = UtcFromLocal(*time, *format.time_zone);
+  return time.ok() ? Datum::Int(*time) : Datum();
 }
 
 }  // namespace orrery::sql
