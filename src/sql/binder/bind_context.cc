@@ -47,14 +47,6 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
   return OkStatus();
 }
 
-Status BindContext::CheckNotRowVersion(const Expr& expr, std::string_view use) const {
-  const Expr* value = &expr;
-  while (value->kind == Expr::Kind::kCast) value = value->args[0].get();
-  if (std::ranges::count(row_version_columns_, value->column) == 0) return OkStatus();
-  return At(UnsupportedError(std::string(use) + " the system column xmin"), expr.position)
-      .WithHint("Compare xmin only with an earlier xmin, for equality. To find changed rows, use a change feed.");
-}
-
 void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
   if (options_.routine_uses == nullptr) return;

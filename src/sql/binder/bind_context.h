@@ -87,8 +87,7 @@ class BindContext {
   RowVersions& row_versions() { return row_versions_; }
   // The column is the xmin of a table. That is a hash, so it has no order and is not a transaction ID.
   void NoteRowVersion(ColumnId column) { row_version_columns_.push_back(column); }
-  // Returns 0A000, naming `use`, if the expression is such a column or a cast of one.
-  Status CheckNotRowVersion(const Expr& expr, std::string_view use) const;
+  const std::vector<ColumnId>& row_version_columns() const { return row_version_columns_; }
   BindMode& mode() { return mode_; }
   // Null outside of routines.
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }

@@ -24,6 +24,7 @@
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/query/query_binder.h"
+#include "sql/binder/query/row_version_uses.h"
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/statement_binder.h"
 
@@ -142,6 +143,7 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   BoundStatement out;
   out.command = CommandName(statement.node);
   ASSIGN_OR_RETURN(out.node, Node(statement));
+  RETURN_IF_ERROR(CheckRowVersionUses(context_, out.node));
   out.constant_errors = FindConstantErrors(out.node, context_.options().format);
   RETURN_IF_ERROR(context_.FinishParameters(out));
   out.uses = std::move(context_.uses());
@@ -165,7 +167,10 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   if (auto* explain = std::get_if<BoundExplain>(&out.node)) inherit(explain->statement);
   if (const RoutineUses* const uses = context_.options().routine_uses) {
     for (const auto* const commands : {&uses->rules.before, &uses->rules.after})
-      for (const BoundRules::Command& command : *commands) inherit(command.statement);
+      for (const BoundRules::Command& command : *commands) {
+        inherit(command.statement);
+        RETURN_IF_ERROR(CheckRowVersionUses(context_, command.statement->node));
+      }
   }
   return out;
 }
@@ -226,6 +231,8 @@ StatusOr<std::optional<BoundDdl>> Binder::BindNextStep(const runtime::Context& c
     StatementBinder binder(options_, context, *statement.source, steps.parameter_types, statement.parameter_count);
     binder.context().row_versions() = versions;
     auto step = binder.NextStep(statement, steps);
+    if (step.ok() && *step && (*step)->rows)
+      RETURN_IF_ERROR(CheckRowVersionUses(binder.context(), (*step)->rows->node));
     if (step.ok() || binder.context().row_versions() != RowVersions::kWanted) return step;
     steps = before;
   }

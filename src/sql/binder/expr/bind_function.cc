@@ -267,8 +267,6 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
     args[0] = Represented(args[0], FormOf(collected));
     types[0] = args[0]->type.oid;
   }
-  if (args.size() == 1 && (name == "age" || name == "min" || name == "max"))
-    RETURN_IF_ERROR(context_.CheckNotRowVersion(*args[0], name + "() of"));
   if (name == "pg_collation_for" && args.size() == 1) return collations_.CollationFor(args[0], expr.position);
   if (args.size() == 1 && !aggregate) {
     ASSIGN_OR_RETURN(ExprPtr cast, functions_.FunctionStyleCast(expr, args[0]));

@@ -42,24 +42,6 @@ ExprPtr ShareVolatile(std::span<ExprPtr> operands) {
   return row->args.empty() ? nullptr : row;
 }
 
-bool CallsTransactionId(const ExprPtr& expr) {
-  if (!expr) return false;
-  const std::string_view name = expr->function != nullptr ? expr->function->name : "";
-  return name.starts_with("pg_current_xact_id") || name.starts_with("txid_current") ||
-         std::ranges::any_of(expr->args, CallsTransactionId);
-}
-
-// Tools that look for changed rows in these ways would silently miss some.
-Status CheckUseOfRowVersions(const BindContext& context, std::string_view op, const std::vector<ExprPtr>& sides) {
-  const bool orders = op == "<" || op == "<=" || op == ">" || op == ">=";
-  if (!orders && op != "=" && op != "<>") return OkStatus();
-  for (size_t i = 0; i < 2; ++i) {
-    Status status = context.CheckNotRowVersion(*sides[i], orders ? "ordering" : "comparing a transaction ID with");
-    if (!status.ok() && (orders || CallsTransactionId(sides[1 - i]))) return status;
-  }
-  return OkStatus();
-}
-
 }  // namespace
 
 StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr left, ExprPtr right, int position) {
@@ -74,7 +56,6 @@ StatusOr<ExprPtr> FunctionResolver::ApplyOperator(std::string_view name, ExprPtr
   }
   ASSIGN_OR_RETURN(right, coercer_.Coerce(right, {resolved->right}, CastContext::kImplicit));
   out->args.push_back(std::move(right));
-  if (out->args.size() == 2) RETURN_IF_ERROR(CheckUseOfRowVersions(context_, name, out->args));
   if (resolved->left == oid::kTid && name == "=" && context_.mode().folds) {
     if (auto by_key = KeyAtAddress(*this, *out->args[0], out->args[1]); !by_key.ok() || *by_key) return by_key;
   }
