@@ -14,6 +14,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/system_columns.h"
 #include "sql/catalog/deparse/definition_names.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/foreign_key_rows.h"
@@ -355,8 +356,8 @@ class CatalogInfoImpl final : public CatalogInfo {
     if (relation == nullptr) return std::optional<RoleRights>();
     const Table& table = *relation->table;
     HeldPrivileges held = TablePrivileges(*access, role, table);
-    for (const ColumnDescriptor& c : table.columns()) {
-      if (kind == Securable::kRelation || (kind == Securable::kColumn && int64_t(c.id) != column)) continue;
+    for (const ColumnDescriptor& c : column < 0 ? table.descriptor.system_columns : table.columns()) {
+      if (kind == Securable::kRelation || (kind == Securable::kColumn && NumberOfColumnId(c.id) != column)) continue;
       const HeldPrivileges own = ColumnPrivileges(*access, role, table, c);
       held.held |= own.held;
       held.grantable |= own.grantable;

@@ -86,6 +86,7 @@ class CatalogImpl final : public Catalog {
   bool has_view_defaults() const;
   bool has_values_apart() const { return version_ == nullptr || version_->IsActive(kv::Feature::kValuesApart); }
   bool has_partitions() const { return version_ == nullptr || version_->IsActive(kv::Feature::kPartitions); }
+  bool has_version_26() const { return version_ == nullptr || version_->IsActive(kv::Feature::kOrderedCounters); }
   bool has_rules() const { return version_ == nullptr || version_->IsActive(kv::Feature::kRules); }
   bool has_composite_keys() const { return version_ == nullptr || version_->IsActive(kv::Feature::kCompositeKeys); }
   bool has_database_catalogs() const {

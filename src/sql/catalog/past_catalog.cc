@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/past_types.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -36,7 +37,7 @@ Status CheckMayBeRead(const TableDescriptor& then, const Table* now) {
 // Of a table that is gone nobody says who may read it: its owner alone.
 void LeaveToOwner(TableDescriptor& then) {
   then.grants = std::nullopt;
-  for (ColumnDescriptor& column : then.columns) column.grants = std::nullopt;
+  for (ColumnDescriptor* const column : GrantableColumns(then)) column->grants = std::nullopt;
 }
 
 bool HasTableSelect(const std::optional<Grants>& grants, RoleId grantee) {
@@ -49,6 +50,7 @@ bool HasTableSelect(const std::optional<Grants>& grants, RoleId grantee) {
 void AdoptPrivileges(const TableDescriptor& now, TableDescriptor& then) {
   const std::optional<Grants> former = std::exchange(then.grants, now.grants);
   then.owner = now.owner;
+  then.system_columns = now.system_columns;
   then.row_security = now.row_security;
   then.force_row_security = now.force_row_security;
   std::vector<ColumnDescriptor*> remaining;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/system_columns.h"
 
 namespace orrery::sql {
 
@@ -43,9 +44,7 @@ void QueryWalker::Fail(const Status& status) {
   if (status_.ok()) status_ = status;
 }
 
-bool QueryWalker::NamesSystemColumn(std::string_view name) {
-  return name == "tableoid" || name == "ctid" || name == "xmin" || name == "xmax" || name == "cmin" || name == "cmax";
-}
+bool QueryWalker::NamesSystemColumn(std::string_view name) { return FindSystemColumn(name) != nullptr; }
 
 void QueryWalker::NoColumn(std::string_view name) {
   Fail({Code::kNotFound, "42703", "column \"" + std::string(name) + "\" of a stored query does not exist"});

@@ -143,6 +143,7 @@ struct TableDescriptor {
   uint64_t truncations = 0;
   uint32_t of_type = 0;  // of a typed table. Only from cluster version 22 on
   std::vector<RuleDescriptor> rules;  // by name. Only from cluster version 24 on
+  std::vector<ColumnDescriptor> system_columns;  // those with grants. Only from cluster version 26 on
   bool is_partitioned() const { return strategy != PartitionStrategy::kNone; }
   template <class V> void Visit(V& v) {
     v(1, id); v(2, schema); v(3, name); v(4, version); v(5, state); v(6, columns); v(7, next_column_id);
@@ -164,6 +165,7 @@ struct TableDescriptor {
     v(60, truncations);
     v(61, of_type);
     v(62, rules);
+    v(63, system_columns);
   }
 };
 

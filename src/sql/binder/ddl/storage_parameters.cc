@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "orrery/sql/catalog/placement_options.h"
+#include "orrery/sql/types/system_columns.h"
 
 namespace orrery::sql {
 namespace {
@@ -213,9 +214,6 @@ StatusOr<std::vector<std::string>> ResetStorageParameters(std::span<const std::s
   return out;
 }
 
-bool IsSystemColumn(std::string_view name) {
-  constexpr std::string_view kNames[] = {"tableoid", "ctid", "xmin", "cmin", "xmax", "cmax"};
-  return std::find(std::begin(kNames), std::end(kNames), name) != std::end(kNames);
-}
+bool IsSystemColumn(std::string_view name) { return FindSystemColumn(name) != nullptr; }
 
 }  // namespace orrery::sql

@@ -1,5 +1,6 @@
 // System columns (PostgreSQL documentation, "System Columns"), as far as there is something true to say of them;
 // docs/guide/postgresql.md says what clients may do with each.
+#include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/transaction_ids.h"
 #include "orrery/sql/types/version_19.h"
@@ -32,11 +33,11 @@ ExprPtr WithoutAssigningId(const Expr& call) {
 // `of` is a table, not a view or a function; `name` one of IsSystemColumn.
 StatusOr<ExprPtr> ColumnResolver::SystemColumn(const ScopeTable& of, const Scope& level, const std::string& name,
                                                int position) {
-  constexpr uint32_t kNoColumn = UINT32_MAX;  // nobody is granted one: the privilege on the whole table is needed
   std::vector<ExprPtr> columns;
   for (const ScopeColumn& column : level.columns) {
     if (column.table != of.alias) continue;
-    if (columns.empty()) context_.required().Need(column.mention, privilege::kSelect, kNoColumn);
+    if (columns.empty())
+      context_.required().Need(column.mention, privilege::kSelect, ColumnIdOfNumber(FindSystemColumn(name)->number));
     columns.push_back(MakeColumn(column.id, column.type, column.name));
   }
   ExprPtr value;

@@ -16,6 +16,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/routines/stored_body.h"
@@ -206,7 +207,8 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
     for (const RequiredPrivilege& need : bound.privileges) {
       if (need.acting != 0 || !routine.has_standard_body) continue;
       needs.insert(Oid(need.object.value()));
-      for (const uint32_t id : need.columns) routine.columns.push_back({Oid(need.object.value()), id});
+      for (const uint32_t id : need.columns)
+        if (NumberOfColumnId(id) > 0) routine.columns.push_back({Oid(need.object.value()), id});
     }
     needs.insert(bound.functions.begin(), bound.functions.end());
   }

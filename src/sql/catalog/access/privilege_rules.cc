@@ -184,6 +184,8 @@ bool HasRequired(const Access& access, RoleId session_role, const Table& table, 
   };
   if (need.any_column) return std::any_of(d.columns.begin(), d.columns.end(), has);
   return !need.columns.empty() && std::all_of(need.columns.begin(), need.columns.end(), [&](uint32_t id) {
+    const auto system = std::ranges::find(d.system_columns, id, &ColumnDescriptor::id);
+    if (system != d.system_columns.end()) return has(*system);
     const int ordinal = table.OrdinalOfId(id);
     return ordinal >= 0 && has(d.columns[size_t(ordinal)]);
   });

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/exclusions.h"
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
@@ -333,8 +334,8 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOwnerCommand& action) {
   const auto give = [&](TableDescriptor& d) {
     d.owner = owner == kRoleOid ? 0 : owner;
     if (d.grants) ChangeOwner(d.grants->list, old_owner, owner);
-    for (ColumnDescriptor& column : d.columns)
-      if (column.grants) ChangeOwner(column.grants->list, old_owner, owner);
+    for (ColumnDescriptor* const column : GrantableColumns(d))
+      if (column->grants) ChangeOwner(column->grants->list, old_owner, owner);
   };
   give(a.descriptor);
   for (const ColumnDescriptor& column : a.descriptor.columns)

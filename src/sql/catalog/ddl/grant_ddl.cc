@@ -6,9 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "orrery/sql/types/system_columns.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -192,10 +194,16 @@ StatusOr<std::vector<TablePtr>> GrantDdl::Relations(const GrantPrivileges& state
 
 // A column's grants, beside those of its table. What is revoked of the table goes from each column too.
 Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privileges of_table, TableDescriptor& after) {
-  std::vector<Privileges> of_columns(after.columns.size());
+  for (const SystemColumnInfo& system : kSystemColumns) {
+    const uint32_t id = ColumnIdOfNumber(system.number);
+    if (!table.is_view() && std::ranges::count(after.system_columns, id, &ColumnDescriptor::id) == 0)
+      after.system_columns.push_back({.id = id, .name = std::string(system.name), .type = system.type});
+  }
+  const std::vector<ColumnDescriptor*> columns = GrantableColumns(after);
+  std::vector<Privileges> of_columns(columns.size());
   if (change.revoke) {
-    for (size_t i = 0; i < after.columns.size(); ++i)
-      if (after.columns[i].grants) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
+    for (size_t i = 0; i < columns.size(); ++i)
+      if (columns[i]->grants) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
   }
   for (const GrantedPrivilege& privilege : change.of_columns) {
     Privileges some = AllPrivileges(ObjectKind::kColumn);
@@ -209,18 +217,18 @@ Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privile
       some &= kSelect;
     }
     for (const std::string& name : privilege.columns) {
-      const int ordinal = table.FindColumn(name);
-      if (ordinal < 0) {
+      const auto found = std::ranges::find_if(columns, [&](const auto* c) { return !c->hidden && c->name == name; });
+      if (found == columns.end()) {
         return {Code::kNotFound, "42703",
                 "column \"" + name + "\" of relation \"" + table.name() + "\" does not exist"};
       }
-      of_columns[size_t(ordinal)] |= some;
+      of_columns[size_t(found - columns.begin())] |= some;
     }
   }
   const std::vector<Grant> beside = GrantsInForce(table);
-  for (size_t i = 0; i < after.columns.size(); ++i) {
+  for (size_t i = 0; i < columns.size(); ++i) {
     if (of_columns[i] == 0) continue;
-    ColumnDescriptor& column = after.columns[i];
+    ColumnDescriptor& column = *columns[i];
     std::vector<Grant> grants = column.grants ? column.grants->list : std::vector<Grant>();
     const Object object{
         ObjectKind::kColumn, OwnerOf(table.descriptor), KindName(table), table.name(), column.name, &table};
@@ -228,6 +236,7 @@ Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privile
     column.grants.reset();
     if (!grants.empty()) column.grants = Grants{std::move(grants)};
   }
+  std::erase_if(after.system_columns, [](const ColumnDescriptor& column) { return !column.grants; });
   return OkStatus();
 }
 
@@ -253,10 +262,12 @@ Status GrantDdl::ChangeRelation(const Change& change, const TablePtr& table, Gra
   }
   RETURN_IF_ERROR(ChangeColumns(change, *table, privileges, after));
   const auto same_column = [](const ColumnDescriptor& a, const ColumnDescriptor& b) {
-    return a.grants.has_value() == b.grants.has_value() && (!a.grants || a.grants->list == b.grants->list);
+    return a.id == b.id && a.grants.has_value() == b.grants.has_value() &&
+           (!a.grants || a.grants->list == b.grants->list);
   };
   const bool same = after.grants.has_value() == table->descriptor.grants.has_value() &&
                     (!after.grants || after.grants->list == before) &&
+                    std::ranges::equal(after.system_columns, table->descriptor.system_columns, same_column) &&
                     std::equal(after.columns.begin(), after.columns.end(), table->columns().begin(), same_column);
   return same ? OkStatus() : DescriptorWriter(ddl_).Replace(table, std::move(after)).status();
 }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/password.h"
@@ -45,8 +46,8 @@ bool HasRights(const TableDescriptor& table, RoleId role) {
   return Mentions(table.grants, role) ||
          std::any_of(table.policies.begin(), table.policies.end(),
                      [&](const PolicyDescriptor& policy) { return IsFor(policy, role); }) ||
-         std::any_of(table.columns.begin(), table.columns.end(),
-                     [&](const ColumnDescriptor& column) { return Mentions(column.grants, role); });
+         std::ranges::any_of(GrantableColumns(table),
+                             [&](const ColumnDescriptor* column) { return Mentions(column->grants, role); });
 }
 
 void RemoveRights(TableDescriptor& table, RoleId role) {
@@ -54,7 +55,7 @@ void RemoveRights(TableDescriptor& table, RoleId role) {
     if (grants) RemoveRole(grants->list, OwnerOf(table), role);
   };
   remove(table.grants);
-  for (ColumnDescriptor& column : table.columns) remove(column.grants);
+  for (ColumnDescriptor* const column : GrantableColumns(table)) remove(column->grants);
   // A policy of nobody would be everybody's.
   std::erase_if(table.policies, [&](const PolicyDescriptor& policy) { return policy.roles == std::vector{role}; });
   for (PolicyDescriptor& policy : table.policies) std::erase(policy.roles, role);
@@ -69,9 +70,9 @@ std::vector<std::string> DependentTables(const std::vector<TablePtr>& tables, Ro
     const std::string name = described(*table);
     if (OwnerOf(d) == role) out.push_back("owner of " + name);
     else if (Mentions(d.grants, role)) out.push_back("privileges for " + name);
-    for (const ColumnDescriptor& column : d.columns)
-      if (OwnerOf(d) != role && Mentions(column.grants, role))
-        out.push_back("privileges for column " + column.name + " of " + name);
+    for (const ColumnDescriptor* const column : GrantableColumns(d))
+      if (OwnerOf(d) != role && Mentions(column->grants, role))
+        out.push_back("privileges for column " + column->name + " of " + name);
     for (const PolicyDescriptor& policy : d.policies)
       if (IsFor(policy, role)) out.push_back("target of policy " + policy.name + " on " + name);
   }
@@ -158,8 +159,8 @@ Status RoleDdl::Reassign(const std::vector<RoleId>& from, RoleId to) {
     const RoleId owner = OwnerOf(descriptor);
     descriptor.owner = to == kRoleOid ? 0 : to;
     if (descriptor.grants) ChangeOwner(descriptor.grants->list, owner, to);
-    for (ColumnDescriptor& column : descriptor.columns)
-      if (column.grants) ChangeOwner(column.grants->list, owner, to);
+    for (ColumnDescriptor* const column : GrantableColumns(descriptor))
+      if (column->grants) ChangeOwner(column->grants->list, owner, to);
     RETURN_IF_ERROR(writer_.Replace(table, std::move(descriptor)).status());
   }
   return OkStatus();

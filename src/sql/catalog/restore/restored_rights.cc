@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/stored_objects.h"
 
@@ -159,7 +160,7 @@ void RestoredRights::SettlePolicies(std::vector<PolicyDescriptor>& policies) {
 void RestoredRights::Settle(TableDescriptor& relation) {
   relation.owner = OwnerNow(OwnerOf(relation));
   SettleGrants(relation.grants);
-  for (ColumnDescriptor& column : relation.columns) SettleGrants(column.grants);
+  for (ColumnDescriptor* const column : GrantableColumns(relation)) SettleGrants(column->grants);
   SettlePolicies(relation.policies);
 }
 

@@ -12,6 +12,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/row_codec.h"
+#include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
@@ -235,6 +236,12 @@ void Attribute(const CatalogView& view, std::vector<Row>& rows) {
       row[kAttInheritCount] = Datum::Int(CountInheritedColumn(ParentsAmong(view.relations(), table), column.name));
       row[kAttAcl] = GrantItems(column.grants);
       if (column.tuning) ShowTuning(*column.tuning, row);
+    }
+    for (const ColumnDescriptor& column : table.descriptor.system_columns) {  // pg_dump reads their privileges here
+      Row& row = rows.emplace_back(
+          MakeAttributeRow(TableOid(table), column.name, column.full_type(), NumberOfColumnId(column.id)));
+      row[kAttNotNull] = Datum::Bool(true);
+      row[kAttAcl] = GrantItems(column.grants);
     }
     for (const Table::Index& index : ShownIndexes(table)) IndexAttributes(table, index, rows);
   });

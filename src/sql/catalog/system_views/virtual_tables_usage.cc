@@ -3,8 +3,10 @@
 #include <set>
 #include <vector>
 
+#include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/system_columns.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
@@ -31,7 +33,7 @@ class RoleDependencies {
     DescriptorId database;
     Class catalog = kRelation;
     uint64_t id = 0;
-    uint32_t column = 0;
+    int64_t column = 0;
   };
 
   explicit RoleDependencies(std::vector<Row>& rows) : rows_(rows) {}
@@ -54,8 +56,9 @@ class RoleDependencies {
 
   void AddRelation(DescriptorId database, const TableDescriptor& relation) {
     AddOwned({database, kRelation, relation.id.value()}, OwnerOf(relation), relation.grants);
-    for (const ColumnDescriptor& column : relation.columns) {
-      AddOwned({database, kRelation, relation.id.value(), column.id}, OwnerOf(relation), column.grants);
+    for (const ColumnDescriptor* const column : GrantableColumns(relation)) {
+      AddOwned({database, kRelation, relation.id.value(), NumberOfColumnId(column->id)}, OwnerOf(relation),
+               column->grants);
     }
     for (const PolicyDescriptor& policy : relation.policies) {
       for (const RoleId role : policy.roles) Add({database, kPolicy, policy.id.value()}, role, 'r');

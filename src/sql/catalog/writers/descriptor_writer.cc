@@ -149,6 +149,8 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
 Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const {
   if (!ddl_.scope.catalog().has_partitions() && NeedsPartitionsVersion(after))
     return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
+  if (!ddl_.scope.catalog().has_version_26() && !after.system_columns.empty())
+    return AwaitsUpgrade("a privilege on a system column");
   if (!ddl_.scope.catalog().has_rules() && !after.rules.empty()) return AwaitsUpgrade("a rule");
   if (!ddl_.scope.catalog().has_composite_keys() && NeedsVersion22(after))
     return AwaitsUpgrade("this table definition");

@@ -40,6 +40,7 @@ bool HasCopy(const Table& table) {
 TableDescriptor TargetWithGrants(const Table& table) {
   TableDescriptor target = table.target->descriptor;
   target.grants = table.descriptor.grants;
+  target.system_columns = table.descriptor.system_columns;
   for (ColumnDescriptor& column : target.columns)
     if (const int ordinal = table.OrdinalOfId(column.id); ordinal >= 0) column.grants = table.columns()[ordinal].grants;
   return target;

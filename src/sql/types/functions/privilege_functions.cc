@@ -5,6 +5,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/catalog_info.h"
+#include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/text/string_helpers.h"
@@ -251,6 +252,11 @@ class Question {
     });
     if (found != columns.end()) {
       column_ = found->number;
+      return true;
+    }
+    for (const SystemColumnInfo& system : kSystemColumns) {
+      if (IsText(column) ? system.name != column.as_bytes() : system.number != column.as_int()) continue;
+      column_ = system.number;
       return true;
     }
     if (!IsText(column)) return false;
