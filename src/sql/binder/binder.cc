@@ -195,6 +195,7 @@ StatusOr<bool> TriggersMayReadVersions(BindContext& context) {
     if (change.event == TriggerEvent::kInsert) continue;
     for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
       if (!trigger.for_each_row) continue;
+      if (trigger.when_sql.find(".xmin") != std::string::npos) return true;
       ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context.runtime_context()));
       const RoutinePtr function = FindRoutine(*access, trigger.function);
       if (function && !std::ranges::search(function->body, std::string_view("xmin"), {}, lower).empty()) return true;

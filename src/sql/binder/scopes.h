@@ -85,6 +85,7 @@ struct Scope {
   static constexpr uint8_t kAggregates = 1, kWindows = 2, kSets = 4;
 
   std::vector<ScopeColumn> columns;
+  std::vector<ScopeColumn> system_columns;  // in a stored expression, whose rows come from no scan
   size_t first_rival = 0;  // names inside a join with an alias cannot conflict with the tables before this one
   std::vector<ScopeTable> tables;
   const Scope* parent = nullptr;

@@ -89,6 +89,7 @@ struct RoutineUses {
   std::optional<bool> needs_version_19;
   std::optional<bool> needs_version_22;  // likewise for version_22.h
   std::optional<bool> needs_version_24;  // and for the snapshot types
+  std::optional<bool> needs_version_26;  // see BindContext::NeedVersion26
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

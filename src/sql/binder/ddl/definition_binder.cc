@@ -180,6 +180,8 @@ StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const 
     if (!column.hidden)
       scope.columns.push_back(
           {.table = table.name, .name = column.name, .id = context_.NewColumn(), .type = column.full_type()});
+  if (kind.name == "check constraint" || kind.name == "column generation expression")
+    scope.system_columns = {{.table = table.name, .name = "tableoid", .id = context_.NewColumn(), .type = {oid::kOid}}};
   ASSIGN_OR_RETURN(ExprPtr bound, expressions_.BindAs(expr, scope, target, CastContext::kAssignment));
   // Stored values would go stale when a column is added, and a child's row has another type.
   if (HasWholeRow(*bound) && (kind.name != "check constraint" || table.is_partitioned() || !table.children.empty()))

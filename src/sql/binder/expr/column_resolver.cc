@@ -16,6 +16,12 @@ namespace orrery::sql {
 
 StatusOr<ExprPtr> ColumnResolver::Column(const ParsedExpr& expr, const Scope& scope) {
   if (expr.star) return StoredWholeRow(expr, scope);
+  for (const ScopeColumn& column : scope.system_columns) {
+    const bool is_of_table = expr.names.size() == 1 ? scope.tables.size() < 2 : expr.names.rbegin()[1] == column.table;
+    if (!is_of_table || column.name != expr.names.back()) continue;
+    context_.NeedVersion26();
+    return ColumnExpr(column, expr.position);
+  }
   return expr.names.size() > 1 ? QualifiedColumn(expr, scope) : PlainColumn(expr, scope);
 }
 

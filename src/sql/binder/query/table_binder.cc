@@ -117,6 +117,8 @@ Scope TableBinder::RowScope(const TablePtr& table, const std::string& alias, std
 Scope TableBinder::StoredScope(const Table& table, std::span<const ColumnId> row, std::string_view clause) {
   Scope scope;
   scope.clause = clause;
+  scope.system_columns = {
+      {.name = "tableoid", .value = MakeConstant({oid::kOid}, Datum::Int(int64_t(table.id().value())))}};
   for (size_t i = 0; i < row.size(); ++i) {
     const ColumnDescriptor& column = table.columns()[i];
     if (column.hidden) continue;  // a user's column may have the same name

@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/system_columns.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/expr/expr_nodes.h"
 
@@ -87,6 +88,10 @@ Status CheckWhenReference(const BindContext& context, const TriggerDescriptor& t
     return trigger.IsFor(TriggerEvent::kInsert) ? error("INSERT trigger's WHEN condition cannot reference OLD values")
                                                 : OkStatus();
   if (trigger.IsFor(TriggerEvent::kDelete)) return error("DELETE trigger's WHEN condition cannot reference NEW values");
+  if (column.number == 0) {
+    if (trigger.timing != TriggerTiming::kBefore) return OkStatus();
+    return context.Error("0A000", "BEFORE trigger's WHEN condition cannot reference NEW system columns", position);
+  }
   const bool is_generated = table.columns()[table.OrdinalOfId(column.number)].generated == Generated::kStored;
   return is_generated && trigger.timing == TriggerTiming::kBefore
              ? error("BEFORE trigger's WHEN condition cannot reference NEW generated columns")
@@ -99,6 +104,9 @@ StatusOr<std::string> WhenSql(BindContext& context, ExpressionBinder& expression
   scope.clause = "trigger WHEN conditions";
   for (const char* const row : {"old", "new"}) {
     scope.tables.push_back({row, "", row, nullptr});
+    for (const char* const name : {"tableoid", "xmin"})
+      scope.system_columns.push_back(
+          {.table = row, .name = name, .id = context.NewColumn(), .type = {FindSystemColumn(name)->type}});
     for (const ColumnDescriptor& column : table.columns()) {
       if (!column.hidden)
         scope.columns.push_back({.table = row,
@@ -112,6 +120,7 @@ StatusOr<std::string> WhenSql(BindContext& context, ExpressionBinder& expression
   ASSIGN_OR_RETURN(condition, expressions.coercer().CoerceBool(condition, "WHEN"));
   if (HasSubquery(*condition))
     return context.Error("0A000", "cannot use subquery in trigger WHEN condition", when.position);
+  scope.columns.insert(scope.columns.end(), scope.system_columns.begin(), scope.system_columns.end());
   Status status;
   const std::function<ExprPtr(const ExprPtr&)> stored = [&](const ExprPtr& e) -> ExprPtr {
     ExprPtr mapped = MapChildren(e, stored);
@@ -123,7 +132,7 @@ StatusOr<std::string> WhenSql(BindContext& context, ExpressionBinder& expression
     if (e->kind != Expr::Kind::kColumn) return text;
     const ScopeColumn& column = *std::ranges::find(scope.columns, e->column, &ScopeColumn::id);
     if (status.ok()) status = CheckWhenReference(context, trigger, table, column, e->position);
-    text->name = column.table + ".\"#" + std::to_string(column.number) + "\"";
+    text->name = column.table + "." + (column.number == 0 ? column.name : "\"#" + std::to_string(column.number) + "\"");
     return text;
   };
   condition = stored(condition);

@@ -26,9 +26,11 @@ StatusOr<std::optional<BoundDdl>> OnlineParts::BindStep(const BinderOptions& opt
   if (!state.IsActive(kv::Feature::kPartitions)) uses->needs_version_19 = false;
   if (!state.IsActive(kv::Feature::kCompositeKeys)) uses->needs_version_22 = false;
   if (!state.IsActive(kv::Feature::kSnapshots)) uses->needs_version_24 = false;
+  if (!state.IsActive(kv::Feature::kOrderedCounters)) uses->needs_version_26 = false;
   auto step = Binder(options).BindNextStep(state.context, statement, steps);
   if (step.ok() && (uses->needs_version_19 == true || uses->needs_version_22 == true || uses->needs_version_24 == true))
     return AwaitsUpgrade("a definition with a new type or function");
+  if (step.ok() && uses->needs_version_26 == true) return AwaitsUpgrade("this definition");
   return step;
 }
 

@@ -132,9 +132,9 @@ class RoutineRunner final : public RoutineHost {
   StatusOr<bool> Applies(TriggerCall& call) override {
     if (call.trigger->when_sql.empty()) return true;
     ASSIGN_OR_RETURN(const EntryPtr entry, TriggerEntry(call));
-    PlFrame frame(sql_, values_, memory_, *entry->condition, nullptr);
-    frame.variable(0) = TriggerRow(*entry, call.after);
-    frame.variable(1) = TriggerRow(*entry, call.before);
+    PlFrame frame(sql_, values_, memory_, *entry->condition, &call);
+    frame.variable(2) = TriggerRow(*entry, call.after);
+    frame.variable(3) = TriggerRow(*entry, call.before);
     bool applies = false;
     const auto take = [&](PlValue& value) {
       applies = !value.is_null() && value.scalar.as_bool();
@@ -270,7 +270,7 @@ class RoutineRunner final : public RoutineHost {
   // The WHEN condition, as an SQL function of the two rows.
   static StatusOr<std::unique_ptr<PlCode>> NewCondition(const TriggerCall& call) {
     RoutineDescriptor routine;
-    routine.parameters = {{"new"}, {"old"}};
+    routine.parameters = {{}, {}, {"new"}, {"old"}};  // at the same positions as in a trigger function
     routine.result = oid::kBool;
     routine.body = "SELECT " + TriggerCondition(*call.trigger, call.table->descriptor);
     ASSIGN_OR_RETURN(PlProgram program, ParseRoutine(routine));
