@@ -25,7 +25,21 @@ std::vector<std::string> ColumnsOf(std::string_view sql) {
   if (parsed.ok()) CollectColumns(parsed->get(), out);
   return out;
 }
+std::string FindWholeRow(const ParsedExpr* expr) {
+  if (expr == nullptr) return "";
+  if (expr->kind == ParsedExpr::Kind::kStar && !expr->names.empty()) return expr->names.back();
+  for (const ParsedExprPtr& arg : expr->args)
+    if (std::string name = FindWholeRow(arg.get()); !name.empty()) return name;
+  return "";
+}
+
 }  // namespace
+
+std::string WholeRowIn(std::string_view expression_sql) {
+  if (expression_sql.find(".*") == std::string_view::npos) return "";
+  const auto parsed = ParseExpression(expression_sql);
+  return parsed.ok() ? FindWholeRow(parsed->get()) : "";
+}
 
 std::vector<uint32_t> ColumnsOfExpression(const TableDescriptor& table, std::string_view expression_sql) {
   const std::vector<std::string> names = ColumnsOf(expression_sql);

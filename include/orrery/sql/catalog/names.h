@@ -11,6 +11,8 @@ namespace orrery::sql {
 
 // True if the stored expression mentions a column of that name.
 bool UsesColumn(std::string_view expression_sql, std::string_view column);
+// The name of the table whose whole row the expression refers to; empty if there is none.
+std::string WholeRowIn(std::string_view expression_sql);
 // The ids of the columns that it mentions, in the order of the table.
 std::vector<uint32_t> ColumnsOfExpression(const TableDescriptor& table, std::string_view expression_sql);
 // <table>_<column>_check if the expression is about one column, else <table>_check; a number is appended

@@ -184,7 +184,10 @@ StatusOr<ExprPtr> DefinitionBinder::RowExpression(const ParsedExpr& expr, const 
     scope.system_columns = {{.table = table.name, .name = "tableoid", .id = context_.NewColumn(), .type = {oid::kOid}}};
   ASSIGN_OR_RETURN(ExprPtr bound, expressions_.BindAs(expr, scope, target, CastContext::kAssignment));
   // Stored values would go stale when a column is added, and a child's row has another type.
-  if (HasWholeRow(*bound) && (kind.name != "check constraint" || table.is_partitioned() || !table.children.empty()))
+  const bool is_of_index = kind.name == kIndexExpression.name || kind.name == kIndexPredicate.name;
+  if (is_of_index && HasWholeRow(*bound)) context_.NeedVersion26();
+  if (HasWholeRow(*bound) &&
+      ((kind.name != "check constraint" && !is_of_index) || table.is_partitioned() || !table.children.empty()))
     return UnsupportedError("a whole-row reference in this " + std::string(kind.name));
   if (HasSubquery(*bound))
     return context_.Error("0A000", "cannot use subquery in " + std::string(kind.name), expr.position);

@@ -20,17 +20,8 @@ namespace orrery::sql {
 
 StatusOr<std::vector<BoundCheck>> RowBinder::Checks(const Table& table, std::span<const ColumnId> row) {
   std::vector<BoundCheck> out;
-  Scope scope = TableBinder::StoredScope(table, row, "check constraints");
   for (const CheckDescriptor& check : table.descriptor.checks) {
-    ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(check.sql));
-    if (scope.tables.empty() && check.sql.find(".*") != std::string::npos) {  // it may refer to the whole row
-      scope.tables.push_back({table.name(), table.schema_name, table.name(), nullptr});
-      for (ScopeColumn& column : scope.columns) {
-        column.table = table.name();
-        column.table_oid = Oid(table.id().value());
-      }
-    }
-    ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, scope));
+    ASSIGN_OR_RETURN(const ExprPtr expr, tables_.BindStored(check.sql, table, row, "check constraints"));
     ASSIGN_OR_RETURN(ExprPtr condition, coercer_.CoerceBool(expr, "CHECK"));
     out.push_back({std::move(condition), check.name});
   }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -82,12 +83,10 @@ StatusOr<std::vector<IndexExprs>> TableBinder::IndexExpressions(const Table& tab
     for (const IndexPart& part : index.descriptor.parts) {
       ExprPtr& expr = exprs.parts.emplace_back();
       if (part.column_id != 0) continue;
-      ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(part.expression_sql));
-      ASSIGN_OR_RETURN(expr, expressions_.Bind(*parsed, StoredScope(table, row, "index expressions")));
+      ASSIGN_OR_RETURN(expr, BindStored(part.expression_sql, table, row, "index expressions"));
     }
     if (index.descriptor.predicate_sql.empty()) continue;
-    ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(index.descriptor.predicate_sql));
-    ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, StoredScope(table, row, "index predicates")));
+    ASSIGN_OR_RETURN(const ExprPtr expr, BindStored(index.descriptor.predicate_sql, table, row, "index predicates"));
     ASSIGN_OR_RETURN(exprs.predicate, coercer_.CoerceBool(expr, "WHERE"));
   }
   return out;
@@ -125,6 +124,20 @@ Scope TableBinder::StoredScope(const Table& table, std::span<const ColumnId> row
     scope.columns.push_back({.table = "", .name = column.name, .id = row[i], .type = column.full_type()});
   }
   return scope;
+}
+
+StatusOr<ExprPtr> TableBinder::BindStored(const std::string& sql, const Table& table, std::span<const ColumnId> row,
+                                          std::string_view clause) {
+  ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
+  Scope scope = StoredScope(table, row, clause);
+  if (!WholeRowIn(sql).empty()) {
+    scope.tables.push_back({table.name(), table.schema_name, table.name(), nullptr});
+    for (ScopeColumn& column : scope.columns) {
+      column.table = table.name();
+      column.table_oid = Oid(table.id().value());
+    }
+  }
+  return expressions_.Bind(*parsed, scope);
 }
 
 }  // namespace orrery::sql

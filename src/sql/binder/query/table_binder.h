@@ -34,6 +34,9 @@ class TableBinder {
   Scope RowScope(const TablePtr& table, const std::string& alias, std::span<const ColumnId> row);
   // The scope for expressions stored in the catalog, which use unqualified column names.
   static Scope StoredScope(const Table& table, std::span<const ColumnId> row, std::string_view clause);
+  // Binds a check, or an expression or predicate of an index. These may refer to the whole row.
+  StatusOr<ExprPtr> BindStored(const std::string& sql, const Table& table, std::span<const ColumnId> row,
+                               std::string_view clause);
 
  private:
   Status AddMembers(Relation& scan, std::span<const ColumnId> row);

@@ -206,6 +206,10 @@ Status TableDdl::Run(const RenameCommand& command) {
   if (whole) {
     descriptor.name = command.new_name;
     for (CheckDescriptor& check : descriptor.checks) RenameWholeRow(table->name(), descriptor, check.sql);
+    for (IndexDescriptor& index : descriptor.indexes) {
+      RenameWholeRow(table->name(), descriptor, index.predicate_sql);
+      for (IndexPart& part : index.parts) RenameWholeRow(table->name(), descriptor, part.expression_sql);
+    }
     for (PolicyDescriptor& policy : descriptor.policies) {
       for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
         if (!IsKeptQuery(*sql)) RenameWholeRow(table->name(), descriptor, *sql);

@@ -13,6 +13,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/user_types.h"
@@ -97,6 +98,27 @@ std::vector<DescriptorId> AskedOfOthers(const TableDescriptor* table) {
       if (!is_owned(id) && std::ranges::count(out, id) == 0) out.push_back(id);
   }
   return out;
+}
+
+// An entry is removed by computing it again, so the row that an index passes to a function must keep its shape.
+Status CheckWholeRowIndexes(const Table* before, const Table& after) {
+  const auto shape = [](const Table& table) {
+    std::vector<std::pair<std::string, Type>> columns;
+    for (const ColumnDescriptor& column : table.columns())
+      if (!column.hidden) columns.emplace_back(column.name, column.full_type());
+    return columns;
+  };
+  for (const IndexDescriptor& index : after.descriptor.indexes) {
+    std::string row = WholeRowIn(index.predicate_sql);
+    for (const IndexPart& part : index.parts)
+      if (row.empty()) row = WholeRowIn(part.expression_sql);
+    if (row.empty()) continue;
+    if (row != after.name()) return UnsupportedError("copying an index with a whole-row reference to another table");
+    if (before == nullptr || shape(*before) == shape(after.target ? *after.target : after)) continue;
+    return UnsupportedError("changing the columns of a table whose whole row is indexed")
+        .WithHint("Drop index \"" + index.name + "\" first, and create it again afterwards.");
+  }
+  return OkStatus();
 }
 
 bool NeedsVersion22(const TableDescriptor& table) {
@@ -226,6 +248,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   if (before) RETURN_IF_ERROR(CommentStore(ddl_).ForgetCommentsOfParts(before->descriptor, after));
   std::string schema(ddl_.schemas.SchemaNameOf(after.schema));
   TablePtr table = MakeTable(std::move(after), std::move(schema));
+  RETURN_IF_ERROR(CheckWholeRowIndexes(before.get(), *table));
   ddl_.scope.NoteTemporaryUse(*table);
   ddl_.changes.Record({.before = before, .after = table, .starts_empty = storage == RowStorage::kEmpty});
   RETURN_IF_ERROR(RoutineWriter(ddl_).OnPublished(before.get(), *table));
