@@ -49,6 +49,7 @@ struct BinderOptions {
 struct SchemaSteps {
   int next = 0;
   std::vector<std::string> present_columns;  // that ADD COLUMN IF NOT EXISTS has found: nothing is added to them
+  std::vector<const ParsedExpr*> postponed;  // see DefinitionBinder::Postpones
   TablePtr made;  // DdlResult::made of the step before
   std::vector<Oid> parameter_types;  // of the prepared statement of CREATE TABLE AS EXECUTE
 };

@@ -107,9 +107,11 @@ struct DdlBinder::AlterState {
 StatusOr<std::optional<BoundDdl>> DdlBinder::NextStep(const ParsedStatement& statement, SchemaSteps& steps) {
   const auto* alter = std::get_if<ParsedAlterTable>(&statement.node);
   if (std::holds_alternative<ViewStatementPtr>(statement.node)) return views_.ViewStep(statement, steps);
+  if (!steps.postponed.empty()) return AddPostponed(std::get<ParsedCreateTable>(statement.node), steps);
   if (!alter) {
     if (steps.next++ > 0) return std::optional<BoundDdl>();
     ASSIGN_OR_RETURN(BoundNode node, Node(statement));
+    steps.postponed = definitions_.postponed();
     return std::optional(std::get<BoundDdl>(std::move(node)));
   }
   const std::vector<AlterStepItems> plan = PlanAlterSteps(*alter);

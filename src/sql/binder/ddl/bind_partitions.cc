@@ -106,7 +106,9 @@ Status DdlBinder::PartitionColumnOptions(const ParsedColumnDefinition& parsed, T
         "0A000", std::string(parsed.identity ? "identity" : "generated") + " columns are not supported on partitions");
   column->not_null |= parsed.not_null;
   if (!parsed.default_value) return OkStatus();
-  ASSIGN_OR_RETURN(column->default_sql, definitions_.DefaultSql(parsed.default_value, *column));
+  StatusOr<std::string> sql = definitions_.DefaultSql(parsed.default_value, *column);
+  if (definitions_.Postpones(*parsed.default_value, sql.status())) return OkStatus();
+  ASSIGN_OR_RETURN(column->default_sql, std::move(sql));
   return OkStatus();
 }
 

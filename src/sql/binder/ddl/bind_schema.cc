@@ -23,6 +23,14 @@ std::vector<TableName> Names(const std::vector<ParsedTableName>& names) {
   return out;
 }
 
+std::vector<const ParsedConstraint*> AllConstraintsOf(const ParsedCreateTable& create) {
+  std::vector<const ParsedConstraint*> out;
+  for (const ParsedColumnDefinition& parsed : create.columns)
+    for (const ParsedConstraint& constraint : parsed.constraints) out.push_back(&constraint);
+  for (const ParsedConstraint& constraint : create.constraints) out.push_back(&constraint);
+  return out;
+}
+
 }  // namespace
 
 StatusOr<BoundNode> DdlBinder::Node(const ParsedStatement& statement) {
@@ -100,10 +108,7 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
     ColumnDescriptor& column = *std::find_if(table.columns.begin(), table.columns.end(), is_it);
     RETURN_IF_ERROR(definitions_.Generate(*parsed.generated, table, column));
   }
-  std::vector<const ParsedConstraint*> constraints;
-  for (const ParsedColumnDefinition& parsed : create.columns)
-    for (const ParsedConstraint& constraint : parsed.constraints) constraints.push_back(&constraint);
-  for (const ParsedConstraint& constraint : create.constraints) constraints.push_back(&constraint);
+  const std::vector<const ParsedConstraint*> constraints = AllConstraintsOf(create);
   using Kind = ParsedConstraint::Kind;
   for (const ParsedConstraint* constraint : constraints) {
     if (constraint->kind != Kind::kPrimaryKey) continue;
@@ -122,17 +127,43 @@ Status DdlBinder::Define(const ParsedCreateTable& create, CreateTableCommand& co
       ASSIGN_OR_RETURN(command.foreign_keys.emplace_back(), ForeignKeyOf(*constraint));
       command.foreign_keys.back().options.not_valid = false;  // there are no rows that it might not hold for
     }
-    if (constraint->kind != Kind::kCheck) continue;
-    ASSIGN_OR_RETURN(std::string sql, definitions_.CheckSql(*constraint->check, table));
-    std::string name = constraint->name.empty() ? ChooseCheckName(table, sql) : constraint->name;
-    for (const CheckDescriptor& other : table.checks)
-      if (other.name == name)
-        return context_.Error("42710", "check constraint \"" + name + "\" already exists", constraint->position);
-    table.checks.push_back({.name = std::move(name), .sql = std::move(sql), .no_inherit = constraint->no_inherit});
+    if (constraint->kind == Kind::kCheck) RETURN_IF_ERROR(DefineCheck(*constraint, table));
   }
   RETURN_IF_ERROR(PartitionBy(create, table));
   if (table.primary_key.empty()) AddRowId(table);
   return OkStatus();
+}
+
+Status DdlBinder::DefineCheck(const ParsedConstraint& constraint, TableDescriptor& table) {
+  StatusOr<std::string> sql = definitions_.CheckSql(*constraint.check, table);
+  if (!sql.ok()) return definitions_.Postpones(*constraint.check, sql.status()) ? OkStatus() : sql.status();
+  std::string name = constraint.name.empty() ? ChooseCheckName(table, *sql) : constraint.name;
+  for (const CheckDescriptor& other : table.checks)
+    if (other.name == name)
+      return context_.Error("42710", "check constraint \"" + name + "\" already exists", constraint.position);
+  table.checks.push_back({.name = std::move(name), .sql = std::move(*sql), .no_inherit = constraint.no_inherit});
+  return OkStatus();
+}
+
+// The second step of CREATE TABLE. The table is empty, so its checks need no validation.
+StatusOr<std::optional<BoundDdl>> DdlBinder::AddPostponed(const ParsedCreateTable& create, SchemaSteps& steps) {
+  context_.mode().folds = false;
+  const std::vector<const ParsedExpr*> postponed = std::exchange(steps.postponed, {});
+  const Table& table = *steps.made;
+  AlterTableCommand command{.table = {table.schema_name, table.name()}};
+  for (const ParsedColumnDefinition& parsed : create.columns) {
+    if (std::ranges::count(postponed, parsed.default_value.get()) == 0) continue;
+    const ColumnDescriptor& column = table.columns()[size_t(table.FindColumn(parsed.name))];
+    ASSIGN_OR_RETURN(std::string sql, definitions_.DefaultSql(parsed.default_value, column));
+    command.actions.emplace_back(AlterColumnCommand{.name = parsed.name, .default_sql = std::move(sql)});
+  }
+  for (const ParsedConstraint* const constraint : AllConstraintsOf(create)) {
+    if (std::ranges::count(postponed, constraint->check.get()) == 0) continue;
+    ASSIGN_OR_RETURN(std::string sql, definitions_.CheckSql(*constraint->check, table.descriptor));
+    command.actions.emplace_back(
+        AddCheckCommand{{.name = constraint->name, .sql = std::move(sql), .no_inherit = constraint->no_inherit}});
+  }
+  return std::optional(BoundDdl{std::move(command), {}});
 }
 
 StatusOr<BoundNode> DdlBinder::Rename(const ParsedRename& rename) {

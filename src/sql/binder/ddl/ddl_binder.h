@@ -53,6 +53,8 @@ class DdlBinder {
 
   // bind_schema.cc
   StatusOr<BoundNode> CreateTable(const ParsedCreateTable& create);
+  Status DefineCheck(const ParsedConstraint& constraint, TableDescriptor& table);
+  StatusOr<std::optional<BoundDdl>> AddPostponed(const ParsedCreateTable& create, SchemaSteps& steps);
   Status Define(const ParsedCreateTable& create, CreateTableCommand& command);
   StatusOr<BoundNode> Rename(const ParsedRename& rename);
 

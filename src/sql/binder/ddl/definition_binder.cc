@@ -82,7 +82,9 @@ StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefiniti
     out.generated = Generated::kStored;
   }
   if (parsed.default_value) {
-    ASSIGN_OR_RETURN(out.default_sql, Stored(DefaultSql(parsed.default_value, out)));
+    StatusOr<std::string> sql = Stored(DefaultSql(parsed.default_value, out));
+    if (Postpones(*parsed.default_value, sql.status())) return out;
+    ASSIGN_OR_RETURN(out.default_sql, std::move(sql));
     if (IsNoDefault(*out.default_sql, out)) out.default_sql.reset();
   }
   return out;

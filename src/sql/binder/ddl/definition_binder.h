@@ -51,6 +51,15 @@ class DefinitionBinder {
   // Removes the position from an error of ALTER TABLE.
   StatusOr<std::string> Stored(StatusOr<std::string> sql) const;
 
+  // A default or check of CREATE TABLE may name the table, its indexes or its sequences, which do not exist yet. If
+  // `outcome` says that a relation is missing, records the expression for a second step and returns true.
+  bool Postpones(const ParsedExpr& expr, const Status& outcome) {
+    if (alters_ || outcome.sqlstate() != "42P01") return false;
+    postponed_.push_back(&expr);
+    return true;
+  }
+  const std::vector<const ParsedExpr*>& postponed() const { return postponed_; }
+
   StatusOr<ColumnDescriptor> ColumnOf(const ParsedColumnDefinition& column, std::string_view table);
   StatusOr<Oid> CollationOfColumn(const ParsedColumnDefinition& column, Type type);
   StatusOr<std::string> DefaultSql(const ParsedExprPtr& expr, const ColumnDescriptor& column);
@@ -74,6 +83,7 @@ class DefinitionBinder {
   TypeCoercer& coercer_;
   ExpressionBinder& expressions_;
   bool alters_ = false;
+  std::vector<const ParsedExpr*> postponed_;
 };
 
 }  // namespace orrery::sql
