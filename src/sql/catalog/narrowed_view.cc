@@ -101,7 +101,7 @@ class WantedRelations {
     for (const ChildTable& child : table.descriptor.children) AddOne(child.id);
     if (table.is_sequence()) AddOne(table.descriptor.sequence.owner_table);
     for (const CatalogReader::Dependency& dependency : view_.dependencies)
-      if (dependency.needed == table.id()) AddOne(dependency.dependent);
+      if (dependency.needed == table.id() || dependency.needed.value() == needed) AddOne(dependency.dependent);
     return AddWithChildren(relation);
   }
 

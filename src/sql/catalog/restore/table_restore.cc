@@ -88,8 +88,8 @@ Status TableRestore::FindWhatIsRead(const TableDescriptor& view, std::map<Descri
       needs_[view.id].push_back({record.needed, {}, record.columns});
       continue;
     }
-    // A check or a policy may name what has no descriptor: a system catalog, an index.
-    if (view.kind == RelationKind::kTable && backup_.Find(record.needed) == nullptr) continue;
+    // A definition may name what has no descriptor: a system catalog, an index.
+    if (record.columns.empty() && backup_.Find(record.needed) == nullptr) continue;
     // A table can be restored without what only its defaults or indexes name.
     if (view.kind == RelationKind::kTable && std::ranges::count(RelationsOfConditions(view), record.needed) == 0)
       continue;

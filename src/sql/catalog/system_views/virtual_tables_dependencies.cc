@@ -109,6 +109,7 @@ class DependRows {
       }
       default:
         if (const Table* const table = relations_.FindTable(object.id)) return ShownIn(*table, object);
+        if (relations_.Find(object.oid()) != nullptr) return DescribedObject{kRelationClass, object.oid()};  // an index
     }
     return std::nullopt;
   }

@@ -33,6 +33,9 @@ StatusOr<std::vector<DependencyRecord>> RecordsOf(const kv::Response& response) 
   return out;
 }
 
+// `id` is a regclass constant that has no descriptor of its own.
+bool MayBeIndex(DescriptorId id) { return id.value() >= kFirstUserDescriptorId; }
+
 std::vector<DescriptorId> NamedOutsideDefaults(const TableDescriptor& table) {
   std::vector<DescriptorId> out = RelationsOfConditions(table);
   const auto add = [&](const std::string& sql) { std::ranges::copy(RelationsNamedBy(sql), std::back_inserter(out)); };
@@ -105,7 +108,8 @@ Status DependencyGraph::NoteNeeds(const TableDescriptor* before, const TableDesc
   for (const DescriptorId id : named) {
     ASSIGN_OR_RETURN(const TablePtr relation, ddl_.lookup.LoadById(ddl_.context, id));
     // A sequence's own descriptor lists the tables whose defaults use it.
-    if ((relation && !relation->is_sequence()) || std::ranges::count(recorded, id) > 0) needs.push_back({id, {}, {}});
+    if ((relation ? !relation->is_sequence() : MayBeIndex(id)) || std::ranges::count(recorded, id) > 0)
+      needs.push_back({id, {}, {}});
   }
   return WriteNeeds(after.id, needs);
 }
@@ -115,7 +119,7 @@ Status DependencyGraph::NoteNeeds(DescriptorId view, const CreateViewCommand& co
   for (const DescriptorId id : RelationsIn(command.descriptor.view.query_sql)) {
     if (id == view || std::ranges::count(needs, id, &CatalogReader::Dependency::needed) > 0) continue;
     ASSIGN_OR_RETURN(const TablePtr named, ddl_.lookup.LoadById(ddl_.context, id));
-    if (named) needs.push_back({id, {}, {}});
+    if (named || MayBeIndex(id)) needs.push_back({id, {}, {}});
   }
   const DefinitionForms definitions(ddl_);
   TableDescriptor stored = command.descriptor;
