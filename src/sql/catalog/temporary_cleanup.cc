@@ -48,7 +48,8 @@ Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, Descrip
   return RunChange(context, "drop temporary tables", nullptr, [&](const DdlContext& ddl) -> Status {
     ASSIGN_OR_RETURN(const CatalogSet all, access_.FindCatalogs(context, kAllDatabases));
     for (const auto& [database, catalog] : all.databases)
-      if (std::ranges::count(RoutinesOf(catalog->descriptor), schema, &RoutineDescriptor::schema) > 0)
+      if (std::ranges::count(RoutinesOf(catalog->descriptor), schema, &RoutineDescriptor::schema) > 0 ||
+          std::ranges::count(catalog->types, schema, &TypeDescriptor::schema) > 0)
         ddl.scope.SetDatabase(database);
     ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.ListAllTables(context));
     std::vector<DescriptorId> relations;
@@ -56,12 +57,17 @@ Status CatalogImpl::DropSchemaOfSession(const runtime::Context& context, Descrip
       if (table->descriptor.schema == schema) relations.push_back(table->id());
     RETURN_IF_ERROR(TemporaryDdl(ddl).DropTemporaries(relations));
     ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(context));
-    DropRequest routines{.cascade = true};
-    for (const RoutinePtr& routine : RoutinesOf(*access)) {
-      if (routine->schema != schema || routine->kind == RoutineKind::kRowType) continue;
-      routines.objects.emplace_back(ObjectClass::kRoutine, routine->id);
+    DropRequest request{.cascade = true};
+    for (const TypeDescriptor& type : access->types()) {
+      if (type.schema == schema && type.kind != UserTypeKind::kMultirange)
+        request.objects.emplace_back(ObjectClass::kType, type.id);
     }
-    RETURN_IF_ERROR(DropObjects(ddl, routines));
+    for (const RoutinePtr& routine : RoutinesOf(*access)) {
+      if (routine->schema != schema || routine->kind == RoutineKind::kRowType || routine->Attribute("constructor"))
+        continue;
+      request.objects.emplace_back(ObjectClass::kRoutine, routine->id);
+    }
+    RETURN_IF_ERROR(DropObjects(ddl, request));
     // No statement is there to copy the rows of a table that has lost its key.
     if (!ddl.result.jobs.empty()) return UnsupportedError("dropping a temporary routine that a primary key needs");
     kv::Batch write;

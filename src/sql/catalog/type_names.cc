@@ -150,7 +150,8 @@ std::shared_ptr<UserType> MakeUserType(const TypeDescriptor& descriptor, std::st
   out->name = descriptor.name;
   out->schema = schema;
   out->sql_name =
-      (out->schema == "public" ? "" : QuoteIdentifier(out->schema) + ".") + QuoteIdentifier(descriptor.name);
+      (out->schema == "public" || out->schema.starts_with("pg_temp") ? "" : QuoteIdentifier(out->schema) + ".") +
+      QuoteIdentifier(descriptor.name);
   out->array_name = descriptor.array_name;
   out->array_sql_name = out->sql_name + "[]";
   out->version = descriptor.version;
@@ -195,7 +196,7 @@ void KnowTypes(const Access* before, const Access& access) {
   for (const TypeDescriptor& type : access.types()) {  // by id: what a type is made of comes before it
     const UserType* const known = FindUserType(Oid(type.id.value()));
     const SchemaDescriptor* const found = access.FindSchema(type.schema);
-    const std::string_view schema = found == nullptr ? std::string_view() : found->name;
+    const std::string_view schema = found == nullptr ? std::string_view("pg_temp") : found->name;
     if (known == nullptr || known->is_own || known->version != type.version || known->schema != schema)
       RegisterUserType(MakeUserType(type, schema));
   }

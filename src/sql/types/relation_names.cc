@@ -54,7 +54,7 @@ std::optional<std::string> LabelsOf(std::string_view stored, const UserType& typ
 std::string TypeNameOnPath(Oid type, const std::vector<std::string>& path) {
   const UserType* const made = FindUserType(type);
   if (made == nullptr) return std::string(TypeName(type));
-  const bool is_visible = std::ranges::find(path, made->schema) != path.end();
+  const bool is_visible = made->schema == "pg_temp" || std::ranges::find(path, made->schema) != path.end();
   return (is_visible ? "" : QuoteIdent(made->schema) + ".") + QuoteIdent(made->name) +
          (made->info.oid == type ? "" : "[]");
 }

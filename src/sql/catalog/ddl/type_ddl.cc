@@ -16,6 +16,7 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/ddl/ddl_context.h"
@@ -173,7 +174,8 @@ Status TypeDdl::CheckOwner(const TypeDescriptor& type) const {
 Status TypeDdl::Create(const ParsedTypeName& name) {
   const std::string schema = name.names.size() > 1 ? name.names[name.names.size() - 2] : "";
   ASSIGN_OR_RETURN(const std::string chosen, SchemaLocks(ddl_).SchemaForCreation(schema));
-  if (ddl_.scope.IsTemporary(chosen)) return UnsupportedError("types in temporary schemas");
+  if (ddl_.scope.IsTemporary(chosen) && !ddl_.scope.catalog().has_version_26())
+    return AwaitsUpgrade("a temporary type");
   TypeDescriptor type = command_.made;
   type.schema = ddl_.schemas.FindSchema(chosen);
   type.name = name.names.back();
@@ -256,7 +258,8 @@ Status TypeDdl::Apply(const ChangeTypeSchema& action) {
   ASSIGN_OR_RETURN(TypeDescriptor* const type, Target());
   const Oid oid = Oid(type->id.value());
   ASSIGN_OR_RETURN(const std::string schema, SchemaLocks(ddl_).SchemaForCreation(action.schema));
-  if (ddl_.scope.IsTemporary(schema)) return UnsupportedError("types in temporary schemas");
+  if (ddl_.scope.IsTemporary(schema) || access_->FindSchema(type->schema) == nullptr)
+    return {Code::kUnimplemented, "0A000", "cannot move objects into or out of temporary schemas"};
   const DescriptorId target = ddl_.schemas.FindSchema(schema);
   if (type->schema == target) return OkStatus();
   RETURN_IF_ERROR(CheckName(target, type->name));

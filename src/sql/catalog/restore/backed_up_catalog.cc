@@ -96,12 +96,14 @@ class ImageReader {
     out_.catalogs = catalogs_.Take();
     for (auto& [id, catalog] : out_.catalogs.databases) {
       AccessDescriptor objects = catalog->descriptor;
-      ChangeRoutines(objects, [&](const RoutinePtr& routine) {
-        const bool is_temporary = routine->schema.value() >= kFirstUserOid &&
-                                  std::ranges::count(objects.schemas, routine->schema, &SchemaDescriptor::schema) == 0;
-        return is_temporary ? nullptr : routine;
-      });
-      catalog = MakeDatabaseCatalog(id, std::move(objects), catalog->types);
+      const auto is_temporary = [&](const auto& object) {
+        return object.schema.value() >= kFirstUserOid &&
+               std::ranges::count(objects.schemas, object.schema, &SchemaDescriptor::schema) == 0;
+      };
+      ChangeRoutines(objects, [&](const RoutinePtr& routine) { return is_temporary(*routine) ? nullptr : routine; });
+      std::vector<TypeDescriptor> types = catalog->types;
+      std::erase_if(types, is_temporary);
+      catalog = MakeDatabaseCatalog(id, std::move(objects), std::move(types));
     }
     out_.access = out_.catalogs.View(kAllDatabases);
     std::sort(out_.relations.begin(), out_.relations.end(),

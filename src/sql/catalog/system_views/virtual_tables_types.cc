@@ -31,7 +31,9 @@ std::vector<TypeDescriptor> TypesOf(const CatalogView& view) {
     if (!IsWanted(view, Oid(type.id.value()), type.name) && !IsWanted(view, Oid(type.array.value()), type.array_name))
       continue;
     const SchemaDescriptor* const schema = view.access->FindSchema(type.schema);
-    if (schema != nullptr && (!schema->database || schema->database == view.database)) types.push_back(type);
+    const bool is_temporary = view.temporary != nullptr && view.temporary->id == type.schema;
+    if (is_temporary || (schema != nullptr && (!schema->database || schema->database == view.database)))
+      types.push_back(type);
   }
   return types;
 }
@@ -184,7 +186,7 @@ void SetPrecision(const Precision& p, Row& row, size_t characters, size_t digits
 Datum Database(const CatalogView& view) { return Text(view.database_name); }
 Datum SchemaOf(const CatalogView& view, const TypeDescriptor& type) {
   const SchemaDescriptor* const schema = view.access->FindSchema(type.schema);
-  return Text(schema != nullptr ? schema->name : "");
+  return Text(schema != nullptr ? schema->name : view.temporary->name);
 }
 
 void Domains(const CatalogView& view, std::vector<Row>& rows) {

@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/user_types.h"
+#include "sql/catalog/dependencies/temporary_types.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/routine_writer.h"
@@ -140,9 +141,10 @@ Status AccessWriter::Publish(CatalogSet changes) {
   }
   RETURN_IF_ERROR(writes.Run(ddl_.context, *ddl_.scope.txn()));
   after.Apply(changes);
+  AccessPtr access = after.View(ddl_.scope.database());
+  RETURN_IF_ERROR(CheckUsesOfTemporaryTypes(ddl_.scope, *access, nullptr));
   for (const auto& [id, catalog] : changes.databases) KnowOwnTypes(*before.View(id), *after.View(id));
-  ddl_.changes.Record(
-      {.before = nullptr, .after = nullptr, .access = after.View(ddl_.scope.database()), .catalogs = std::move(own)});
+  ddl_.changes.Record({.before = nullptr, .after = nullptr, .access = std::move(access), .catalogs = std::move(own)});
   return OkStatus();
 }
 

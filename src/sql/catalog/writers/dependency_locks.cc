@@ -13,6 +13,7 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/dependencies/dependency_lister.h"
+#include "sql/catalog/dependencies/temporary_types.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -83,6 +84,7 @@ Status TakeObjectLocks(const DdlContext& ddl, kv::Batch& locks) {
 
 Status DependencyLocks::Hold(const TableDescriptor* before, const TableDescriptor& after) const {
   ASSIGN_OR_RETURN(const AccessPtr known, ddl_.schemas.FindAccess(ddl_.context));
+  RETURN_IF_ERROR(CheckUsesOfTemporaryTypes(ddl_.scope, *known, &after));
   std::set<PartId> used = ObjectsUsedBy(after, *known, ddl_.scope.database());
   if (before != nullptr && !used.empty()) {
     for (const PartId old : ObjectsUsedBy(*before, *known, ddl_.scope.database())) used.erase(old);

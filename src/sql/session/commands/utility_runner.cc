@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/ddl/routine_commands.h"
+#include "orrery/sql/catalog/ddl/type_commands.h"
 #include "orrery/sql/catalog/ddl/view_commands.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -19,6 +20,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/commands/absent_objects.h"
 #include "sql/session/commands/extension_commands.h"
@@ -228,9 +230,18 @@ Status UtilityRunner::DropTemporaryRelations() {
       "DROP ROUTINE", DropRoutines{.targets = {ParsedRoutineName()}, .if_exists = true, .cascade = true}})};
   ASSIGN_OR_RETURN(const AccessPtr access, catalog_.Get().FindAccess(state_.context));
   for (const RoutinePtr& routine : RoutinesOf(*access))
-    if (routine->schema == names_.temporary().id && routine->kind != RoutineKind::kRowType)
+    if (routine->schema == names_.temporary().id && routine->kind != RoutineKind::kRowType &&
+        !routine->Attribute("constructor"))
       routines.targets.push_back(routine->id);
   if (!routines.targets.empty()) commands.emplace_back(std::make_shared<const RoutineCommand>(std::move(routines)));
+  DropTypes types{.types = {}, .if_exists = true, .cascade = true};
+  for (const TypeDescriptor& type : access->types())
+    if (type.schema == names_.temporary().id && type.kind != UserTypeKind::kMultirange)
+      types.types.push_back({.names = {"pg_temp", type.name}});
+  if (!types.types.empty()) {
+    auto drop = std::make_shared<const TypeStatement>(TypeStatement{"DROP TYPE", false, {}, std::move(types)});
+    commands.emplace_back(std::make_shared<const TypeCommand>(TypeCommand{std::move(drop)}));
+  }
   CatalogTxn& catalog = catalog_.Get();
   catalog.SetRole(kRoleOid);  // the session owns them, whichever role created them; Get() resets this
   for (const DdlCommand& command : commands) {

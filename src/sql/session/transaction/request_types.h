@@ -28,7 +28,7 @@ class RequestTypes final : public OwnTypes {
     const auto [at, is_new] = current_.try_emplace(oid);
     if (is_new) {
       const SchemaDescriptor* const schema = access->FindSchema(type->schema);
-      UserTypePtr built = MakeUserType(*type, schema != nullptr ? schema->name : "");
+      UserTypePtr built = MakeUserType(*type, schema != nullptr ? schema->name : "pg_temp");
       at->second = built_.emplace_back(std::move(built)).get();
     }
     return at->second;

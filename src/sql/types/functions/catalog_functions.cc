@@ -241,7 +241,11 @@ void RegisterAbsences(EvaluatorTable& table) {
     *out = Datum::Bool(false);
     return OkStatus();
   };
-  table.Add("pg_my_temp_schema", zero);
+  table.Add("pg_my_temp_schema", [](EvalContext& c, Args, Datum* out) {
+    const StatusOr<Oid> schema = SessionOf(c).RegLookup(oid::kRegnamespace, "pg_temp");
+    *out = Datum::Int(schema.ok() ? *schema : 0);
+    return schema.status().sqlstate() == "3F000" ? OkStatus() : schema.status();
+  });
   table.Add("pg_stat_get_dead_tuples", zero);  // as in pg_stat_user_tables: nothing waits for VACUUM
   for (const char* symbol : {"pg_is_other_temp_schema", "pg_jit_available", "pg_is_wal_replay_paused"})
     table.Add(symbol, no);
