@@ -30,6 +30,14 @@
 
 namespace orrery::sql {
 
+// Whether the construct gives an untyped literal the type of its other operands. `expr` may be null.
+static bool InfersOperandTypes(const ParsedExpr* expr) {
+  using enum ParsedExpr::Kind;
+  constexpr ParsedExpr::Kind kKinds[] = {kOperator, kAnyArray, kIn,    kBetween, kDistinctFrom,
+                                         kCoalesce, kGreatest, kLeast, kNullIf,  kCase};
+  return expr != nullptr && std::ranges::count(kKinds, expr->kind) > 0;
+}
+
 StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& scope) {
   RETURN_IF_ERROR(CheckStackDepth());
   if (!arguments_.empty()) {
@@ -39,6 +47,9 @@ StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& sc
   StatusOr<ExprPtr> result = BindKind(expr, scope);
   context_.nesting().expr = outer;
   ASSIGN_OR_RETURN(ExprPtr bound, std::move(result));
+  if (expr.kind == ParsedExpr::Kind::kCollate && !InfersOperandTypes(outer)) {
+    ASSIGN_OR_RETURN(bound, coercer_.KnownType(bound));
+  }
   if (collations_.has_fault()) [[unlikely]]
     return collations_.TakeFault();
   const int begin = BeginningOf(*bound);
@@ -603,12 +614,15 @@ StatusOr<ExprPtr> ExpressionBinder::CollateExpr(const ParsedExpr& expr, const Sc
   if (arg->type.oid != oid::kUnknown && !IsCollatable(arg->type.oid))
     return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(arg->type.oid)),
                           expr.position);
-  ASSIGN_OR_RETURN(arg, coercer_.KnownType(arg));
+  if (!IsConstant(*arg)) {
+    ASSIGN_OR_RETURN(arg, coercer_.KnownType(arg));
+  }
   auto out = New(Expr::Kind::kCast, {arg->type.oid, arg->type.typmod, kExplicitCollation | collation}, arg->position);
   out->cast = std::make_shared<const CastPath>(
       CastPath{.source = arg->type.oid, .target = {arg->type.oid, -1, out->type.collation}});
   out->value = Datum::Int(expr.position);
   out->args = {std::move(arg)};
+  if (out->type.oid == oid::kUnknown) return ExprPtr(std::move(out));  // TypeCoercer finishes it
   return coercer_.Fold(std::move(out));
 }
 

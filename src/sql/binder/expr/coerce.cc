@@ -15,6 +15,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/constant_parts.h"
 #include "sql/binder/expr/expr_nodes.h"
@@ -129,6 +130,17 @@ StatusOr<ExprPtr> TypeCoercer::Coerce(const ExprPtr& expr, Type target, CastCont
 StatusOr<ExprPtr> TypeCoercer::CoerceTo(const ExprPtr& expr, Type target, CastContext context) {
   if (expr->type.oid == target.oid && (target.typmod < 0 || target.typmod == expr->type.typmod)) return expr;
   if (target.oid == oid::kAny) return expr->type.oid == oid::kUnknown ? KnownType(expr) : StatusOr<ExprPtr>(expr);
+  if (expr->type.oid == oid::kUnknown && expr->kind == Expr::Kind::kCast &&
+      expr->type.collation != 0) {  // 'a' COLLATE "C"
+    ASSIGN_OR_RETURN(const ExprPtr literal, Coerce(expr->args[0], target, context));
+    if (!IsCollatable(target.oid)) return literal;
+    const auto out = std::make_shared<Expr>(*expr);
+    out->type = {target.oid, literal->type.typmod, expr->type.collation};
+    out->cast = std::make_shared<const CastPath>(
+        CastPath{.source = target.oid, .target = {target.oid, -1, out->type.collation}});
+    out->args = {literal};
+    return Fold(out);
+  }
   if (target.oid >= kFirstUserOid) {
     context_.MarkNamesTypes();
     const TypeInfo* const info = FindType(target.oid);

@@ -11,6 +11,7 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "sql/binder/expr/collations.h"
 #include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
@@ -563,6 +564,10 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   }
   if (expr->kind == ExprKind::kCase && !expr->args.back()) {  // PostgreSQL says what there is otherwise
     ASSIGN_OR_RETURN(expr->args.back(), ParseExpression("NULL::" + StoredTypeName({bound->type.oid, -1})));
+  }
+  if (expr->kind == ExprKind::kCollate && bound->type.oid == oid::kUnknown) {  // its literal has got the type
+    if (!IsCollatable(last->type.oid)) expr = ParsedExprPtr(std::move(expr->args[0]));
+    return OkStatus();
   }
   if (casts == Casts::kHidden) return OkStatus();
   std::vector<const Expr*> added;  // from the last to the first
