@@ -14,6 +14,7 @@
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "orrery/sql/types/version_22.h"
+#include "orrery/sql/types/xml_syntax.h"
 
 namespace orrery::sql {
 
@@ -54,6 +55,7 @@ void BindContext::NoteCall(const Function& function) {
   if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
   if (auto& needs = options_.routine_uses->needs_version_24; needs == false)
     needs = IsSnapshotType(function.result) || std::ranges::any_of(function.arguments, IsSnapshotType);
+  if (function.oid < kFirstUserOid && FindXmlSyntax(function.name) != nullptr) NeedVersion26();
   const bool runs_statements = IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function);
   if (function.oid < kFirstUserOid && !runs_statements) return;
   options_.routine_uses->calls = true;

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/xml_syntax.h"
 
 namespace orrery::sql {
 
@@ -76,6 +77,8 @@ std::string FunctionSql(const Expr& expr) {
     return "(" + std::string(expr.op->name) + " " + ExprToSql(*expr.args[0]) + ")";
   if (expr.op)
     return "(" + ExprToSql(*expr.args[0]) + " " + std::string(expr.op->name) + " " + ExprToSql(*expr.args[1]) + ")";
+  if (const XmlSyntax* const xml = FindXmlSyntax(expr.function->name); xml && expr.function->oid < kFirstUserOid)
+    return std::string(xml->before) + List(expr.args) + std::string(xml->after);
   if (expr.function == &ArrayConstructor()) return "ARRAY[" + List(expr.args) + "]";
   if (expr.function == &ArraySubscript() || expr.function == &ArraySlice() || expr.function == &NameByte() ||
       expr.function == &PointCoordinate())

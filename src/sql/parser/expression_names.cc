@@ -1,5 +1,6 @@
 // Names that PostgreSQL gives to what has none: result columns, parts of indexes.
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/xml_syntax.h"
 
 namespace orrery::sql {
 
@@ -7,8 +8,11 @@ std::string NameOfExpression(const ParsedExpr& expr, int& strength, const Subque
   using Kind = ParsedExpr::Kind;
   strength = 2;
   switch (expr.kind) {
-    case Kind::kColumn:
-    case Kind::kFunction: return expr.names.back();
+    case Kind::kFunction:
+      if (const XmlSyntax* const xml = FindXmlSyntax(expr.names.back()); xml && expr.names[0] == "pg_catalog")
+        return std::string(xml->column);
+      [[fallthrough]];
+    case Kind::kColumn: return expr.names.back();
     case Kind::kField: return expr.text;
     case Kind::kNullIf: return "nullif";
     case Kind::kCoalesce: return "coalesce";

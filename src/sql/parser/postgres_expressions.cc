@@ -77,8 +77,8 @@ ParsedExprPtr PostgresQueryTree::ExpressionOfKind(const ::Node* node) {
     case T_SetToDefault: return std::make_unique<P>(P::Kind::kDefault, As<::SetToDefault>(node)->location);
     case T_GroupingFunc:
       return Make(P::Kind::kGrouping, As<::GroupingFunc>(node)->location, As<::GroupingFunc>(node)->args);
-    case T_XmlExpr: return state_.Unsupported("XML", As<::XmlExpr>(node)->location);
-    case T_XmlSerialize: return state_.Unsupported("XMLSERIALIZE");
+    case T_XmlExpr: return Xml(As<::XmlExpr>(node));
+    case T_XmlSerialize: return Xml(As<::XmlSerialize>(node));
     case T_CurrentOfExpr: {
       auto out = std::make_unique<P>(P::Kind::kKeyword);
       out->text = kCurrentOf;
@@ -153,6 +153,44 @@ ParsedExprPtr PostgresQueryTree::Test(const ::BooleanTest* node) {
     case IS_NOT_UNKNOWN: out->test = P::Test::kNotUnknown; break;
   }
   out->args.push_back(Expression(reinterpret_cast<const ::Node*>(node->arg)));
+  return out;
+}
+
+static ParsedExprPtr BuiltInCall(const std::string& name, ParsedExprPtr argument, int location) {
+  auto out = std::make_unique<ParsedExpr>(ParsedExpr::Kind::kFunction, location);
+  out->names = {"pg_catalog", name};
+  out->args.push_back(std::move(argument));
+  return out;
+}
+
+ParsedExprPtr PostgresQueryTree::Xml(const ::XmlExpr* node) {
+  const char* name = "xml_is_document";
+  switch (node->op) {
+    case IS_DOCUMENT: break;
+    case IS_XMLPARSE: name = node->xmloption == XMLOPTION_DOCUMENT ? "xmlparse_document" : "xmlparse_content"; break;
+    case IS_XMLCONCAT: return state_.Unsupported("XMLCONCAT", node->location);
+    case IS_XMLELEMENT: return state_.Unsupported("XMLELEMENT", node->location);
+    case IS_XMLFOREST: return state_.Unsupported("XMLFOREST", node->location);
+    case IS_XMLPI: return state_.Unsupported("XMLPI", node->location);
+    default: return state_.Unsupported("XMLROOT", node->location);
+  }
+  return BuiltInCall(name, Expression(static_cast<const ::Node*>(list_nth(node->args, 0))), node->location);
+}
+
+ParsedExprPtr PostgresQueryTree::Xml(const ::XmlSerialize* node) {
+  const char* const name = node->xmloption == XMLOPTION_DOCUMENT ? "xmlserialize_document" : "xmlserialize_content";
+  ParsedExprPtr text = BuiltInCall(name, Expression(node->expr), node->location);
+  auto out = std::make_unique<P>(P::Kind::kCast, node->location);
+  out->type = TypeName(node->typeName);
+  const std::string type = out->type.empty() || out->type.array_dimensions > 0 ? "" : out->type.names.back();
+  if (type == "text") return text;
+  if (type != "varchar" && type != "bpchar") return state_.Unsupported("XMLSERIALIZE to this type", node->location);
+  if (!out->type.modifiers.empty()) {  // a value that is too long is an error, whereas the cast would truncate it
+    text = BuiltInCall(type, std::move(text), node->location);
+    text->args.emplace_back(std::make_unique<P>(P::Kind::kInteger))->integer = int64_t{out->type.modifiers[0]} + 4;
+    text->args.push_back(std::make_unique<P>(P::Kind::kBoolean));
+  }
+  out->args.push_back(std::move(text));
   return out;
 }
 

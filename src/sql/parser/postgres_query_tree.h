@@ -51,6 +51,8 @@ class PostgresQueryTree {
   ParsedExprPtr Subscripts(const ::List* steps, int& next, ParsedExprPtr of);
   ParsedExprPtr Indirection(const ::A_Indirection* node);
   ParsedExprPtr Cast(const ::TypeCast* node);
+  ParsedExprPtr Xml(const ::XmlExpr* node);
+  ParsedExprPtr Xml(const ::XmlSerialize* node);
   ParsedExprPtr Boolean(const ::BoolExpr* node);
   ParsedExprPtr Test(const ::BooleanTest* node);
   ParsedExprPtr Parameter(const ::ParamRef* node);

@@ -4,6 +4,7 @@
 
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/xml_syntax.h"
 #include "sql/catalog/deparse/query_writer.h"
 
 namespace orrery::sql {
@@ -448,6 +449,12 @@ bool QueryWriter::Syntax(const P& e) {
 
 void QueryWriter::Function(const P& e) {
   if (IsSyntax(e) && Syntax(e)) return;
+  if (const XmlSyntax* const xml = FindXmlSyntax(e.names.back()); xml && e.names[0] == "pg_catalog") {
+    out_ += xml->before;
+    Expression(*e.args[0]);
+    out_ += xml->after;
+    return;
+  }
   const bool is_built_in = e.names.size() == 1 || e.names[0] == "pg_catalog";
   if (!is_built_in) out_ += QuoteIdentifier(e.names[0]) + ".";
   out_ += QuoteIdentifier(e.names.back()) + "(";

@@ -35,6 +35,17 @@ StatusOr<Datum> XmlOfText(std::string_view text) {
   return Datum::Bytes(text);
 }
 
+StatusOr<Datum> DocumentOfText(std::string_view text) {
+  if (!IsXmlDocument({text})) return Status(Code::kInvalidArgument, "2200M", "invalid XML document");
+  return Datum::Bytes(text);
+}
+
+template <auto kParse>
+Status ParseXml(EvalContext&, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(*out, kParse(a[0].as_bytes()));
+  return OkStatus();
+}
+
 // A declaration that states only defaults is left out.
 void AppendXmlValue(const Datum& value, std::string& out) {
   std::string_view text = value.as_bytes();
@@ -77,9 +88,12 @@ void RegisterXmlFunctions(EvaluatorTable& table) {
     return OkStatus();
   });
   table.Add("xmltotext", [](EvalContext&, Args a, Datum* out) { return SetText(a[0].as_bytes(), out); });
-  table.Add("texttoxml", [](EvalContext&, Args a, Datum* out) -> Status {
-    ASSIGN_OR_RETURN(*out, XmlOfText(a[0].as_bytes()));
-    return OkStatus();
+  table.Add("texttoxml", &ParseXml<&XmlOfText>);
+  table.Add("xmlparse_content", &ParseXml<&XmlOfText>);
+  table.Add("xmlparse_document", &ParseXml<&DocumentOfText>);
+  table.Add("xmlserialize_document", [](EvalContext&, Args a, Datum* out) {
+    if (!IsXmlDocument({a[0].as_bytes()})) return Status(Code::kInvalidArgument, "2200L", "not an XML document");
+    return SetText(a[0].as_bytes(), out);
   });
 }
 
