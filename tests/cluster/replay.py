@@ -13,6 +13,7 @@ ADD = "UPDATE t SET n = n + 1 WHERE id = 1"
 REPLAYED = (
     [],
     ["SELECT now(), clock_timestamp(), statement_timestamp(), random(), gen_random_uuid()"],
+    ["SELECT gen_salt('bf'), gen_random_bytes(8)::text"],
     ["SELECT setseed(0.5)", "SELECT random()"],
     ["INSERT INTO log DEFAULT VALUES RETURNING *", "SELECT currval('log_id_seq'), lastval()"],
     ["SAVEPOINT s", "SELECT 1 / 0", "ROLLBACK TO s", "INSERT INTO log DEFAULT VALUES"],
@@ -71,7 +72,8 @@ def test(run):
     cluster.up()
     session, rival = cluster.session(1), cluster.session(2)
     rival.query("""CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0);
-                   CREATE TABLE log (id serial PRIMARY KEY, at timestamptz DEFAULT now()); CREATE SEQUENCE other""")
+                   CREATE TABLE log (id serial PRIMARY KEY, at timestamptz DEFAULT now()); CREATE SEQUENCE other;
+                   CREATE EXTENSION pgcrypto""")
     check(not conflict(session, rival, "SERIALIZABLE", Session.query, []), "replay is on by default")
     session.query("SET orrery.replay_transactions = on")
     for level in ("REPEATABLE READ", "SERIALIZABLE"):

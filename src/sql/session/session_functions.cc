@@ -68,20 +68,16 @@ StatusOr<TransactionOutcome> SessionFunctions::FindOutcome(uint64_t id) {
 }
 
 TimestampUs SessionFunctions::WallNow() {
-  if (const std::optional<int64_t> earlier = state_.replay.Redraw(ReplayState::kClock)) return *earlier;
-  const TimestampUs now = state_.WallNow();
-  state_.replay.Record(ReplayState::kClock, now);
-  return now;
+  return state_.replay.Draw(ReplayState::kClock, [this] { return state_.WallNow(); });
 }
 
 uint64_t SessionFunctions::NextRandom() {
-  if (const std::optional<int64_t> earlier = state_.replay.Redraw(ReplayState::kRandom)) return uint64_t(*earlier);
-  const uint64_t value = state_.random->Next();
-  state_.replay.Record(ReplayState::kRandom, int64_t(value));
-  return value;
+  return state_.replay.Draw(ReplayState::kRandom, [this] { return state_.random->Next(); });
 }
 
-uint64_t SessionFunctions::NextSecret() { return state_.runtime.random().Next(); }
+uint64_t SessionFunctions::NextSecret() {
+  return state_.replay.Draw(ReplayState::kSecret, [this] { return state_.runtime.random().Next(); });
+}
 
 int64_t SessionFunctions::NextRowId() { return state_.shared.NextRowId(state_.runtime.clock()); }
 

@@ -13,7 +13,7 @@ namespace orrery::sql {
 
 struct ReplayState {
   static constexpr size_t kBytesMax = size_t{1} << 20;
-  static constexpr uint32_t kRandom = 0, kClock = 1;  // the other sources of values are sequences, by OID
+  static constexpr uint32_t kRandom = 0, kClock = 1, kSecret = 2;  // the other sources of values are sequences, by OID
 
   Status CheckNotReplaying() const {
     return is_replaying ? AbortedError("the replay of the transaction took another path") : OkStatus();
@@ -36,6 +36,13 @@ struct ReplayState {
     if (!is_possible) return;
     drawn[source].values.push_back(value);
     ++drawn[source].used;
+  }
+  // Returns the next value of an earlier run, or else calls `draw` and records its result.
+  auto Draw(uint32_t source, const auto& draw) {
+    if (const std::optional<int64_t> earlier = Redraw(source)) return decltype(draw())(*earlier);
+    const auto value = draw();
+    Record(source, int64_t(value));
+    return value;
   }
 
   struct Drawn {
