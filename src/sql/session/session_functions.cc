@@ -79,6 +79,17 @@ uint64_t SessionFunctions::NextSecret() {
   return state_.replay.Draw(ReplayState::kSecret, [this] { return state_.runtime.random().Next(); });
 }
 
+uint64_t SessionFunctions::NextSeeded() {
+  return state_.replay.Draw(ReplayState::kSeeded, [this] { return seeded_ ? seeded_->Next() : state_.random->Next(); });
+}
+
+// A replay takes the recorded numbers, so it must leave the generator where the first run has left it.
+void SessionFunctions::SeedRandom(double seed) {
+  if (state_.replay.Redraw(ReplayState::kSeed)) return;
+  seeded_.emplace(seed);
+  state_.replay.Record(ReplayState::kSeed, 0);
+}
+
 int64_t SessionFunctions::NextRowId() { return state_.shared.NextRowId(state_.runtime.clock()); }
 
 Status SessionFunctions::Sleep(Duration duration) { return state_.Sleep(duration); }

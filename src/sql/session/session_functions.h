@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "orrery/base/timestamp.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/transaction_ids.h"
+#include "sql/session/seeded_random.h"
 
 namespace orrery::sql {
 
@@ -47,6 +49,8 @@ class SessionFunctions final : public VolatileSource, public TransactionIds {
   TimestampUs WallNow() override;
   uint64_t NextRandom() override;
   uint64_t NextSecret() override;
+  uint64_t NextSeeded() override;
+  void SeedRandom(double seed) override;
   int64_t NextRowId() override;
   Status Sleep(Duration duration) override;
   SequenceSource* sequences() override;
@@ -67,6 +71,7 @@ class SessionFunctions final : public VolatileSource, public TransactionIds {
   SessionNotifications& notifications_;
   SessionAudit& audit_;
   SettingCommands& setting_commands_;
+  std::optional<SeededRandom> seeded_;
   TransactionSnapshot snapshot_;
   Timestamp snapshot_at_;
   std::pair<TimestampUs, TimestampUs> snapshot_statement_;

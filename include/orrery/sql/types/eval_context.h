@@ -85,7 +85,8 @@ class VolatileSource {
  public:
   virtual ~VolatileSource() = default;
   virtual TimestampUs WallNow() = 0;  // clock_timestamp()
-  virtual uint64_t NextRandom() = 0;  // random(), gen_random_uuid(): uniform over 64 bits
+  virtual uint64_t NextRandom() = 0;  // gen_random_uuid(): uniform over 64 bits
+  virtual uint64_t NextSeeded() { return NextRandom(); }  // random(): the same, but follows SeedRandom
   virtual uint64_t NextSecret() { return NextRandom(); }  // nobody can foresee it
   virtual void SeedRandom(double) {}  // setseed(): −1 … 1
   // Key of a row that has none: unique in the cluster, growing on a node, so that such rows lie in the order in

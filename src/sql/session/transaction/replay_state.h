@@ -13,7 +13,8 @@ namespace orrery::sql {
 
 struct ReplayState {
   static constexpr size_t kBytesMax = size_t{1} << 20;
-  static constexpr uint32_t kRandom = 0, kClock = 1, kSecret = 2;  // the other sources of values are sequences, by OID
+  static constexpr uint32_t kRandom = 0, kClock = 1, kSecret = 2, kSeed = 3,
+                            kSeeded = 4;  // the other sources of values are sequences, by OID
 
   Status CheckNotReplaying() const {
     return is_replaying ? AbortedError("the replay of the transaction took another path") : OkStatus();

@@ -204,7 +204,7 @@ void RegisterFloatFunctions(EvaluatorTable& table) {
   AddFunctions(table);
   table.Add("drandom", [](EvalContext& c, Args, Datum* out) -> Status {
     if (c.volatile_source == nullptr) return InternalError("random: no source");
-    *out = Datum::Float(std::ldexp(double(c.volatile_source->NextRandom() >> 11), -53));
+    *out = Datum::Float(std::ldexp(double(c.volatile_source->NextSeeded() >> 12), -52));
     return OkStatus();
   });
   table.Add("setseed", [](EvalContext& c, Args a, Datum* out) -> Status {
