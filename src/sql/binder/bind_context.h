@@ -89,6 +89,8 @@ class BindContext {
   void NoteRowVersion(ColumnId column) { row_version_columns_.push_back(column); }
   const std::vector<ColumnId>& row_version_columns() const { return row_version_columns_; }
   BindMode& mode() { return mode_; }
+  // Whether this is a command in CREATE RULE. As in PostgreSQL, some errors are raised only when the rule fires.
+  bool DefinesRule() const { return mode_.keeps && nesting_.rule.rows != nullptr; }
   // Null outside of routines.
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
   // Records the call, for its privilege and in RoutineUses.

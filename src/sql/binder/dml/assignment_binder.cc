@@ -68,7 +68,7 @@ StatusOr<std::vector<BoundAssignment>> AssignmentBinder::Assignments(const std::
     ASSIGN_OR_RETURN(const int ordinal, target_.TargetOrdinal(table, assignment.column, privilege::kUpdate));
     const bool is_default = assignment.expr && assignment.expr->kind == ParsedExpr::Kind::kDefault;
     if (ordinal < 0 || is_default || table.columns()[size_t(ordinal)].generated != Generated::kStored) continue;
-    return GeneratedIsAssigned(table.columns()[size_t(ordinal)]);
+    if (!context_.DefinesRule()) return GeneratedIsAssigned(table.columns()[size_t(ordinal)]);
   }
   std::vector<BoundAssignment> out;
   Scope inner = scope;

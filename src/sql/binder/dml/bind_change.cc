@@ -192,8 +192,9 @@ StatusOr<BoundNode> DmlBinder::Insert(const ParsedInsert& insert) {
   for (size_t i = 0; i < table->columns().size(); ++i) out.new_row.push_back(context_.NewColumn());
   ASSIGN_OR_RETURN(out.rules, rows_.RowRules(table, out.new_row, RowBinder::RowChange::kWrite));
   const auto does_nothing = [](const RuleDescriptor* rule) { return rule->commands.empty(); };
-  if (insert.on_conflict && !(std::ranges::all_of(PendingRules(context_, *table, privilege::kInsert), does_nothing) &&
-                              PendingRules(context_, *table, privilege::kUpdate).empty()))
+  if (insert.on_conflict && !context_.DefinesRule() &&
+      !(std::ranges::all_of(PendingRules(context_, *table, privilege::kInsert), does_nothing) &&
+        PendingRules(context_, *table, privilege::kUpdate).empty()))
     return context_.Error("0A000",
                           "INSERT with ON CONFLICT clause cannot be used with table that has INSERT or UPDATE rules");
   if (insert.on_conflict && table->is_view() && insert.on_conflict->has_target)

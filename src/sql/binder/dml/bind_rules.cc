@@ -160,7 +160,7 @@ RelationPtr RowBinder::FullRow(const Table& table, RelationPtr input, std::vecto
 Status RowBinder::CheckNotGenerated(const Table& table, std::span<const uint32_t> columns) const {
   for (const uint32_t ordinal : columns) {
     const ColumnDescriptor& column = table.columns()[ordinal];
-    if (column.generated != Generated::kStored) continue;
+    if (column.generated != Generated::kStored || context_.DefinesRule()) continue;
     return context_.Error("428C9", "cannot insert a non-DEFAULT value into column \"" + column.name + "\"")
         .WithDetail("Column \"" + column.name + "\" is a generated column.");
   }
@@ -172,14 +172,14 @@ StatusOr<bool> RowBinder::TakesValue(ParsedInsert::Overriding overriding, const 
   const bool always = column.generated == Generated::kIdentityAlways;
   if (!always && column.generated != Generated::kIdentityByDefault) return true;
   if (overriding == Overriding::kUser) return false;
-  if (!always || overriding == Overriding::kSystem) return true;
+  if (!always || overriding == Overriding::kSystem || context_.DefinesRule()) return true;
   return context_.Error("428C9", "cannot insert a non-DEFAULT value into column \"" + column.name + "\"")
       .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.")
       .WithHint("Use OVERRIDING SYSTEM VALUE to override.");
 }
 
 Status RowBinder::CheckAssigned(const ColumnDescriptor& column) const {
-  if (column.generated != Generated::kIdentityAlways) return OkStatus();
+  if (column.generated != Generated::kIdentityAlways || context_.DefinesRule()) return OkStatus();
   return context_.Error("428C9", "column \"" + column.name + "\" can only be updated to DEFAULT")
       .WithDetail("Column \"" + column.name + "\" is an identity column defined as GENERATED ALWAYS.");
 }
