@@ -175,6 +175,42 @@ Status TemplateSource::LoadRows(const BackedUpCatalog& catalog, const std::vecto
   return loader.Finish(ddl_.context);
 }
 
+// Replaces an OID in the statistics of a column, by passing it through the translator as a row.
+static Status TranslateSample(const RestoredStorage& storage, const ColumnDescriptor& column, std::string& sample) {
+  Datum value;
+  std::string_view rest = sample;
+  RETURN_IF_ERROR(ReadKeyColumn(rest, column.type, ordered::Direction::kAscending, value));
+  const TupleColumn only{column.id, column.type};
+  std::string key, tuple;
+  ordered::AppendUint(key, storage.table->descriptor.primary_index);
+  AppendTuple(tuple, {&only, 1}, {&value, 1});
+  RETURN_IF_ERROR(storage.translator->Add(key, tuple, [&](std::string_view, std::string_view row) {
+    return TupleReader({{.id = column.id, .type = column.type, .slot = 0}}).Read(row, {&value, 1});
+  }));
+  sample.clear();
+  AppendKeyColumn(sample, column.type, value);
+  return OkStatus();
+}
+
+static StatusOr<std::string> TranslateStatistics(const RestoredStorage& storage, std::string_view stored) {
+  if (!storage.translator) return std::string(stored);
+  TableStatistics statistics;
+  RETURN_IF_ERROR(wire::Decode(stored, statistics));
+  // Statistics are dropped if they cannot be translated, for example because the column has had another type.
+  std::vector<ColumnStatistics> columns = std::exchange(statistics.columns, {});
+  for (ColumnStatistics& values : columns) {
+    const int ordinal = storage.table->OrdinalOfId(values.column);
+    if (ordinal < 0) continue;
+    const ColumnDescriptor& column = storage.table->columns()[size_t(ordinal)];
+    const auto translate = [&](std::string& sample) { return TranslateSample(storage, column, sample).ok(); };
+    const bool is_valid = IsOidType(column.type) ? std::ranges::all_of(values.common, translate) &&
+                                                       std::ranges::all_of(values.bounds, translate)
+                                                 : std::ranges::none_of(TypesWithin(column.type), IsOidType);
+    if (is_valid) statistics.columns.push_back(std::move(values));
+  }
+  return wire::Encode(statistics);
+}
+
 Status TemplateSource::CopyStatistics(const std::vector<RestoredStorage>& storages) {
   std::vector<kv::Span> spans;
   for (const auto key_of : {StatisticsKey, TableSummaryKey})
@@ -188,7 +224,8 @@ Status TemplateSource::CopyStatistics(const std::vector<RestoredStorage>& storag
       summary.table = table;
       write.Put(TableSummaryKey(table), wire::Encode(summary));
     } else {
-      write.Put(StatisticsKey(table), value);
+      ASSIGN_OR_RETURN(const std::string statistics, TranslateStatistics(storages[span], value));
+      write.Put(StatisticsKey(table), statistics);
     }
     bytes += value.size();
     if (bytes < kTemplateBlockBytes) return OkStatus();

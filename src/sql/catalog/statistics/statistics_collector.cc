@@ -137,7 +137,7 @@ class StatisticsCollector::Impl {
     if (value.is_null()) return;
     AppendKeyColumn(out.key, column.type, value);
     out.width = WidthOf(value, out.key.size());
-    if (out.key.size() > kValueBytesMax) out.key.resize(kValueBytesMax);
+    if (out.key.size() > kValueBytesMax) out.key.substr(0, kValueBytesMax).swap(out.key);  // frees the rest
   }
 
   ColumnStatistics Describe(const Column& column, const std::vector<Sampled>& values,

@@ -52,7 +52,7 @@ void StatTables(const CatalogView& view, std::vector<Row>& rows) {
 }
 
 // Values as an array's text, as psql shows anyarray. A long one may have been cut off: it is left out.
-Datum Values(Oid type, const std::vector<std::string>& keys) {
+Datum Values(const CatalogView& view, Oid type, const std::vector<std::string>& keys) {
   if (keys.empty()) return Datum();
   std::vector<Datum> texts;
   for (std::string_view key : keys) {
@@ -60,6 +60,7 @@ Datum Values(Oid type, const std::vector<std::string>& keys) {
     if (!ReadKeyColumn(key, type, ordered::Direction::kAscending, value).ok()) continue;
     std::string text;
     AppendText(type, value, {}, text);
+    if (type == oid::kRegclass) text = view.names->Relation(Oid(value.as_int())).value_or(text);
     texts.push_back(Datum::Bytes(text));
   }
   std::string all;
@@ -91,9 +92,9 @@ void Stats(const CatalogView& view, std::vector<Row>& rows) {
       if (c == nullptr || !HasRequired(*view.access, view.role, *table, need)) continue;
       rows.push_back({Text(table->schema_name), Text(table->name()), Text(column.name), Datum::Bool(false),
                       Datum::Float(c->null_part), Datum::Int(std::lround(c->width)),
-                      Datum::Float(ShownDistinct(*c, known->rows)), Values(column.type, c->common),
-                      Parts(c->common_parts), Values(column.type, c->bounds), Datum::Float(c->correlation), Datum(),
-                      Datum(), Datum()});
+                      Datum::Float(ShownDistinct(*c, known->rows)), Values(view, column.type, c->common),
+                      Parts(c->common_parts), Values(view, column.type, c->bounds), Datum::Float(c->correlation),
+                      Datum(), Datum(), Datum()});
     }
   }
 }

@@ -208,7 +208,7 @@ Status TableAnalyzer::LookAt(const Table& table) {
   std::vector<StatisticsCollector::Column> columns;
   std::string names;
   for (const ColumnDescriptor& column : table.columns()) {
-    if (column.hidden || !IsKeyType(column.type)) continue;
+    if (column.hidden || !IsIndexedType(column.type)) continue;
     const AnalyzedAs how = HowToAnalyze(column, default_target);
     if (how.target == 0) continue;
     columns.push_back({column.id, column.type, how.target, how.distinct});
