@@ -42,6 +42,7 @@ constexpr InertSetting kRows[] = {
     {"debug_print_plan", K::kBool, "off"},
     {"debug_print_rewritten", K::kBool, "off"},
     {"dynamic_library_path", K::kString, "$libdir"},
+    {"default_toast_compression", K::kEnum, "pglz", "pglz|lz4"},
     {"effective_io_concurrency", K::kInt, "1", "", 0, 1000},
     {"enable_async_append", K::kBool, "on"},
     {"enable_gathermerge", K::kBool, "on"},
