@@ -268,6 +268,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
     types[0] = args[0]->type.oid;
   }
   if (name == "pg_collation_for" && args.size() == 1) return collations_.CollationFor(args[0], expr.position);
+  if (ExprPtr field = args.size() == 1 ? CallAsField(expr, args[0]) : nullptr) return field;
   if (args.size() == 1 && !aggregate) {
     ASSIGN_OR_RETURN(ExprPtr cast, functions_.FunctionStyleCast(expr, args[0]));
     if (cast) return cast;

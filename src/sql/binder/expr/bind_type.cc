@@ -122,6 +122,24 @@ ExprPtr ExpressionBinder::FieldOfRecord(const ExprPtr& row, size_t number, Type 
   return coercer_.Fold(std::move(field));
 }
 
+// name(row) means (row).name if no function fits. Returns null for any other call.
+ExprPtr ExpressionBinder::CallAsField(const ParsedExpr& call, const ExprPtr& row) {
+  const std::string& name = call.names[0];
+  if (RepresentedAs(row->type.oid) != oid::kRecord || call.names.size() > 1 || call.variadic ||
+      !functions_.NoAggregateSyntax(call).ok() || functions_.ChooseFunction(name, {&row->type.oid, 1}).ok())
+    return nullptr;
+  ExprPtr field;
+  if (row->type.oid == oid::kRecord) {
+    const std::vector<RowColumn> columns = columns_.ColumnsOfRow(*row);
+    const auto found = std::ranges::find(columns, name, &RowColumn::name);
+    if (found != columns.end()) field = FieldOfRecord(row, size_t(found - columns.begin()), found->type, call.position);
+  } else if (const StatusOr<ExprPtr> found = FieldOfType(row, name, call.position); found.ok()) {
+    field = *found;
+  }
+  if (field && context_.mode().notes) context_.mode().notes->CalledField(call);
+  return field;
+}
+
 StatusOr<std::vector<ExprPtr>> ExpressionBinder::FieldsOfValue(const ParsedExpr& expr, const Scope& scope) {
   ASSIGN_OR_RETURN(const ExprPtr row, Bind(expr, scope));
   const UserType* const type = FindComposite(row->type.oid);

@@ -149,6 +149,7 @@ class ExpressionBinder {
 
   // bind_type.cc
   std::optional<Datum> StoredLabels(const ParsedExpr& cast, Type type) const;
+  ExprPtr CallAsField(const ParsedExpr& call, const ExprPtr& row);
   StatusOr<ExprPtr> FieldOfType(const ExprPtr& row, const std::string& name, int position);
   StatusOr<ExprPtr> ColumnOrVariable(const ParsedExpr& expr, const Scope& scope);
   StatusOr<ExprPtr> Call(const ParsedExpr& expr, const Scope& scope);

@@ -522,6 +522,10 @@ Status QueryNotes::Parts(ParsedExpr& expr) const {
 Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   const Note* const note = Find(*expr);
   if (const auto meaning = meanings_.find(expr.get()); meaning != meanings_.end()) expr.swap(meaning->second);
+  if (field_calls_.contains(expr.get()) && expr->kind == ExprKind::kFunction) {
+    expr->kind = ExprKind::kField;
+    expr->text = std::exchange(expr->names, {})[0];
+  }
   if (const auto table = row_types_.find(&expr->type); table != row_types_.end())
     expr->type.names = {std::string(kRelationsById), ToString(table->second)};
   if (const auto call = calls_.find(expr.get()); call != calls_.end() && expr->kind == ExprKind::kFunction) {

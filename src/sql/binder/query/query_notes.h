@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_statements.h"
@@ -33,6 +34,7 @@ class QueryNotes {
   void RowType(const ParsedTypeName& name, const Table& table);
   // The function that a call has resolved to.
   void Called(const ParsedExpr& call, const Function* function) { calls_[&call] = function; }
+  void CalledField(const ParsedExpr& call) { field_calls_.insert(&call); }  // name(row)
   // `written` is stored as `meaning`, such as t.f as f(t.*). Returns the expression to bind.
   const ParsedExpr& Respell(const ParsedExpr& written, ParsedExprPtr meaning);
   // (record).* includes this field. Precondition: `record` has just been bound.
@@ -102,6 +104,7 @@ class QueryNotes {
   std::unordered_map<const ParsedTypeName*, Type> defined_;
   std::unordered_map<const ParsedTypeName*, DescriptorId> row_types_;
   std::unordered_map<const ParsedExpr*, const Function*> calls_;
+  absl::flat_hash_set<const ParsedExpr*> field_calls_;
   std::vector<CatalogReader::Dependency> needs_;
   mutable std::set<const ParsedExpr*> assigned_;
   mutable std::unordered_map<const ParsedExpr*, ParsedExprPtr> meanings_;
