@@ -48,6 +48,12 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
   return OkStatus();
 }
 
+static bool IsFunctionOfVersion26(const Function& function) {
+  if (function.oid >= kFirstUserOid) return false;
+  const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
+  return is_input || function.result == oid::kCstring || FindXmlSyntax(function.name) != nullptr;
+}
+
 void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
   if (options_.routine_uses == nullptr) return;
@@ -55,7 +61,7 @@ void BindContext::NoteCall(const Function& function) {
   if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
   if (auto& needs = options_.routine_uses->needs_version_24; needs == false)
     needs = IsSnapshotType(function.result) || std::ranges::any_of(function.arguments, IsSnapshotType);
-  if (function.oid < kFirstUserOid && FindXmlSyntax(function.name) != nullptr) NeedVersion26();
+  if (IsFunctionOfVersion26(function)) NeedVersion26();
   const bool runs_statements = IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function);
   if (function.oid < kFirstUserOid && !runs_statements) return;
   options_.routine_uses->calls = true;

@@ -186,9 +186,9 @@ ParsedExprPtr PostgresQueryTree::Xml(const ::XmlSerialize* node) {
   if (type == "text") return text;
   if (type != "varchar" && type != "bpchar") return state_.Unsupported("XMLSERIALIZE to this type", node->location);
   if (!out->type.modifiers.empty()) {  // a value that is too long is an error, whereas the cast would truncate it
-    text = BuiltInCall(type, std::move(text), node->location);
+    text = BuiltInCall(type + "in", BuiltInCall("textout", std::move(text), -1), node->location);
+    text->args.push_back(std::make_unique<P>(P::Kind::kInteger));
     text->args.emplace_back(std::make_unique<P>(P::Kind::kInteger))->integer = int64_t{out->type.modifiers[0]} + 4;
-    text->args.push_back(std::make_unique<P>(P::Kind::kBoolean));
   }
   out->args.push_back(std::move(text));
   return out;

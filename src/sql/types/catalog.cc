@@ -15,6 +15,7 @@
 #include "sql/types/evaluators.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/functions/information_functions.h"
+#include "sql/types/functions/io_functions.h"
 #include "sql/types/index_properties.h"
 #include "sql/types/text/collated_functions.h"
 #include "sql/types/text/normalize_functions.h"
@@ -86,7 +87,7 @@ class FunctionCatalogBuilder {
     }
     for (const auto rows : {BuiltinFunctions1(), BuiltinFunctions2(), BuiltinFunctions3(), ScalarFunctions(),
                             RangeFunctions(), CatalogFunctionRows(), JsonFunctions(), DocumentFunctions(),
-                            LargeObjectFunctions(), InformationFunctionRows(), LaterFunctionRows()})
+                            LargeObjectFunctions(), InformationFunctionRows(), LaterFunctionRows(), IoFunctionRows()})
       for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
     AddCatalogSetFunctions();
@@ -151,6 +152,7 @@ class FunctionCatalogBuilder {
     RegisterXpathFunctions(table_);
     RegisterLargeObjectFunctions(table_);
     RegisterLaterFunctions(table_);
+    RegisterIoFunctions(table_);
   }
 
   FunctionCatalog::Rep& rep() { return *catalog_->rep_; }
