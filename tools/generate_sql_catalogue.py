@@ -13,10 +13,10 @@ import subprocess
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "types" / "builtins"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 705, 1042, 1043, 1082, 1083, 1114, 1184,
-         1186, 1700, 2202, 2203, 2204, 2205, 2206, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096)
+         1186, 1700, 2202, 2203, 2204, 2205, 2206, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096, 4191)
 # Arrays of them, and the polymorphic pseudo-types (anyarray, anyelement, anyenum, anycompatible and its kin).
 ARRAYS = (1000, 1001, 1002, 1003, 1016, 1005, 1007, 1008, 1009, 1028, 1021, 1022, 1014, 1015, 1182, 1183,
-          1115, 1185, 1187, 1231, 2207, 2208, 2209, 2210, 2211, 2951, 4090, 4097, 22, 30,
+          1115, 1185, 1187, 1231, 2207, 2208, 2209, 2210, 2211, 2951, 4090, 4097, 4192, 22, 30,
           2277, 2283, 2287, 3500, 5077, 5078, 5079)
 JSON = (114, 3802, 4072)  # json, jsonb, jsonpath: functions and operators over them have tables of their own
 JSON_ARRAYS = (199, 3807, 4073)

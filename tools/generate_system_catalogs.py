@@ -16,7 +16,7 @@ from generate_sql_catalogue import (ANY_RANGE, ARRAYS, JSON, JSON_ARRAYS, PSEUDO
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "catalog" / "system_views"
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2206) + SCALARS
-PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 2204, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096) + ARRAYS + (
+PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 2204, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096, 4191) + ARRAYS + (
     RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES + DOCUMENTS)
 # Relations about replication, statistics and large objects of a single server that mean nothing here.
 LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|cluster|copy|vacuum)|pg_stat_(wal|slru|recovery|gssapi|xact)|_pg_)")

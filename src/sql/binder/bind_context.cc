@@ -51,7 +51,8 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
 static bool IsFunctionOfVersion26(const Function& function) {
   if (function.oid >= kFirstUserOid) return false;
   const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
-  return is_input || function.result == oid::kCstring || FindXmlSyntax(function.name) != nullptr;
+  return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
+         FindXmlSyntax(function.name) != nullptr;
 }
 
 void BindContext::NoteCall(const Function& function) {

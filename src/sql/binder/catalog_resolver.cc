@@ -136,6 +136,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
     uses->needs_version_19 = IsTypeOfVersion19(info->oid);
   if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_24 == false)
     uses->needs_version_24 = IsSnapshotType(info->oid) || IsSnapshotType(ElementTypeOf(info->oid));
+  if (info && (info->oid == oid::kRegcollation || info->element == oid::kRegcollation)) context_.NeedVersion26();
   if (!info) {
     ASSIGN_OR_RETURN(const Oid made, MadeType(name));
     info = FindType(made);
@@ -157,7 +158,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   }
   if (!info) {
     // PostgreSQL types that are not supported.
-    static constexpr std::string_view kLater[] = {"halfvec", "sparsevec", "oidvector", "int2vector", "regcollation"};
+    static constexpr std::string_view kLater[] = {"halfvec", "sparsevec", "oidvector", "int2vector"};
     for (const std::string_view later : kLater)
       if (later == last) return context_.At(UnsupportedError("type " + last), name.position);
 

@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/relation_names.h"
 #include "orrery/sql/types/text_io.h"
@@ -168,6 +169,36 @@ StatusOr<Oid> ObjectNames::FindRelation(std::string_view text) const {
   return Missing("42P01", "relation", name.schema.empty() ? name.name : name.schema + "." + name.name);
 }
 
+StatusOr<Oid> ObjectNames::FindCollationOid(std::string_view text) const {
+  ASSIGN_OR_RETURN(const Qualified name, Split(text, "qualified"));
+  const Collation* const system = FindSystemCollation(name.name);
+  if (system != nullptr && (name.schema.empty() || name.schema == "pg_catalog")) return system->oid;
+  if (catalog_ != nullptr) {
+    const AccessPtr access = FindAccess();
+    for (const std::string& schema : name.schema.empty() ? catalog_->SearchPath() : std::vector{name.schema}) {
+      for (const CollationDescriptor& one : access->descriptor().collations)
+        if (one.name == name.name && one.schema == catalog_->FindSchema(schema)) return Oid(one.id.value());
+    }
+  }
+  const std::string shown = name.schema.empty() ? name.name : name.schema + "." + name.name;
+  return Status(Code::kNotFound, "42704", "collation \"" + shown + "\" for encoding \"UTF8\" does not exist");
+}
+
+std::optional<std::string> ObjectNames::NameOfCollation(Oid collation) const {
+  if (const Collation* const system = collation < kFirstUserOid ? FindCollation(collation) : nullptr)
+    return QuoteIdentifier(system->name);
+  const AccessPtr access = FindAccess();
+  for (const CollationDescriptor& one : access->descriptor().collations) {
+    if (one.id.value() != collation) continue;
+    const std::string name = QuoteIdentifier(one.name);
+    const StatusOr<Oid> visible = FindCollationOid(name);
+    const SchemaDescriptor* const schema = access->FindSchema(one.schema);
+    return (visible.ok() && *visible == collation) || schema == nullptr ? name
+                                                                        : QuoteIdentifier(schema->name) + "." + name;
+  }
+  return std::nullopt;
+}
+
 // In the order of the search path.
 static std::vector<RoutinePtr> UserFunctionsNamed(const Access& access, const CatalogReader* catalog,
                                                   const std::string& schema, const std::string& name) {
@@ -275,6 +306,7 @@ AccessPtr ObjectNames::FindAccess() const {
 StatusOr<Oid> ObjectNames::Find(Oid reg_type, std::string_view text) const {
   switch (reg_type) {
     case oid::kRegclass: return FindRelation(text);
+    case oid::kRegcollation: return FindCollationOid(text);
     case oid::kRegproc: return FindFunction(text);
     case oid::kRegprocedure: return FindProcedure(text);
     case oid::kRegoper: return FindOperator(text);
@@ -311,6 +343,7 @@ static std::string SchemaBefore(Oid type, const Access& access, const CatalogRea
 std::optional<std::string> ObjectNames::NameOf(Oid reg_type, Oid object) const {
   if (IsSearchObjectType(reg_type) && catalog_ != nullptr)
     return SearchNames(*FindAccess(), catalog_->database(), catalog_->SearchPath()).NameOf(reg_type, object);
+  if (reg_type == oid::kRegcollation) return NameOfCollation(object);
   if (reg_type == oid::kRegtype && FindType(object)) {
     if (catalog_ == nullptr) return std::string(TypeName(object));
     return SchemaBefore(object, *FindAccess(), *catalog_) + TypeNameOnPath(object, catalog_->SearchPath());

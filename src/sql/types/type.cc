@@ -240,7 +240,7 @@ bool IsOidType(Oid oid) {
     case oid::kRegtype:
     case oid::kRegnamespace:
     case oid::kRegrole:
-      return true;
+    case oid::kRegcollation: return true;
     default:
       return false;
   }

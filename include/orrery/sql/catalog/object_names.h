@@ -40,6 +40,8 @@ class ObjectNames {
   AccessPtr FindAccess() const;
   StatusOr<Oid> FindTypeOid(std::string_view text) const;
   StatusOr<Oid> FindRelation(std::string_view text) const;
+  StatusOr<Oid> FindCollationOid(std::string_view text) const;
+  std::optional<std::string> NameOfCollation(Oid collation) const;
   StatusOr<Oid> FindFunction(std::string_view text) const;
   StatusOr<Oid> FindProcedure(std::string_view text) const;
   StatusOr<Oid> FindOperator(std::string_view text) const;

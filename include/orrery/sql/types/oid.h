@@ -68,6 +68,7 @@ inline constexpr Oid kJsonb = 3802;
 inline constexpr Oid kJsonpath = 4072;
 inline constexpr Oid kRegnamespace = 4089;
 inline constexpr Oid kRegrole = 4096;
+inline constexpr Oid kRegcollation = 4191;
 
 }  // namespace oid
 }  // namespace orrery::sql

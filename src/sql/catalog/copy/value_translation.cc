@@ -18,8 +18,8 @@ namespace {
 constexpr size_t kPackedWordBytes = 4;
 
 bool IsReferenceType(Oid type) {
-  constexpr Oid kTypes[] = {oid::kRegproc,  oid::kRegprocedure, oid::kRegoper,      oid::kRegoperator,
-                            oid::kRegclass, oid::kRegtype,      oid::kRegnamespace, kRegconfig};
+  constexpr Oid kTypes[] = {oid::kRegproc, oid::kRegprocedure, oid::kRegoper, oid::kRegoperator, oid::kRegclass,
+                            oid::kRegtype, oid::kRegnamespace, kRegconfig,    oid::kRegcollation};
   return std::ranges::count(kTypes, type) > 0;
 }
 

@@ -509,6 +509,8 @@ constexpr FunctionRow kBuiltinFunctions2[] = {
     {4088, "regnamespacesend", "regnamespacesend", "4089", 17, 'f', 'i', true, false, 0},
     {4093, "to_regrole", "to_regrole", "25", 4096, 'f', 's', true, false, 0},
     {4095, "regrolesend", "regrolesend", "4096", 17, 'f', 'i', true, false, 0},
+    {4195, "to_regcollation", "to_regcollation", "25", 4191, 'f', 's', true, false, 0},
+    {4197, "regcollationsend", "regcollationsend", "4191", 17, 'f', 'i', true, false, 0},
     {4099, "pg_rotate_logfile_old", "pg_rotate_logfile", "", 16, 'f', 'v', true, false, 0},
     {4220, "pg_copy_physical_replication_slot", "pg_copy_physical_replication_slot_a", "19 19 16", 2249, 'f', 'v', true,
      false, 0},

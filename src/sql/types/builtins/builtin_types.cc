@@ -160,6 +160,8 @@ constexpr TypeInfo kTypes[] = {
     {4090, "_regnamespace", "regnamespace[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 4089},
     {4096, "regrole", "regrole", 4, true, 'i', 'b', 'N', false, 4097, 4098, 4092, 4094, 4095, false, 0},
     {4097, "_regrole", "regrole[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 4096},
+    {4191, "regcollation", "regcollation", 4, true, 'i', 'b', 'N', false, 4192, 4193, 4194, 4196, 4197, false, 0},
+    {4192, "_regcollation", "regcollation[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 4191},
     {4451, "int4multirange", "int4multirange", -1, false, 'i', 'm', 'R', false, 6150, 4231, 4232, 4233, 4234, false, 0},
     {4532, "nummultirange", "nummultirange", -1, false, 'i', 'm', 'R', false, 6151, 4231, 4232, 4233, 4234, false, 0},
     {4533, "tsmultirange", "tsmultirange", -1, false, 'd', 'm', 'R', false, 6152, 4231, 4232, 4233, 4234, false, 0},

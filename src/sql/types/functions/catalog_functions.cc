@@ -346,6 +346,7 @@ void RegisterCatalogFunctions(EvaluatorTable& table) {
   table.Add("to_regoperator", &ToReg<oid::kRegoperator>);
   table.Add("to_regnamespace", &ToReg<oid::kRegnamespace>);
   table.Add("to_regrole", &ToReg<oid::kRegrole>);
+  table.Add("to_regcollation", &ToReg<oid::kRegcollation>);
   table.Add("current_schemas", &CurrentSchemas);
 }
 
