@@ -19,6 +19,8 @@ namespace {
 constexpr std::string_view kIdsHeader = "/*ids";
 constexpr std::string_view kColumnIdsHeader = "/*column ids";
 
+constexpr int kBeforeText = 7;  // ParseExpression reads its text after "SELECT "
+
 uint64_t IdInText(std::string_view text) {
   uint64_t id = 0;
   const char* const end = text.data() + text.size();
@@ -35,11 +37,34 @@ std::vector<std::string*> RowExpressionsOf(TableDescriptor& table) {
 
 // The columns that an expression names, by their offsets in its text.
 void FindColumnNames(const ParsedExpr* expr, std::map<size_t, std::string>& places) {
-  constexpr int kBeforeText = 7;  // ParseExpression reads it after "SELECT "
   if (expr == nullptr) return;
   if (expr->kind == ParsedExpr::Kind::kColumn && expr->names.size() == 1)
     places[size_t(expr->position - kBeforeText)] = expr->names[0];
   for (const ParsedExprPtr& arg : expr->args) FindColumnNames(arg.get(), places);
+}
+
+void FindQualifiedColumns(const ParsedExpr* expr, std::map<int, std::vector<std::string>, std::greater<>>& places) {
+  if (expr == nullptr) return;
+  if (expr->kind == ParsedExpr::Kind::kColumn && expr->names.size() == 2) places[expr->position] = expr->names;
+  for (const ParsedExprPtr& arg : expr->args) FindQualifiedColumns(arg.get(), places);
+}
+
+// Older releases cut "table.column" at its first dot, and stored a remainder that had another dot as a qualified name:
+// "2024".amount for a column of the table "sales.2024", and address.city for the column "address.city".
+void RepairDottedNames(const TableDescriptor& table, std::string& sql) {
+  const auto parsed = ParseExpression(sql);
+  std::map<int, std::vector<std::string>, std::greater<>> places;
+  if (parsed.ok()) FindQualifiedColumns(parsed->get(), places);
+  for (const auto& [position, names] : places) {
+    const std::string written = QuoteIdentifier(names[0]) + "." + QuoteIdentifier(names[1]);
+    const auto at = size_t(position - kBeforeText);
+    if (at >= sql.size() || sql.compare(at, written.size(), written) != 0) continue;
+    for (const ColumnDescriptor& column : table.columns) {
+      const std::string joined = table.name + "." + column.name;
+      if (!column.hidden && joined.substr(joined.find('.') + 1) == names[0] + "." + names[1])
+        sql.replace(at, written.size(), QuoteIdentifier(column.name));
+    }
+  }
 }
 
 }  // namespace
@@ -175,7 +200,12 @@ bool UseColumnIds(TableDescriptor& table) {
 }
 
 void UseColumnNames(TableDescriptor& table) {
-  for (std::string* const sql : RowExpressionsOf(table)) *sql = WithColumnNames(*sql, table);
+  const auto has_dot = [](const auto& object) { return object.name.find('.') != std::string::npos; };
+  const bool has_dots = has_dot(table) || std::ranges::any_of(table.columns, has_dot);
+  for (std::string* const sql : RowExpressionsOf(table)) {
+    *sql = WithColumnNames(*sql, table);
+    if (has_dots) RepairDottedNames(table, *sql);
+  }
 }
 
 std::vector<std::string*> DefinitionsOf(TableDescriptor& relation) {
