@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node,
 those from its backup by the first statement that could change their meaning. Broken ones block nothing.
-So are the names of collations, row types and objects of extensions that release 31c5af70 stored.
+So are the names of collations, row types and objects of extensions that release 31c5af70 stored, and the
+casts and names with dots of release ed517524.
 """
 
 import tarfile
@@ -115,6 +116,34 @@ def convert_object_names(run):
     move_objects_and_read(cluster)
 
 
+def replace_cast_and_write(cluster):
+    with cluster.session(1, 60) as session:
+        run_each(session, "DROP CAST (pair AS int); CREATE CAST (pair AS int) WITH FUNCTION high_end(pair)")
+        expect(session, "INSERT INTO span VALUES ((1, 7)), ((2, 9)) ON CONFLICT DO NOTHING RETURNING n, d", ["2|3"])
+        expect(session, "SELECT e FROM ends ORDER BY 1", ["1", "2"])
+        expect(session, 'INSERT INTO "sales.2024" VALUES (4) RETURNING twice', ["8"])
+        expect(session, "INSERT INTO person VALUES ('Ashby') RETURNING *", ["Ashby"])
+        run_each(session, "UPDATE doc SET title = 'new'; DELETE FROM doc WHERE id = 2")
+        expect(session, "SELECT title, cardinality(embedding) FROM doc", ["new|3072"])
+        expect(session, "SELECT * FROM orrery.index_faults", [])
+    cluster.down()
+
+
+def convert_casts(run):
+    files = run.folder / "ed517524"
+    with tarfile.open(ARCHIVE.with_name("ed517524.tar.xz")) as archive:
+        archive.extractall(files)
+    cluster = start_store(run, files)
+    with cluster.session(1, 60) as session:
+        converted = "SELECT count(*) FROM pg_depend WHERE refobjid = 'low_end'::regproc AND classid = 2618"
+        run.wait_until(lambda: session.value(converted) == "1", 60, "the view depends on the cast's function")
+    replace_cast_and_write(cluster)
+    cluster = servers.Cluster(run, 1, "restored_casts")
+    cluster.up()
+    cluster.dbctl("restore", "--from", f"file://{files}/backup")
+    replace_cast_and_write(cluster)
+
+
 def test(run):
     files = run.folder / "files"
     with tarfile.open(ARCHIVE) as archive:
@@ -122,6 +151,7 @@ def test(run):
     open_store(run, files)
     restore_backup(run, files)
     convert_object_names(run)
+    convert_casts(run)
 
 
 run_module.main(test, "old_definitions", deadline=180)

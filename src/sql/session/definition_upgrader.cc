@@ -11,8 +11,10 @@
 #include "orrery/base/containment.h"
 #include "orrery/sql/binder/definition_upgrade.h"
 #include "orrery/sql/catalog/extension_users.h"
+#include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_types.h"
 
 namespace orrery::sql {
@@ -66,10 +68,12 @@ Status UpgradeDatabase(const runtime::Context& context, SharedSessions& shared, 
                        DescriptorId database) {
   const uint32_t extensions = ExtensionBitsOf(access, database);
   const FormatContext format;
+  const auto& routines = access.descriptor().routines;
+  const auto with_routines = routines ? WithRoutines(shared.Functions(extensions), *routines, database) : nullptr;
   Status first_error;
   const auto upgrade = [&](std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
     const Status status = InUpgradeTransaction(context, shared.services, database, [&](CatalogTxn& catalog) {
-      const BinderOptions options{.functions = shared.Functions(extensions),
+      const BinderOptions options{.functions = with_routines ? *with_routines : shared.Functions(extensions),
                                   .catalog = catalog,
                                   .format = format,
                                   .collation = access.CollationOf(database)};
@@ -116,6 +120,17 @@ bool ChangesCollations(const ParsedNode& statement) {
                               std::holds_alternative<DropCollations>((*names)->action));
 }
 
+// Whether the statement may drop a user-defined cast, or its function.
+bool DropsCast(const DropRoutines& drop, const Access& access) {
+  return std::ranges::any_of(RoutinesOf(access), [&](const RoutinePtr& cast) {
+    const RoutinePtr function = cast->kind == RoutineKind::kCast ? FindRoutine(access, cast->function) : nullptr;
+    return function && std::ranges::any_of(drop.targets, [&](const ParsedRoutineName& target) {
+             return target.kind == RoutineKind::kCast ||
+                    (!target.names.empty() && target.names.back() == function->name);
+           });
+  });
+}
+
 }  // namespace
 
 Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared) {
@@ -134,11 +149,16 @@ Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNod
   const bool of_collations = ChangesCollations(statement);
   const auto* const names = std::get_if<NameStatementPtr>(&statement);
   const bool of_extensions = names != nullptr && std::holds_alternative<DropExtensions>((*names)->action);
-  if ((!of_collations && !of_extensions && !ChangesAttributesOrLabels(statement)) || !HasDefinitionIds(services))
+  const DropRoutines* const drop = RoutineActionOf<DropRoutines>(statement);
+  if ((!drop && !of_collations && !of_extensions && !ChangesAttributesOrLabels(statement)) ||
+      !HasDefinitionIds(services))
     return OkStatus();
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
   const bool has_composites = std::ranges::count(access->types(), UserTypeKind::kComposite, &TypeDescriptor::kind) > 0;
-  if (of_collations ? access->descriptor().collations.empty() : !has_composites && !of_extensions) return OkStatus();
+  const bool may_matter = drop            ? DropsCast(*drop, *access)
+                          : of_collations ? !access->descriptor().collations.empty()
+                                          : has_composites || of_extensions;
+  if (!may_matter) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog.ListTables(context));
   return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()));
 }

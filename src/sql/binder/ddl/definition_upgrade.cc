@@ -15,6 +15,7 @@
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/statement_binder.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -43,9 +44,20 @@ bool MayNameObjects(std::string_view sql, bool has_extensions) {
   return (has_extensions || has(" COLLATE ") || has("_populate_record")) && !HasObjectIds(sql);
 }
 
+size_t CountCastCalls(std::string_view sql) {
+  const std::string call = "." + QuoteIdentifier(kCastCall) + "(";
+  size_t count = 0;
+  for (size_t at = sql.find(call); at != std::string_view::npos; at = sql.find(call, at + 1)) ++count;
+  return count;
+}
+
 // Whether the text was changed. An error of the definition itself is none of the upgrade.
 StatusOr<bool> TakeUpgraded(StatusOr<std::string> upgraded, bool is_by_names, std::string& sql) {
-  if (upgraded.ok()) return (is_by_names || HasObjectIds(*upgraded)) && std::exchange(sql, *upgraded) != *upgraded;
+  if (upgraded.ok()) {
+    const bool has_more_ids = is_by_names || (HasObjectIds(*upgraded) && !HasObjectIds(sql)) ||
+                              CountCastCalls(*upgraded) > CountCastCalls(sql);
+    return has_more_ids && std::exchange(sql, *upgraded) != *upgraded;
+  }
   for (const std::string_view error_class : {"0A", "22", "3F", "42", "54", "XX000"})
     if (upgraded.status().sqlstate().starts_with(error_class)) return false;
   return upgraded.status();
@@ -89,6 +101,12 @@ StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql,
   DefinitionBinder definitions(context_, binder_.expressions());
   ASSIGN_OR_RETURN(const ExprPtr bound,
                    definitions.RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
+  for (const ColumnDescriptor& column : table.columns) {
+    if (!column.default_sql || &*column.default_sql != &sql) continue;
+    ASSIGN_OR_RETURN(const ExprPtr assigned, binder_.expressions().coercer().Coerce(bound, {BaseTypeOf(column.type)},
+                                                                                    CastContext::kAssignment));
+    if (IsUserDefinedCast(*assigned)) return DefinitionBinder::StoredSql(assigned);
+  }
   return DefinitionBinder::StoredSql(bound);
 }
 
@@ -108,6 +126,7 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
   UpgradeDefinitionsCommand command;
   ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context));
   const bool has_extensions = ExtensionBitsOf(*access, options.catalog.database()) != 0;
+  const bool has_casts = !options.functions.additions().casts.empty();  // older releases did not store their functions
   for (const TablePtr& relation : relations) {
     UpgradedRelation upgraded;
     TableDescriptor& descriptor = upgraded.view.descriptor = relation->descriptor;
@@ -117,7 +136,7 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
     for (std::string* const sql : definitions) {
       const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
       const bool is_by_names = is_query ? FormOfQuery(*sql) != QueryForm::kIds : MayNameAttributes(*sql);
-      if (!is_by_names && !MayNameObjects(*sql, has_extensions)) continue;
+      if (!is_by_names && !has_casts && !MayNameObjects(*sql, has_extensions)) continue;
       DefinitionUpgrader binder(options, context);
       auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
       ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), is_by_names, *sql));
@@ -129,7 +148,7 @@ StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, cons
     bool has_changes = false;
     for (std::string* const sql : DefinitionsOf(domain)) {
       const bool is_by_names = MayNameAttributes(*sql);
-      if (!is_by_names && !MayNameObjects(*sql, has_extensions)) continue;
+      if (!is_by_names && !has_casts && !MayNameObjects(*sql, has_extensions)) continue;
       DefinitionUpgrader binder(options, context);
       ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), is_by_names, *sql));
       has_changes = has_changes || is_changed;
