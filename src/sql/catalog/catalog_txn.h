@@ -44,6 +44,7 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   void SetAccess(const AccessPtr& access) override { scope_.SetAccess(access); }
   void SetTemporary(TemporarySchema* schema) override { scope_.SetTemporary(schema); }
   void SetRole(RoleId role) override { scope_.SetRole(role); }
+  void SetReusesRelations(bool reuses) override { lookup_.SetReusesRelations(reuses); }
   void SetLockTimeout(Duration timeout) override { scope_.SetLockTimeout(timeout); }
   DdlLocking ExchangeLocking(DdlLocking locking) override { return scope_.ExchangeLocking(locking); }
   void SetLockOwner(LockOwner* owner) override { pins_.user().SetOwner(owner); }

@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/extension_users.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "orrery/sql/catalog/routine_calls.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
@@ -44,6 +45,8 @@ CatalogTxn& SessionCatalog::Get() {
   }
   transaction_.catalog->SetAccess(roles_.known());
   transaction_.catalog->SetRole(roles_.acting());
+  transaction_.catalog->SetReusesRelations(
+      !SeedChooses(state_.settings.hot().execution.seed, SeededChoice::kRereadCatalog));
   transaction_.catalog->SetLockTimeout(state_.settings.hot().lock_timeout);
   return *transaction_.catalog;
 }

@@ -191,6 +191,8 @@ class CatalogTxn : public CatalogReader {
   virtual Status TakeChanges(std::string_view /*described*/) { return UnsupportedError("PREPARE TRANSACTION"); }
   // How long to wait for transactions that use or change a table: then 55P03. Zero: as long as it takes.
   virtual void SetLockTimeout(Duration timeout) = 0;
+  // For tests: whether a catalog query may apply the transaction's changes to the relations that it has read before.
+  virtual void SetReusesRelations(bool) {}
   // Re-use of a cached plan: true if every version is still the current one, and then pins them.
   virtual bool Use(const std::vector<TableUse>& uses) = 0;
   // The sequence's next number, and its last one from now on. Neither is part of the transaction nor waits for its end,

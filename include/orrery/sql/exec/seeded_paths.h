@@ -18,6 +18,7 @@ enum class SeededChoice : uint8_t {
   kAdaptiveRows,    // the rows after which an operator changes its method
   kNoDirectPath,    // statements by key use operators
   kLateSubqueries,  // correlated filters follow the joins, whatever that costs
+  kRereadCatalog,   // a migration reads all relations again for each catalog query
 };
 
 // True for about two seeds in three.

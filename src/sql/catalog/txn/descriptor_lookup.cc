@@ -184,9 +184,10 @@ StatusOr<std::vector<TablePtr>> DescriptorLookup::ListAllTables(const runtime::C
 }
 
 RelationsPtr DescriptorLookup::UpdatedRelations(const RelationScope& scope) const {
-  if (!relations_.found || relations_.quiet_since != quiet_.start || relations_.removals != changes_.removals() ||
+  if (!reuses_relations_ || !relations_.found || relations_.removals != changes_.removals() ||
       relations_.scope != std::tuple(scope.access_version, scope.database, scope.temporary))
     return nullptr;
+  ORRERY_ASSERT(relations_.change_count <= changes_.size(), "without a removal, changes are only added");
   if (relations_.change_count == changes_.size()) return relations_.found;
   const std::vector<CatalogTxn::RelationChange> changes = changes_.Since(relations_.change_count);
   if (relations_.change_count + changes.size() != changes_.size()) return nullptr;  // a schema may have changed
@@ -221,8 +222,10 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
                                                               scope_.catalog().virtual_tables()));
   } else if (scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted && scope_.catalog().hears_of_relations()) {
     quiet_ = scope_.catalog().relations().Continue(quiet_);
-    found = UpdatedRelations(scope);
+    if (relations_.quiet_since == quiet_.start) found = UpdatedRelations(scope);
     if (found || at > quiet_.start) quiet_since = quiet_.start;
+  } else if (relations_.at == at) {  // the same snapshot
+    found = UpdatedRelations(scope);
   }
   if (!found) {
     const auto run = [&](kv::Batch& read) { return scope_.txn()->Run(context, read); };

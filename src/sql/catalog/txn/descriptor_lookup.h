@@ -70,6 +70,7 @@ class DescriptorLookup {
   StatusOr<TablePtr> LockTableById(const runtime::Context& context, DescriptorId id, RoleId role, Privileges any);
   // Discards the result that FindRelations has cached.
   void ForgetRelations() { relations_ = {}; }
+  void SetReusesRelations(bool reuses) { reuses_relations_ = reuses; }
 
  private:
   // Applies the transaction's later changes to the last result of FindRelations. Null if that must be read again.
@@ -102,6 +103,7 @@ class DescriptorLookup {
     Timestamp quiet_since;  // the start of the quiet period in which it was read; zero if there was none
   } relations_;             // the last result of FindRelations
   RelationCache::QuietPeriod quiet_;
+  bool reuses_relations_ = true;
 };
 
 }  // namespace orrery::sql
