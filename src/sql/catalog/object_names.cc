@@ -162,6 +162,7 @@ StatusOr<Oid> ObjectNames::FindRelation(std::string_view text) const {
     if (index) return Oid(index.value());
     // A composite type is a relation too.
     const auto type = FindTypeNamed(context_, *catalog_, role_, name.schema, name.name);
+    if (!type.ok() && type.status().sqlstate() != "3F000" && type.status().sqlstate() != "42501") return type.status();
     const AccessPtr access = FindAccess();
     const TypeDescriptor* const composite = type.ok() ? access->FindType(DescriptorId(*type)) : nullptr;
     if (composite != nullptr && composite->relation) return Oid(composite->relation.value());
@@ -300,6 +301,7 @@ StatusOr<Oid> ObjectNames::FindExactOperator(std::string_view text) const {
 AccessPtr ObjectNames::FindAccess() const {
   if (catalog_ == nullptr) return InitialAccess();
   auto found = catalog_->FindAccess(context_);
+  if (!found.ok()) failure_ = found.status();
   return found.ok() ? std::move(*found) : InitialAccess();
 }
 

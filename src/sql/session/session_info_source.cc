@@ -69,7 +69,7 @@ std::string_view SessionInfoSource::session_user() const { return roles_.NameOf(
 std::string_view SessionInfoSource::current_database() const { return state_.database; }
 
 std::string_view SessionInfoSource::current_schema() const {
-  (void)names_.Refresh().ok();  // on failure, the previous value is used
+  if (const Status status = names_.Refresh(); !status.ok()) state_.output_failure = ToSqlError(status);
   return names_.current_schema();
 }
 
@@ -91,7 +91,9 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
     const std::vector<std::string> path = SearchPath();
     name = SearchNames(*roles_.known(), names_.database(), path).NameOf(reg_type, value);
   } else if (reg_type != oid::kRegclass) {
-    name = Names().NameOf(reg_type, value);
+    const ObjectNames names = Names();
+    name = names.NameOf(reg_type, value);
+    if (!names.failure().ok()) state_.output_failure = ToSqlError(names.failure());
   } else if (CatalogInfo* const catalog = catalog_info()) {
     if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
     else state_.output_failure = ToSqlError(found.status());
@@ -100,7 +102,12 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
 }
 
 StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) const {
-  if (!IsSearchObjectType(reg_type)) return Names().Find(reg_type, name);
+  if (!IsSearchObjectType(reg_type)) {
+    const ObjectNames names = Names();
+    StatusOr<Oid> found = names.Find(reg_type, name);
+    RETURN_IF_ERROR(names.failure());
+    return found;
+  }
   ASSIGN_OR_RETURN(const std::vector<std::string> parts, SplitQualifiedName(name));
   const std::vector<std::string> path = SearchPath();
   return SearchNames(*roles_.known(), names_.database(), path).Find(reg_type, parts, roles_.acting());

@@ -29,6 +29,8 @@ class ObjectNames {
   StatusOr<Oid> Find(Oid reg_type, std::string_view text) const;
   // As the type prints it; nullopt: as a number. Relations are CatalogInfo's.
   std::optional<std::string> NameOf(Oid reg_type, Oid object) const;
+  // An error of reading the catalog. The results of Find and NameOf are then wrong, and the caller must return this.
+  const Status& failure() const { return failure_; }
   const FunctionCatalog& functions() const { return functions_; }
 
  private:
@@ -53,6 +55,7 @@ class ObjectNames {
   const FunctionCatalog& functions_;
   const std::string_view database_;
   const RoleId role_;
+  mutable Status failure_;
 };
 
 }  // namespace orrery::sql
