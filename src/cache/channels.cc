@@ -1,6 +1,7 @@
 #include "cache/channels.h"
 
 #include "cache/pattern.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 
 namespace orrery::cache {
@@ -125,7 +126,7 @@ Channels::Counts Channels::Broadcast(const runtime::Context& context, const Chan
     });
   }
   Counts counts = Apply(request);
-  (void)group.Join().ok();  // delivery is at most once
+  IgnoreError(group.Join(), "the tasks handle their own errors");
   for (const ChannelResponse& response : responses) {
     for (const ChannelCount& count : response.counts) counts[count.name] += count.count;
   }

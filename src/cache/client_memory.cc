@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
+
 namespace orrery::cache {
 namespace {
 
@@ -13,7 +15,7 @@ constexpr uint64_t kStalledBytesMin = uint64_t{64} << 10;
 void ReturnSurplus(sql::MemoryAccount& account) {
   const uint64_t used = account.used_bytes();
   account.Release(used);
-  (void)account.Charge(used).ok();
+  IgnoreError(account.Charge(used), "the account held these bytes before");
 }
 
 }  // namespace

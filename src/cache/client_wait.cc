@@ -38,7 +38,7 @@ ClientWait::Next ClientWait::AfterMiss(const Call& call, std::span<const std::st
 void ClientWait::Listen(const Call& call, std::span<const std::string_view> keys) {
   const RespServices& services = connection_.state().services;
   const uint64_t id = connection_.entry().id;
-  (void)services.tracker->Take(id | kWaits);
+  services.tracker->Take(id | kWaits);
   bool hears_all = true;
   for (const std::string_view key : keys) {
     const StatusOr<Target> target = connection_.Find(call.context, key);

@@ -6,6 +6,7 @@
 #include "cache/key_place.h"
 #include "cache/namespace_maker.h"
 #include "cache/point_reads.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/pgwire/plain_login.h"
 #include "orrery/sql/types/eval_context.h"
 
@@ -88,7 +89,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   is_proven_ = result->is_proven;
   must_log_in_ = false;
   if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
-  (void)result->session->TakeReportedParameters();
+  result->session->TakeReportedParameters();
   links_.emplace(state_.options.database, std::make_unique<SqlLink>(std::move(result->session), memory_.account()));
   reader_.SetKnown(true);
   runtime::MutexLock lock(entry_->mutex);
@@ -390,7 +391,7 @@ Status Connection::Consume(const runtime::Context& context, std::string_view byt
       return OkStatus();
     }
     // The first request may be a large one, which only those may send who are known.
-    if (!IntroducesItself(bytes)) (void)EnterAsDefault(context).ok();
+    if (!IntroducesItself(bytes)) IgnoreError(EnterAsDefault(context), "the first command reports it");
   }
   while (!is_finished_ && !wait_.is_on()) {
     const auto words = reader_.Next();

@@ -8,6 +8,7 @@
 #include "cache/key_watch.h"
 #include "cache/row_keys.h"
 #include "cache/sql_function.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/stack_limit.h"
 #include "orrery/cache/key_name.h"
 #include "orrery/sql/types/version_19.h"
@@ -157,7 +158,8 @@ class RespServerImpl final : public RespServer {
   }
 
   static void SendAway(const Context& context, ByteStream& stream) {
-    (void)stream.Write(context.WithTimeout(kLastWordTimeout), "-ERR max number of clients reached\r\n").ok();
+    IgnoreError(stream.Write(context.WithTimeout(kLastWordTimeout), "-ERR max number of clients reached\r\n"),
+                "the connection is closed anyway");
     stream.Close();
   }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cache/protocol/float_text.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/json_text.h"
@@ -110,7 +111,7 @@ bool Rows::Rewind(uint64_t mark) {
 
 void Rows::CommandComplete(std::string_view tag) {
   const std::string_view digits = tag.substr(tag.find_last_not_of("0123456789") + 1);
-  (void)std::from_chars(digits.data(), digits.data() + digits.size(), affected_);
+  std::from_chars(digits.data(), digits.data() + digits.size(), affected_);
 }
 
 bool SqlLink::WantsAnew(const Status& status) {
@@ -122,14 +123,15 @@ bool SqlLink::WantsAnew(const Status& status) {
 void SqlLink::Forget(std::string_view text) {
   const auto found = names_.find(text);
   if (found == names_.end()) return;
-  (void)session_->CloseStatement(found->second).ok();
+  IgnoreError(session_->CloseStatement(found->second), "the statement is not used again");
   names_.erase(found);
 }
 
 StatusOr<std::string_view> SqlLink::Prepare(const runtime::Context& context, std::string_view text) {
   if (const auto found = names_.find(text); found != names_.end()) return std::string_view(found->second);
   if (names_.size() >= kStatementsMax) {
-    for (const auto& [known, name] : names_) (void)session_->CloseStatement(name).ok();
+    for (const auto& [known, name] : names_)
+      IgnoreError(session_->CloseStatement(name), "the statement is not used again");
     names_.clear();
   }
   std::string name = "resp" + std::to_string(next_name_++);
@@ -211,7 +213,7 @@ Status SqlLink::InTransaction(const runtime::Context& context, Mode mode, const 
     if (status.ok() && probes.enabled() && probes.Buggify("resp: a commit is refused", 400))
       status = Status(Code::kAborted, "40001", "could not serialize access");
     if (status.ok()) status = Say(context, "COMMIT");
-    if (!is_idle()) (void)Say(context, "ROLLBACK").ok();
+    if (!is_idle()) IgnoreError(Say(context, "ROLLBACK"), "the error that caused the rollback is reported");
     if (status.ok() || !WantsAnew(status) || attempt == kAttemptsMax || context.cancelled()) return status;
   }
 }

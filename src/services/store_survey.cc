@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/transport.h"
@@ -36,7 +37,7 @@ std::vector<kv::ResolvedChanges> SurveyStores(const runtime::Context& context, c
     });
   }
   responses.back() = store(context.WithTimeout(kResolveTime), request);
-  (void)calls.Join().ok();
+  IgnoreError(calls.Join(), "the tasks handle their own errors");
   return responses;
 }
 

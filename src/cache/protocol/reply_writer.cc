@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "cache/protocol/float_text.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::cache {
 namespace {
@@ -24,7 +25,7 @@ bool ReplyWriter::Grow(size_t bytes) {
                          : memory_->Resize(charged_bytes_, capacity);
     if (!charged.ok() && may_refuse_) {
       refusal_ = std::move(charged);
-      (void)memory_->Resize(charged_bytes_, out_.capacity()).ok();
+      IgnoreError(memory_->Resize(charged_bytes_, out_.capacity()), "the refusal is reported");
       return false;
     }
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -58,11 +59,12 @@ std::vector<ScriptMessage> ScriptCache::Broadcast(const runtime::Context& contex
   for (size_t i = 0; i < peers.size(); ++i) {
     group.Spawn({.name = "resp scripts"}, [&, i](const runtime::Context& c) {
       // A node that is down, or of an older release, has no scripts.
-      (void)runtime::CallMessage(c.runtime().transport(), c, peers[i], kScriptsMethod, message, responses[i]).ok();
+      IgnoreError(runtime::CallMessage(c.runtime().transport(), c, peers[i], kScriptsMethod, message, responses[i]),
+                  "an unreachable node counts as one without the script");
       return OkStatus();
     });
   }
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "the tasks handle their own errors");
   return responses;
 }
 

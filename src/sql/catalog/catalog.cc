@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/history.h"
@@ -67,7 +68,7 @@ Status CatalogImpl::Bootstrap(const runtime::Context& context) {
   read.Get(NamespaceKey(kDatabaseId, kFirst[0].name));
   RETURN_IF_ERROR(db_.Read(context, read));
   if (std::get<kv::GetResponse>(read.responses[0]).value) return OkStatus();
-  if (has_database_catalogs()) (void)DivideCatalog(context, db_).ok();  // otherwise RenewAccess does it
+  if (has_database_catalogs()) IgnoreError(DivideCatalog(context, db_), "RenewAccess retries");
   return db_.RunTxn(context, "create schemas", [&](kv::Txn& txn) {
     kv::Batch write;
     for (const Schema& schema : kFirst)
@@ -105,13 +106,13 @@ Status CatalogImpl::Start(const runtime::Context& context) {
     runtime::TaskGroup renewal(task, "descriptor lease");
     renewal.Spawn({}, [this](const runtime::Context& own) {
       while (runtime_.scheduler().SleepFor(own, leases_.look_interval() / 2).ok()) {
-        if (leases_.is_live()) (void)leases_.Renew(own).ok();  // the next round retries
+        if (leases_.is_live()) IgnoreError(leases_.Renew(own), "the next round retries");
       }
       return OkStatus();
     });
     Work(task);
     renewal.Cancel();
-    (void)renewal.Join().ok();
+    IgnoreError(renewal.Join(), "the tasks handle their own errors");
   });
   return OkStatus();
 }
@@ -168,16 +169,17 @@ void CatalogImpl::Work(const runtime::Context& context) {
     {
       runtime::MutexLock lock(mutex_);
       const runtime::Context limited = context.WithTimeout(leases_.look_interval());
-      (void)runtime::WaitUntil(limited, mutex_, wake_, [&] { return stopping_ || !jobs_.empty(); }).ok();
+      IgnoreError(runtime::WaitUntil(limited, mutex_, wake_, [&] { return stopping_ || !jobs_.empty(); }),
+                  "a timeout starts the next round");
       if (stopping_ || !context.Check().ok()) return;
     }
     // A statement may be longer than the lease, and its commit is void beyond it.
     if (leases_.is_live()) RenewIfDue();
-    if (has_names()) (void)temporaries_.Tend(context).ok();  // or else the next time
+    if (has_names()) IgnoreError(temporaries_.Tend(context), "the next round retries");
     if (clock.MonoNow() >= next_look) {
-      (void)ClearWhatHasWaited(context, db_).ok();  // likewise
-      (void)ClearKeptStorages(context, db_, Room::kEnough).ok();
-      (void)PreparedTransactions(db_).Tend(context).ok();
+      IgnoreError(ClearWhatHasWaited(context, db_), "the next round retries");
+      IgnoreError(ClearKeptStorages(context, db_, Room::kEnough), "the next round retries");
+      IgnoreError(PreparedTransactions(db_).Tend(context), "the next round retries");
       next_look = clock.MonoNow() + kLookAtWaitingClears;
     }
     {

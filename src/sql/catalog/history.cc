@@ -18,7 +18,7 @@ Duration HistoryOf(const TableDescriptor& table) {
   for (const std::string& option : table.options) {
     if (!option.starts_with(kName)) continue;
     int64_t seconds = 0;  // the binder has seen that it is a number
-    (void)std::from_chars(option.data() + kName.size(), option.data() + option.size(), seconds);
+    std::from_chars(option.data() + kName.size(), option.data() + option.size(), seconds);
     return std::chrono::seconds(std::max<int64_t>(seconds, 0));
   }
   return kUsualHistory;

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/protection.h"
@@ -113,7 +114,8 @@ StatusOr<std::unique_ptr<KeptStorageReader>> KeptStorageReader::Begin(const Cont
 
 KeptStorageReader::~KeptStorageReader() {
   // If nobody can be told, it lapses.
-  (void)kv::EndProtection(context_.Detached().WithTimeout(kEndTimeout), database_, owner_).ok();
+  IgnoreError(kv::EndProtection(context_.Detached().WithTimeout(kEndTimeout), database_, owner_),
+              "the protection expires");
 }
 
 }  // namespace orrery::sql

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_set.h"
 #include "sql/catalog/records.h"
@@ -40,7 +41,8 @@ void ApplyPlacement(const std::vector<std::string>& assignments, kv::PlacementRu
     if (!IsPlacementOption(assignment) && !IsPlacementSetting(assignment)) continue;
     const size_t equals = assignment.find('=');
     // Older releases stored any value for a setting with a dot.
-    (void)SetPlacementValue(assignment.substr(0, equals), assignment.substr(equals + 1), rule).ok();
+    IgnoreError(SetPlacementValue(assignment.substr(0, equals), assignment.substr(equals + 1), rule),
+                "an invalid value has no effect");
   }
 }
 

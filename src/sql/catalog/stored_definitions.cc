@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/query_walker.h"
@@ -161,7 +162,8 @@ std::vector<PartId> PartsReadBy(std::string_view sql, const RelationLookup& look
   if (FormOfQuery(sql) == QueryForm::kNames) {
     // What can be resolved is found even if the rest cannot.
     if (const auto query = ParseQuery(sql); query.ok())
-      (void)ReferByIds(**query, lookup, QueryForm::kNames, parts).ok();
+      IgnoreError(ReferByIds(**query, lookup, QueryForm::kNames, parts),
+                  "the parts that could be resolved are still listed");
     return parts;
   }
   WithQuotedNames(sql.substr(0, sql.find("*/")), "", [&](std::string_view name) {

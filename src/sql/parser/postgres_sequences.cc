@@ -24,7 +24,7 @@ std::vector<ParsedSequenceOption> PostgresTree::SequenceOptions(const ::List* li
 ParsedNode PostgresTree::CreateSequence(const ::CreateSeqStmt* node) {
   ParsedCreateSequence out;
   out.sequence = queries_.TableName(node->sequence);
-  (void)PlaceTemporary(node->sequence, ONCOMMIT_NOOP, out.sequence);
+  PlaceTemporary(node->sequence, ONCOMMIT_NOOP, out.sequence);
   out.if_not_exists = node->if_not_exists;
   out.options = SequenceOptions(node->options);
   return out;

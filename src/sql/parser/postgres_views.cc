@@ -64,7 +64,7 @@ ParsedNode PostgresTree::CreateView(const ::ViewStmt* node) {
   struct CreateView out;
   out.view = queries_.TableName(node->view);
   out.replace = node->replace;
-  (void)PlaceTemporary(node->view, ONCOMMIT_NOOP, out.view);
+  PlaceTemporary(node->view, ONCOMMIT_NOOP, out.view);
   if (node->view->relpersistence == 'u')
     state_.SyntaxError("views cannot be unlogged because they do not have storage", -1);
   out.columns = Strings(node->aliases);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/session.h"
@@ -18,7 +19,7 @@ class Session::Scope {
   explicit Scope(Session& session, ResultSink* client = nullptr) : session_(session) {
     session.state_.client = client;
     const Settings::Hot& hot = session.state_.settings.hot();
-    if (session.locks_.AreLost()) (void)session.locks_.EndForLostLocks();
+    if (session.locks_.AreLost()) IgnoreError(session.locks_.EndForLostLocks(), "the session has been told to end");
     session.request_context_ = &session.state_.slot->Start();
     session.StartTimeouts();
     session.state_.eval.statement_time = session.state_.replay.statement_time.value_or(session.state_.WallNow());
@@ -31,7 +32,7 @@ class Session::Scope {
   ~Scope() {
     session_.state_.query_text = {};
     session_.state_.client = nullptr;
-    (void)session_.state_.slot->Finish();
+    session_.state_.slot->Finish();
   }
   Scope(const Scope&) = delete;
   Scope& operator=(const Scope&) = delete;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/catalog/access.h"
@@ -306,7 +307,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     }
     if (!single && transaction_.state() == SessionTransaction::State::kNone &&
         !std::holds_alternative<ParsedTransaction>(parsed->node)) {
-      (void)transaction_.OpenTxn();
+      transaction_.OpenTxn();
     }
     RETURN_IF_ERROR(compiler_.CheckStart(*compiled, queue_literals_));
     portal_set_.portals().erase("");
@@ -338,7 +339,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
       Fail();
       if (in_portal) portal_set_.LeaveFailedPortal(std::move(in_portal), started.get());
       // All but queries describe their rows when these are complete.
-      if (started && started->returns_rows() && !RunsInPieces(*started)) (void)sink.Rewind(mark);
+      if (started && started->returns_rows() && !RunsInPieces(*started)) sink.Rewind(mark);
       state_.in_query = false;
       return status;
     }
@@ -419,7 +420,7 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
     const Oid element = ElementTypeOf(type.oid);
     const Oid scalar = element == oid::kInvalid ? type.oid : element;
     // The input of these types may look up names, and a plan from the cache has not opened the catalog.
-    if (IsOidType(scalar) || scalar == oid::kAclitem || scalar >= kFirstUserOid) (void)catalog_.Get();
+    if (IsOidType(scalar) || scalar == oid::kAclitem || scalar >= kFirstUserOid) catalog_.Get();
     std::string shown;
     auto value = compiler_.ReadParameter(type, *parameters.values[i], FormatOf(parameters.formats, i) == 0, &shown);
     if (!value.ok()) return InParameter(value.status(), name, i, shown);
@@ -695,7 +696,7 @@ StatusOr<Progress> Session::CopyDone(const runtime::Context&, ResultSink& sink) 
   }
   sink.CommandComplete(tag);
   state_.recorder.NoteRows(*rows);
-  (void)Timed(StatementKind::kCopy, Progress::kDone).ok();
+  IgnoreError(Timed(StatementKind::kCopy, Progress::kDone), "it returns the outcome that it was given");
   if (!state_.in_query) return Progress::kDone;
   return RunQueue(sink);
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
@@ -103,7 +104,7 @@ void SessionLocks::RollBackTo(size_t savepoint) {
     Decrease(key, held_[key].transaction.Of(mode), 1);
     of_transaction_.pop_back();
   }
-  (void)Settle().ok();  // or with the next request
+  IgnoreError(Settle(), "the next request retries");
 }
 
 // All of a session's locks are one transaction's: they stay together.
@@ -136,7 +137,8 @@ void SessionLocks::Close() { Drop(); }
 
 // Rolls the transaction back: all that it has locked is free.
 void SessionLocks::Drop() {
-  if (txn_) (void)txn_->Rollback(state_.context.WithTimeout(5 * kGiveBackTimeout)).ok();
+  if (txn_)
+    IgnoreError(txn_->Rollback(state_.context.WithTimeout(5 * kGiveBackTimeout)), "an abandoned transaction expires");
   txn_.reset();
   unclean_.reset();
   held_.clear();
@@ -231,7 +233,7 @@ StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfT
     const auto* const retry = kv::GetError<kv::TxnRetryError>(status);
     const bool is_deadlock = deadlock || (retry && retry->reason == kv::RetryReason::kDeadlock);
     if (retry && !is_deadlock && attempt < kAttemptsMax) continue;
-    (void)MakeClean().ok();  // or before the next one
+    IgnoreError(MakeClean(), "the next request retries");
     if (deadlock) return DeadlockError(state_, *deadlock);
     if (is_deadlock) return DeadlockError(state_, {retry->detail, retry->owners});
     return ToSqlError(status);
@@ -261,7 +263,7 @@ SessionLocks::Statement::~Statement() {
   locks_.in_statement_ = false;
   locks_.balance_.clear();
   locks_.unlocked_before_.clear();
-  (void)locks_.Settle().ok();  // or with the next request
+  IgnoreError(locks_.Settle(), "the next request retries");
 }
 
 Status SessionLocks::EndForLostLocks() {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/containment.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -31,7 +32,7 @@ class SessionManager final : public SessionFactory {
   SessionManager(const SqlServices& services, const SessionLimits& limits) : shared_(services, limits) {
     if (services.jobs == nullptr) return;
     services.jobs->SetResumer(std::string(kSchemaChangeJobs), [this](const runtime::Context& c, jobs::Job& job) {
-      (void)ResumeJob(c, job).ok();  // the job's record has the outcome
+      IgnoreError(ResumeJob(c, job), "the job's record has the outcome");
     });
   }
   ~SessionManager() override {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/past_catalog.h"
@@ -52,8 +53,10 @@ void SessionRoles::AdoptSettings(const std::vector<std::string>& settings) {
     const size_t equals = setting.find('=');
     const std::string name = ToLower(std::string_view(setting).substr(0, equals));
     const std::string value = setting.substr(equals + 1);
-    if (name == "role") (void)Set(name, value, SettingScope::kDefault).ok();
-    else if (!IsIdentity(name)) (void)state_.settings.SetDefault(name, value).ok();
+    if (name == "role")
+      IgnoreError(Set(name, value, SettingScope::kDefault), "an outdated setting must not prevent the login");
+    else if (!IsIdentity(name))
+      IgnoreError(state_.settings.SetDefault(name, value), "an outdated setting must not prevent the login");
   }
 }
 
@@ -76,12 +79,12 @@ StatusOr<const Access*> SessionRoles::Find() {
 }
 
 const AccessPtr& SessionRoles::known() {
-  if (std::exchange(may_be_void_, false)) (void)Find().ok();
+  if (std::exchange(may_be_void_, false)) IgnoreError(Find(), "the privilege check of each statement reports it");
   return known_;
 }
 
 std::string_view SessionRoles::NameOf(RoleId role) {
-  (void)Find().ok();  // or else the last that was known
+  IgnoreError(Find(), "the privilege check of each statement reports it");
   if (const RoleDescriptor* const found = known_ ? known_->Find(role) : nullptr) return found->name;
   unknown_name_ = "unknown (OID=" + std::to_string(role) + ")";
   return unknown_name_;

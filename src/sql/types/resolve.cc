@@ -297,7 +297,7 @@ StatusOr<ResolvedFunction> ResolveFunction(const FunctionCatalog& catalog, std::
     return FunctionError(catalog, name, args, true);
   }
   Polymorphic polymorphic;
-  (void)Unify(catalog, candidates[0].types, args, polymorphic);  // holds: the candidate was accepted
+  Unify(catalog, candidates[0].types, args, polymorphic);  // holds: the candidate was accepted
   ResolvedFunction result{candidates[0].function, candidates[0].types, oid::kInvalid};
   result.result = Concrete(result.function->result, oid::kInvalid, polymorphic);
   if (result.result == oid::kInvalid) return Undetermined();
@@ -349,7 +349,7 @@ StatusOr<ResolvedOperator> ResolveOperator(const FunctionCatalog& catalog, std::
   }
   const Operator* const op = candidates[0].op;
   Polymorphic polymorphic;
-  (void)Unify(catalog, candidates[0].types, args, polymorphic);
+  Unify(catalog, candidates[0].types, args, polymorphic);
   ResolvedOperator out{op, Concrete(op->left, left, polymorphic), Concrete(op->right, right, polymorphic),
                        Concrete(op->result, oid::kInvalid, polymorphic)};
   if ((!prefix && out.left == oid::kInvalid) || out.right == oid::kInvalid || out.result == oid::kInvalid) {

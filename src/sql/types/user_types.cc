@@ -103,7 +103,7 @@ class Registry {
       auto after = before != nullptr ? std::make_unique<Bucket>(*before) : std::make_unique<Bucket>();
       if (!change(*after)) return;
       if (!head.compare_exchange_strong(before, after.get(), std::memory_order_acq_rel)) continue;
-      (void)after.release();
+      after.release();
       replaced_.Exchange(std::unique_ptr<const Bucket>(before));
       return;
     }

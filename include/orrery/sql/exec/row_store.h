@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/exec/workspace.h"
 #include "orrery/sql/types/datum.h"
@@ -22,7 +23,7 @@ class SpillBudget {
 
   Status Resize(uint64_t bytes) { return memory_.Resize(bytes_, bytes); }
   Status Add(uint64_t bytes) { return Resize(bytes_ + bytes); }
-  void Release() { (void)Resize(0); }
+  void Release() { IgnoreError(Resize(0), "releasing memory cannot fail"); }
   // Whether the structure should spill: it holds more than it leaves to others. Never without a workspace.
   bool IsExceeded() const {
     return workspace_ != nullptr && (bytes_ > kBytesMin || workspace_->settings.seed != 0) && bytes_ > Allowed();

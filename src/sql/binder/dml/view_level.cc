@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/query/table_binder.h"
@@ -64,7 +65,8 @@ Status ViewLevel::Describe(ChangedView::Level& out) const {
   }
   if (level_.query->where) RETURN_IF_ERROR(expressions_.Bind(*level_.query->where, row).status());
   // An item that does not bind here names an output column, which has been counted.
-  for (const ParsedSortItem& item : level_.query->order_by) (void)expressions_.Bind(*item.expr, row).ok();
+  for (const ParsedSortItem& item : level_.query->order_by)
+    IgnoreError(expressions_.Bind(*item.expr, row), "only the columns that it reads are wanted");
   out.read = context_.required().ColumnsRead(probe);
   return OkStatus();
 }

@@ -159,7 +159,7 @@ StatusOr<uint32_t> CollationResolver::CommonCollation(std::span<const Type> pair
                                                       int position) const {
   uint32_t merged = pair[0].collation & ~kExplicitCollation;
   const uint32_t other = pair[1].collation & ~kExplicitCollation;
-  (void)MergeInto(merged, other);
+  MergeInto(merged, other);
   if (merged != kUnclearCollation || may_be_unclear || other == kUnclearCollation) return merged;
   return Disagreement(pair[0].collation, other, position);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/records.h"
@@ -194,7 +195,7 @@ void AccessCache::TellHolders(const runtime::Context& context, DescriptorId chan
       return OkStatus();
     });
   }
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "the tasks handle their own errors");
 }
 
 }  // namespace orrery::sql

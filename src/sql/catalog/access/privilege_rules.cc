@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/types/array.h"
@@ -395,7 +396,7 @@ void RemoveRole(std::vector<Grant>& grants, RoleId owner, RoleId role) {
                              .privileges = grant.privileges,
                              .revoke = true,
                              .cascade = true};
-    (void)ChangeGrants(grants, owner, revoke).ok();  // it cannot fail with CASCADE
+    IgnoreError(ChangeGrants(grants, owner, revoke), "a revocation with CASCADE cannot fail");
   }
 }
 

@@ -93,7 +93,7 @@ Status DatabaseDdl::ReadOptions(const Access& access, const std::vector<ParsedOp
       if (options[j].name == option.name) return {Code::kInvalidArgument, "42601", "conflicting or redundant options"};
     if (option.name == "connection_limit") {
       int64_t limit = 0;
-      (void)std::from_chars(option.value.data(), option.value.data() + option.value.size(), limit);
+      std::from_chars(option.value.data(), option.value.data() + option.value.size(), limit);
       if (limit < -1 || limit > INT32_MAX)
         return {Code::kInvalidArgument, "22023", "invalid connection limit: " + option.value};
       database.sessions_max.reset();

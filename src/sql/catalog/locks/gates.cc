@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 
 namespace orrery::sql {
@@ -21,7 +22,7 @@ Status ProbeGates(const runtime::Context& context, kv::Database& db, std::span<c
     for (const TableLockKey& key : keys)
       probe.Get(key.Encode(), HasManyHolders(key) ? kv::LockStrength::kExclusive : kv::LockStrength::kShared);
     const Status status = txn->Run(context, probe);
-    (void)txn->Rollback(context.Detached()).ok();
+    IgnoreError(txn->Rollback(context.Detached()), "an abandoned transaction expires");
     if (kv::GetError<kv::TxnRetryError>(status) == nullptr) return status;
     RETURN_IF_ERROR(context.Check());
   }

@@ -7,6 +7,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "sql/exec/chunks/chunk_reader.h"
 #include "sql/exec/fragments/engine_parts.h"
 
@@ -40,8 +41,8 @@ class FragmentRun {
       return OkStatus();
     };
     for (size_t i = 0; i < helpers; ++i) group.Spawn({.name = "fragment", .stack_bytes = kWorkerStackBytes}, work);
-    (void)work(group.context());
-    (void)group.Join();
+    IgnoreError(work(group.context()), "NoteFailure has recorded it");
+    IgnoreError(group.Join(), "the tasks handle their own errors");
     parts_.workers.ReleaseHelpers(helpers);
     const runtime::MutexLock lock(mutex_);
     RETURN_IF_ERROR(failure_);

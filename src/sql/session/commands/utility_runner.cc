@@ -200,7 +200,7 @@ Status UtilityRunner::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
   RETURN_IF_ERROR(locks_.UnlockAll());
   RETURN_IF_ERROR(notifications_.Unlisten(""));
   notifications_.End(state_.context, Timestamp());  // commits immediately
-  (void)state_.slot->TakeNotifications();
+  state_.slot->TakeNotifications();
   RETURN_IF_ERROR(portal_set_.RunClose(ParsedClose{}));
   catalog_.ReleaseCatalog();
   return state_.shared.services.catalog.DropTemporary(state_.context, names_.temporary());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -80,7 +81,7 @@ Status ChangeJob::Run(Duration patience) {
       status = Status(Code::kAborted, "57014", "canceling statement because its job was cancelled");
     failure_ = status;
     context = (outer.Check().ok() ? outer : outer.Detached()).WithTimeout(patience);
-    (void)RunSteps().ok();
+    IgnoreError(RunSteps(), "the first failure is reported, and the job is resumed later");
     if (checkpoint_.outcome == jobs::State::kDone && checkpoint_.step == Step::kDone) status = OkStatus();
   }
   context = outer;
@@ -244,7 +245,7 @@ Status ChangeJob::ShareBackfill() {
   backfill.observe = [&](jobs::SpanProgress done) {
     job_.SetProgress({"backfilling", before.bytes + done.bytes, 0, before.rows + done.rows});
     ShowIndexProgress(*table, before.rows + done.rows);
-    (void)job_.Pace().ok();  // the work notices a cancellation itself
+    IgnoreError(job_.Pace(), "the work notices a cancellation itself");
   };
   const StatusOr<bool> is_shared =
       BackfillOnAllNodes(parts_.state.context, node.jobs->workers(),

@@ -471,7 +471,7 @@ class RoutineRunner final : public RoutineHost {
 
   void AdoptSettings() {
     state_.AdoptFormat();
-    (void)parts_.catalog.Get();  // passes on the role and the search path
+    parts_.catalog.Get();  // passes on the role and the search path
   }
 
   const SessionParts parts_;

@@ -82,7 +82,7 @@ Status RoutineSql::Enter() {
 void RoutineSql::Invalidate() {
   ++epoch_;
   entered_ = {};
-  (void)parts_.catalog.Get();  // functions may look up names
+  parts_.catalog.Get();  // functions may look up names
   if (parts_.roles.Find().ok() && access_ == parts_.roles.known()) return;
   conversions_.clear();
   access_ = parts_.roles.known();

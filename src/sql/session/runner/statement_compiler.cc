@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/task_state.h"
 #include "orrery/sql/binder/binder.h"
@@ -343,7 +344,7 @@ ExecutablePlanPtr StatementCompiler::PlanFor(const CompiledStatement& compiled, 
 }
 
 PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> declared) {
-  (void)names_.Refresh().ok();  // on failure no plan is found, and compilation reports the error
+  IgnoreError(names_.Refresh(), "no plan is found then, and compilation reports it");
   PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
   if (const uint32_t extensions = catalog_.ExtensionBits(); extensions != 0) key.settings += std::to_string(extensions);
   return key;

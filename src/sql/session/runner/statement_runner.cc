@@ -177,7 +177,7 @@ ExecutablePlanPtr StatementRunner::PlanFor(const CompiledStatement& compiled, st
 
 ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn, MemoryAccount& memory) {
   state_.frames.top().catalog_info().reset();
-  (void)catalog_.Get();  // functions may look up names even if the plan has no table
+  catalog_.Get();  // functions may look up names even if the plan has no table
   if (txn != nullptr) state_.eval.row_version = state_.RowVersion();
   // The jobs of a schema change write rows from several tasks.
   const bool is_published = txn != nullptr && roles_.known() && !roles_.known()->descriptor().publications.empty() &&

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -77,7 +78,7 @@ Status KeepStatistics(const runtime::Context& context, const SqlServices& servic
     const bool is_round = tick % kTicksPerRound == 0;
     if (is_round && !services.statistics->Refresh(context).ok()) continue;
     for (const DescriptorId table : services.statistics->Outdated(context, is_round ? kChanged : kLoaded)) {
-      (void)LookAt(context, services, sessions, table).ok();
+      IgnoreError(LookAt(context, services, sessions, table), "the old statistics remain usable");
       RETURN_IF_ERROR(context.Check());
     }
   }

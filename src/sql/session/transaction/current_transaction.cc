@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -48,7 +49,8 @@ kv::Txn& CurrentTransaction::OpenTxn() {
                                                                .refreshes = session_state_.replay.attempt > 0});
     if (catalog) catalog->SetTxn(txn.get());
     // It fails only with the request's context, and then so does the first read.
-    if (in_block() && isolation != kv::IsolationLevel::kReadCommitted) (void)MakeCertain().ok();
+    if (in_block() && isolation != kv::IsolationLevel::kReadCommitted)
+      IgnoreError(MakeCertain(), "the first read reports it");
   }
   return *txn;
 }

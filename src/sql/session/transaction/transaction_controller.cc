@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
@@ -239,7 +240,7 @@ Status TransactionController::CommitTransaction() {
   if (status.ok()) status = cursors_.KeepHeldCursors();
   if (status.ok()) status = CheckOnCommit();
   if (status.ok()) status = notifications_.BeginListening(state_.context);
-  if (status.ok() && (*notifications_.has_messages() || transaction_.id)) (void)transaction_.OpenTxn();
+  if (status.ok() && (*notifications_.has_messages() || transaction_.id)) transaction_.OpenTxn();
   portal_set_.ClosePortals();
   if (!status.ok()) {
     LeaveTransaction();
@@ -282,7 +283,8 @@ void TransactionController::Abort() {
     locks_.RollBackTo(0);
     notifications_.RollBackTo({});
   } else {
-    (void)RollBackTo(state_.context.Detached().WithTimeout(kRollbackTimeout), transaction_.savepoints.back());
+    IgnoreError(RollBackTo(state_.context.Detached().WithTimeout(kRollbackTimeout), transaction_.savepoints.back()),
+                "the client's ROLLBACK TO repeats it");
   }
   state_.AdoptFormat();
 }
@@ -329,7 +331,8 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
 void TransactionController::LeaveTransaction() {
   state_.output_failure = OkStatus();  // nothing that it could affect remains
   state_.frames.DropCatalogInfo();
-  if (transaction_.txn) (void)transaction_.txn->Rollback(state_.context.Detached());
+  if (transaction_.txn)
+    IgnoreError(transaction_.txn->Rollback(state_.context.Detached()), "an abandoned transaction expires");
   if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
   if (transaction_.catalog) transaction_.catalog->OnRolledBack(transaction_.rollback_end());
   transaction_.txn.reset();
@@ -353,7 +356,8 @@ void TransactionController::EndTransaction(bool committed) {
   TemporarySchema& temporary = names_.temporary();
   // A failure here is retried after the next transaction.
   if (committed && temporary.needs_settling())
-    (void)state_.shared.services.catalog.SettleTemporary(state_.context.Detached(), temporary).ok();
+    IgnoreError(state_.shared.services.catalog.SettleTemporary(state_.context.Detached(), temporary),
+                "the next commit retries");
 }
 
 Status TransactionController::RunSavepoint(const ParsedTransaction& node) {

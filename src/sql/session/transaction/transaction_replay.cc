@@ -1,5 +1,6 @@
 #include "sql/session/transaction/transaction_replay.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/session/no_answer.h"
 #include "sql/session/portals/portal_set.h"
@@ -39,7 +40,7 @@ void TransactionReplay::End() {
   log_ = std::vector<Entry>();
   statements_.clear();
   state_.replay = {};
-  (void)state_.memory.Resize(charged_bytes_, 0).ok();
+  IgnoreError(state_.memory.Resize(charged_bytes_, 0), "releasing memory cannot fail");
 }
 
 StatusOr<Progress> TransactionReplay::Run(ReplayedRequest request, ResultSink& sink) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/access.h"
@@ -134,7 +135,7 @@ Status TwoPhaseCommit::TryPrepare(const std::string& identifier) {
       state_.context, [&](std::string_view state) { return Note(state, record.state, record); });
   // After an ambiguous result, PreparedTransactions::Tend cleans up later.
   if (!prepared.ok() && prepared.code() != Code::kAmbiguous && !record.locks.empty())
-    (void)Records().Finish(state_.context.Detached(), record).ok();
+    IgnoreError(Records().Finish(state_.context.Detached(), record), "PreparedTransactions::Tend retries");
   return ToSqlError(prepared);
 }
 
@@ -175,7 +176,7 @@ Status TwoPhaseCommit::End(const ParsedTransaction& node, ResultSink& sink) {
   if (catalog && ended.ok() && commits) catalog->OnCommitted(state_.context);
   else if (catalog) catalog->OnRolledBack(ended.ok() ? CatalogTxn::End::kRolledBack : CatalogTxn::End::kUnknown);
   RETURN_IF_ERROR(ToSqlError(ended));
-  (void)Records().Finish(state_.context, found.record).ok();  // else PreparedTransactions::Tend does it
+  IgnoreError(Records().Finish(state_.context, found.record), "PreparedTransactions::Tend retries");
   sink.CommandComplete(command);
   return OkStatus();
 }
