@@ -9,6 +9,7 @@
 
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
@@ -230,6 +231,16 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
   context_.MarkNamesTypes();  // the plan depends on Access
   for (const CollationDescriptor& c : made)
     if (schema == kCollationsByOid && ToString(c.id) == name) return Oid(c.id.value());
+  if (!schema.empty() && schema != kCollationsByOid) {
+    const BinderOptions& options = context_.options();
+    context_.policies().made_for = options.role;  // another role may lack USAGE on the schema
+    const SessionInfo* const session = options.format.session;
+    const RoleDescriptor* const role = session != nullptr ? access->Find(session->current_user()) : nullptr;
+    const bool is_stored = context_.nesting().expr != nullptr && context_.nesting().expr->is_stored;
+    if (role != nullptr && !is_stored &&
+        (SchemaPrivileges(*access, role->id, options.catalog.FindSchema(schema)).held & privilege::kUsage) == 0)
+      return context_.At(PermissionDenied("schema", schema), position);
+  }
   const auto in_schema = [&](DescriptorId id) -> Oid {
     for (const CollationDescriptor& c : made)
       if (c.schema == id && c.name == name) return Oid(c.id.value());

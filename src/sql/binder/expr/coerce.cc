@@ -11,6 +11,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
+#include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
@@ -103,6 +104,10 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     const Oid scalar = element == oid::kInvalid ? target.oid : element;
     const bool is_object =
         IsOidType(scalar) && IsName(text) && !(scalar == oid::kRegclass && catalog_.NamesSequence(text));
+    if (IsSearchObjectType(scalar) && text.find('.') != std::string_view::npos && !text.starts_with("pg_catalog.")) {
+      context_.MarkNamesTypes();
+      context_.policies().made_for = context_.options().role;  // another role may lack USAGE on the schema
+    }
     // aclitem names roles.
     if (MeansNow(scalar, text) || is_object || scalar == oid::kAclitem) context_.MarkUncacheable();
     // The fields of an interval say what a number without a unit means: INTERVAL '1' DAY.
