@@ -147,6 +147,7 @@ void ColumnSurvey::AddMoment(std::string_view text, uint64_t line, ShortYears ye
   if (!readings[0] && !readings[1]) return;
   if (first_size != 4) AddYear(text, line, kOrders[readings[0] ? 0 : 1], years);
   const char separator = first_size == 1 || first_size == 2 ? text[first_size] : '\0';
+  if (!short_time_ && DigitGroups(text, ':').size() == 2) short_time_ = {line, std::string(text)};
   has_points_ = has_points_ || separator == '.';
   has_other_dates_ = has_other_dates_ || separator == '/' || separator == '-';
   const std::vector<std::string_view> parts = DigitGroups(text, separator == '-' ? '-' : '.');
@@ -284,9 +285,27 @@ Status ColumnSurvey::SettleDates(const Conventions& conventions, const ReadingRu
   return OkStatus();
 }
 
+Status ColumnSurvey::SettleTimes(const ReadingRules& rules, FileColumn& column) const {
+  if (!short_time_) return OkStatus();
+  if (NameHasWord(column, {"lap", "laptime", "pace", "split", "duration", "length", "elapsed", "runtime"})) {
+    return InvalidArgumentError(rules.Place(short_time_.line, column.heading) + ": " + short_time_.text +
+                                " may be hours and minutes, or minutes and seconds: use --text " + column.name +
+                                ", or create the table first");
+  }
+  column.guess = short_time_.text + " is hours and minutes";
+  return OkStatus();
+}
+
+// The groups of 555 010 199 look like thousands, so only the column's name can decide.
+bool ColumnSurvey::HasPhoneNumbers(const FileColumn& column) const {
+  const std::string& example = numbers_[size_t(DecimalMark::kComma)].grouped;
+  return std::max(DigitGroups(example, ' ').size(), DigitGroups(example, '.').size()) > 2 &&
+         NameHasWord(column, {"phone", "telephone", "tel", "mobile", "cell", "fax", "telefon", "telefono"});
+}
+
 Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {
   column.type = ColumnType::kText;
-  if (count_ == 0) return OkStatus();
+  if (count_ == 0 || HasPhoneNumbers(column)) return OkStatus();
   if (json_count_ == count_) column.type = ColumnType::kJson;
   if (is_truth_) column.type = ColumnType::kBoolean;
   if (HasNumbers()) {
@@ -307,7 +326,7 @@ Status ColumnSurvey::InferType(const Conventions& conventions, const ReadingRule
   }
   RETURN_IF_ERROR(SettleDates(conventions, rules, column));
   column.type = MomentType();
-  return OkStatus();
+  return SettleTimes(rules, column);
 }
 
 Status ColumnSurvey::Settle(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const {

@@ -68,6 +68,8 @@ class ColumnSurvey {
   void AddYear(std::string_view text, uint64_t line, DateOrder order, ShortYears years);
   Status SettleNumbers(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const;
   Status SettleDates(const Conventions& conventions, const ReadingRules& rules, FileColumn& column) const;
+  Status SettleTimes(const ReadingRules& rules, FileColumn& column) const;
+  bool HasPhoneNumbers(const FileColumn& column) const;
   bool HasNumbers() const;
   bool HasMoments() const;
   bool MayBeVersions() const;
@@ -94,6 +96,7 @@ class ColumnSurvey {
   Evidence orders_;
   std::array<bool, 4> kinds_{};  // by Moment::Kind
   bool has_duration_ = false;
+  Example short_time_;            // 4:35: hours and minutes, or minutes and seconds
   bool has_points_ = false;       // 3.4.2024
   bool has_other_dates_ = false;  // 3/4/2024, 3-4-2024
   Example version_;               // 1.2.10: a date, or three numbers

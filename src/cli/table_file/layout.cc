@@ -203,9 +203,12 @@ StatusOr<size_t> FirstRow(const Sample& sample, ColumnSpan span, const ReadingRu
 Status CheckForPreamble(const Sample& sample, size_t first, const ReadingRules& rules) {
   if (rules.has_names == false || rules.kept.Has(sample[first].line)) return OkStatus();
   size_t width = sample[first].Width();
+  bool has_only_notes = true;  // the rows above have gaps and no values
   for (size_t i = first + 1; i < sample.size(); ++i) {
     const FilledRecord& row = sample[i];
-    const bool stands_out = row.Width() > width || (row.follows_gap && row.FilledCount() == width);
+    has_only_notes = has_only_notes && sample[i - 1].FilledCount() < width && !HasValues(sample[i - 1]);
+    const bool is_apart = row.follows_gap || (has_only_notes && i > 1);
+    const bool stands_out = row.Width() > width || (is_apart && row.FilledCount() == width);
     if (stands_out && !rules.kept.Has(row.line) && HasSureNames(sample, i)) {
       return InvalidArgumentError(rules.Place(row.line) + Excerpt(row) +
                                   " looks like the names of a table that begins there: use --skip 1-" +
