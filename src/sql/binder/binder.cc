@@ -25,6 +25,7 @@
 #include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/row_version_uses.h"
+#include "sql/binder/query/unread_subqueries.h"
 #include "sql/binder/routines/bind_routine_statements.h"
 #include "sql/binder/statement_binder.h"
 
@@ -120,6 +121,7 @@ StatusOr<BoundNode> StatementBinder::Node(const ParsedStatement& statement) {
     ASSIGN_OR_RETURN(Output output, queries_.Select(**select, nullptr, Unknowns::kToText));
     PlanModifiers(*output.root, context_.options().format, output.result);
     if (statement.source) NarrowAddresses(context_, *statement.source, output);
+    RemoveUnreadSubqueries(*output.root, context_.required());
     return BoundNode(BoundQuery{std::move(output.root), std::move(output.result)});
   }
   if (const auto* explain = std::get_if<ParsedExplain>(&node)) return Explain(*explain);

@@ -50,6 +50,13 @@ bool Requirements::Reads(uint32_t mention) const {
   return mention != 0 && (mentions_[mention - 1].needed & kSelect) != 0;
 }
 
+void Requirements::ForgetSubquery(const Relation& query) {
+  for (const Subquery& subquery : subqueries_) {
+    for (size_t i = subquery.begin; subquery.query.get() == &query && i < subquery.end; ++i)
+      if (mentions_[i].common == subquery.common) mentions_[i].common = kNeverRead;
+  }
+}
+
 std::vector<RequiredPrivilege> Requirements::Take() const {
   const std::multimap<int, int> reads(readers_.begin(), readers_.end());
   std::set<int> read = {0};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "orrery/sql/types/functions.h"
 
 namespace orrery::sql {
+
+struct Relation;
 
 // What row security has to do with a statement so far.
 struct PolicyState {
@@ -110,6 +113,15 @@ class Requirements {
   uint32_t Probe(const Table& table);
   std::vector<uint32_t> ColumnsRead(uint32_t mention) const { return mentions_[mention - 1].read; }
 
+  // Records that the mentions after the first `count` belong to a subquery, if that is in a view.
+  size_t mention_count() const { return mentions_.size(); }
+  void NoteSubquery(std::shared_ptr<const Relation> query, size_t count) {
+    if (is_in_view_) subqueries_.push_back({std::move(query), count, mentions_.size(), common_});
+  }
+  bool has_subqueries() const { return !subqueries_.empty(); }
+  // Such a subquery has been removed from the statement, so its tables need no privileges.
+  void ForgetSubquery(const Relation& query);
+
   std::vector<RequiredPrivilege> Take() const;
 
  private:
@@ -123,7 +135,13 @@ class Requirements {
     // Of SELECT, INSERT and UPDATE.
     std::vector<uint32_t> read, inserted, updated;
   };
+  struct Subquery {
+    std::shared_ptr<const Relation> query;
+    size_t begin = 0, end = 0;  // in mentions_
+    int common = 0;
+  };
   std::vector<Mentioned> mentions_;
+  std::vector<Subquery> subqueries_;
   std::vector<std::pair<int, int>> readers_;  // of common tables: 0, the statement itself, or another one; and which
   std::vector<Oid> functions_;
   uint32_t target_ = 0;

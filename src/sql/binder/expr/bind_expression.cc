@@ -58,6 +58,13 @@ StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& sc
   return bound;
 }
 
+// Whether an enclosing query computes aggregates or window functions, whose arguments may come from a subquery's text.
+static bool HasHoistedCalls(const Scope& scope) {
+  for (const Scope* level = &scope; level; level = level->parent)
+    if (level->query && !(level->query->aggregates.empty() && level->query->window_calls.empty())) return true;
+  return false;
+}
+
 StatusOr<ExprPtr> ExpressionBinder::BindKind(const ParsedExpr& expr, const Scope& scope) {
   using Kind = ParsedExpr::Kind;
   switch (expr.kind) {
@@ -85,7 +92,13 @@ StatusOr<ExprPtr> ExpressionBinder::BindKind(const ParsedExpr& expr, const Scope
     case Kind::kIn: return In(expr, scope);
     case Kind::kBetween: return Between(expr, scope);
     case Kind::kDistinctFrom: return DistinctFrom(expr, scope);
-    case Kind::kSubquery: return Subquery(expr, scope);
+    case Kind::kSubquery: {
+      const size_t mentions = context_.required().mention_count();
+      ASSIGN_OR_RETURN(ExprPtr bound, Subquery(expr, scope));
+      if (bound->query && context_.nesting().sets == 0 && !HasHoistedCalls(scope))
+        context_.required().NoteSubquery(bound->query, mentions);
+      return bound;
+    }
     case Kind::kAnyArray: return AnyArray(expr, scope);
     case Kind::kKeyword: return Keyword(expr);
     case Kind::kCollate: return CollateExpr(expr, scope);
