@@ -4,3 +4,5 @@ orrery_test(sql_session_time DEPS base runtime runtime_sim sql_types sql_session
   SOURCES long_statements_sim_test.cc)
 orrery_test(sql_session_outcomes DEPS base runtime runtime_sim sql_types sql_session test_fake_kv
   SOURCES outcome_log_test.cc)
+orrery_test(sql_session_guards DEPS base runtime runtime_sim sql_types sql_session test_fake_kv
+  SOURCES containment_test.cc routine_guards_test.cc)
