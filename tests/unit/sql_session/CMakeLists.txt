@@ -5,4 +5,4 @@ orrery_test(sql_session_time DEPS base runtime runtime_sim sql_types sql_session
 orrery_test(sql_session_outcomes DEPS base runtime runtime_sim sql_types sql_session test_fake_kv
   SOURCES outcome_log_test.cc)
 orrery_test(sql_session_guards DEPS base runtime runtime_sim sql_types sql_session test_fake_kv
-  SOURCES containment_test.cc routine_guards_test.cc)
+  SOURCES containment_test.cc output_failure_test.cc routine_guards_test.cc)
