@@ -62,7 +62,7 @@ class WindowOperator final : public RowOperator {
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    while (!filled_ && next_ >= final_) RETURN_IF_ERROR(Fill(state));
+    while (!filled_ && next_ >= final_) RETURN_IF_ERROR(Fill(state, out.rows_wanted()));
     out.Reset(node_.output.size());
     for (; next_ < final_ && !out.full(); ++next_) {
       const std::span<Datum> calls = out.AddStoredRow(Input(next_)).last(node_.calls.size());
@@ -101,9 +101,10 @@ class WindowOperator final : public RowOperator {
   }
 
   // Extends the rows fourfold, so that computing each prefix from its start adds little to the total work.
-  Status ReadMore(ExecState& state) {
+  Status ReadMore(ExecState& state, size_t rows_wanted) {
     constexpr size_t kFirstRows = 32;
-    const size_t wanted = std::max(kFirstRows, 4 * entries_->size());
+    const size_t for_limit = rows_wanted < RowBatch::kRowsMax ? rows_wanted + *node_.lookahead + 1 : 0;
+    const size_t wanted = std::max(std::max(kFirstRows, for_limit), 4 * entries_->size());
     RowBatch batch;
     while (!filled_ && entries_->size() < wanted) {
       batch.set_rows_wanted(wanted - entries_->size());
@@ -123,8 +124,8 @@ class WindowOperator final : public RowOperator {
     return OkStatus();
   }
 
-  Status Fill(ExecState& state) {
-    RETURN_IF_ERROR(node_.lookahead ? ReadMore(state) : ReadPartitions(state));
+  Status Fill(ExecState& state, size_t rows_wanted) {
+    RETURN_IF_ERROR(node_.lookahead ? ReadMore(state, rows_wanted) : ReadPartitions(state));
     RETURN_IF_ERROR(CheckKeys());
     for (RowStore& results : results_) results.Truncate(0);
     for (Range partition; partition.begin < entries_->size(); partition.begin = partition.end) {
