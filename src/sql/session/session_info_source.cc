@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/object_names.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/catalog/type_names.h"
@@ -60,6 +61,16 @@ Status LoadRowTypes(const runtime::Context& context, CatalogReader& catalog) {
   return OkStatus();
 }
 
+// The registry of types is shared by all databases, whose names must not show in each other.
+StatusOr<bool> IsTypeOfDatabase(const runtime::Context& context, CatalogReader& catalog, CatalogInfo& info,
+                                const UserType& type) {
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
+  if (type.relation == 0) return access->FindType(DescriptorId(type.info.oid)) != nullptr;
+  if (FindRoutine(*access, type.info.oid)) return true;
+  ASSIGN_OR_RETURN(const auto name, info.RelationName(Oid(RelationOfRowType(type.info.oid).value())));
+  return name.has_value();
+}
+
 }  // namespace
 
 std::string_view SessionInfoSource::current_user() const { return roles_.NameOf(roles_.acting()); }
@@ -85,6 +96,11 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
   if (reg_type == oid::kRegtype && value >= kFirstUserOid && FindType(value) == nullptr && transaction_.catalog) {
     if (const Status status = LoadRowTypes(state_.context, *transaction_.catalog); !status.ok())
       state_.output_failure = ToSqlError(status);
+  }
+  if (const UserType* const type = reg_type == oid::kRegtype && transaction_.catalog ? FindUserType(value) : nullptr) {
+    const StatusOr<bool> is_here = IsTypeOfDatabase(state_.context, *transaction_.catalog, *catalog_info(), *type);
+    if (!is_here.ok()) state_.output_failure = ToSqlError(is_here.status());
+    if (!is_here.ok() || !*is_here) return std::nullopt;
   }
   std::optional<std::string> name;
   if (IsSearchObjectType(reg_type)) {
@@ -123,8 +139,13 @@ CatalogInfo* SessionInfoSource::catalog_info() const {
   std::unique_ptr<CatalogInfo>& info = state_.frames.top().catalog_info();
   if (info || !transaction_.catalog) return info.get();
   SizeSources sizes{.database = &state_.shared.services.database, .ranges = state_.shared.services.range_sizes};
-  sizes.tables = [this](const runtime::Context& context, DescriptorId database) {
+  sizes.tables = [this](const runtime::Context& context, DescriptorId database) -> StatusOr<std::vector<TablePtr>> {
     if (database == transaction_.catalog->database()) return transaction_.catalog->ListTables(context);
+    ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
+    const DatabaseDescriptor* const found = access->FindDatabase(database);
+    if (found != nullptr && (DatabasePrivileges(*access, roles_.acting(), database).held & privilege::kConnect) == 0 &&
+        !access->Inherits(roles_.acting(), kReadAllStatistics))
+      return PermissionDenied("database", found->name);
     const std::unique_ptr<CatalogTxn> other = state_.shared.services.catalog.BeginTxn();
     other->SetDatabase(database);
     auto tables = other->ListTables(context);

@@ -79,7 +79,8 @@ void AppendReg(Oid type, int64_t value, const FormatContext& context, std::strin
       return;
     }
   }
-  const TypeInfo* const info = type == oid::kRegtype ? FindType(Oid(value)) : nullptr;
+  const bool is_hidden = context.session != nullptr && value >= kFirstUserOid;  // the session has no name for it
+  const TypeInfo* const info = type == oid::kRegtype && !is_hidden ? FindType(Oid(value)) : nullptr;
   out += info == nullptr ? std::to_string(value) : std::string(info->sql_name);
 }
 

@@ -97,8 +97,10 @@ Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
       name.insert(name.size() - (name.ends_with("[]") ? 2 : 0), "(" + std::to_string(a[1].as_int()) + ")");
     return SetText(name, out);
   }
-  if (type >= kFirstUserOid && (FindType(type) != nullptr || SessionOf(c).RegName(oid::kRegtype, type)))
-    return SetText(TypeNameOnPath(type, SessionOf(c).SearchPath()), out);
+  if (type >= kFirstUserOid) {
+    const bool is_visible = c.format.session == nullptr || SessionOf(c).RegName(oid::kRegtype, type);
+    return SetText(is_visible ? TypeNameOnPath(type, SessionOf(c).SearchPath()) : "???", out);
+  }
   if (a[1].is_null()) return SetText(TypeName(type), out);
   return SetText(FormatType({type, int32_t(a[1].as_int())}), out);
 }
