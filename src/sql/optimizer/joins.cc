@@ -135,7 +135,7 @@ StatusOr<Built> Builder::BuildJoin(const Path& path, double demand) {
     const bool may_be_key = hash->merges ? hash->equals.empty() : path.step == Path::Step::kHashJoin;
     const auto pair = may_be_key ? AsEquiPair(e, left_columns, right_columns) : std::nullopt;
     // Rows that do not compare are an error, which no hash finds out.
-    if (!pair || (MayBeUnlike(pair->left->type.oid) && path.join != JoinType::kFull)) {
+    if (!pair || (MayHaveUnlikeFields(*pair->left, *pair->right) && path.join != JoinType::kFull)) {
       rest.push_back(e);
       continue;
     }

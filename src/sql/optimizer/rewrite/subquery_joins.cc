@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/hashed_equality.h"
+#include "orrery/sql/types/record.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/properties.h"
@@ -285,6 +287,15 @@ std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, cons
   // Mirrored: the function takes (left type, right type), which only fits if they are the same.
   if (IsSubset(a, right) && IsSubset(b, left)) return EquiPair{e->args[1], e->args[0], e->function};
   return std::nullopt;
+}
+
+bool MayHaveUnlikeFields(const Expr& a, const Expr& b) {
+  if (!MayBeUnlike(a.type.oid)) return false;
+  const bool is_row = a.function == &RecordConstructor() || a.function == &WholeRow();
+  if (a.kind != b.kind || a.function != b.function || (!is_row && a.kind != Expr::Kind::kCast)) return true;
+  return !std::ranges::equal(a.args, b.args, [](const ExprPtr& x, const ExprPtr& y) {
+    return x->type.oid == y->type.oid && !MayBeUnlike(x->type.oid);
+  });
 }
 
 std::vector<SemiJoin> ExtractSemiJoins(const FunctionCatalog& functions, const Relation& left, Conjuncts& conjuncts) {

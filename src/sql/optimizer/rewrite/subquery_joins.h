@@ -33,5 +33,7 @@ struct EquiPair {
   const Function* equal;
 };
 std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right);
+// Whether they are rows whose fields may differ in number or type. That is an error, which hashing would hide.
+bool MayHaveUnlikeFields(const Expr& a, const Expr& b);
 
 }  // namespace orrery::sql::optimizer

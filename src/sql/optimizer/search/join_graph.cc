@@ -225,7 +225,7 @@ void JoinGraph::Estimate(const std::vector<double>& rows) {
     const Selectivity selectivity = planner_.context().SelectivityOver(columns);
     const double runs = rows[FirstLeaf(LeavesOf(SubqueryReads(e)) | LeafBit(rows.size() - 1))];
     edge.cost = planner_.CostOf(e, columns, runs);
-    if (AsEquiPair(e, columns, columns) && !MayBeUnlike(e->args[0]->type.oid)) {
+    if (AsEquiPair(e, columns, columns) && !MayHaveUnlikeFields(*e->args[0], *e->args[1])) {
       for (size_t side = 0; side < 2; ++side) {
         const LeafSet leaves = LeavesOf(Reads(e->args[side]));
         edge.sides[side] = {leaves, ProfileOfKey(e->args[side], leaves), planner_.CostOf(e->args[side], columns, runs)};
