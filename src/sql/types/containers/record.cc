@@ -329,8 +329,8 @@ Status CheckHasOperator(Oid type, Comparison by) {
 }
 }  // namespace
 
-StatusOr<std::strong_ordering> CompareAlikeRecords(const Datum& a, const Datum& b, Comparison by) {
-  const std::vector<Field> x = FieldsOf(a), y = FieldsOf(b);
+static StatusOr<std::strong_ordering> CompareAlikeFields(const std::vector<Field>& x, const std::vector<Field>& y,
+                                                         Comparison by) {
   for (size_t i = 0; i < std::min(x.size(), y.size()); ++i) {
     if (x[i].type != y[i].type) {
       return Status(Code::kInvalidArgument, "42804",
@@ -342,13 +342,19 @@ StatusOr<std::strong_ordering> CompareAlikeRecords(const Datum& a, const Datum& 
     if (x[i].value.is_null() || y[i].value.is_null()) {
       order = x[i].value.is_null() <=> y[i].value.is_null();
     } else {
-      const Oid type = RepresentedAs(x[i].type) == oid::kRecord ? oid::kRecord : x[i].type;
-      ASSIGN_OR_RETURN(order, CompareAlike(type, x[i].value, y[i].value, by));
+      const Oid type = x[i].type;
+      ASSIGN_OR_RETURN(order, RepresentedAs(type) == oid::kRecord
+                                  ? CompareAlikeFields(FieldsOf(type, x[i].value), FieldsOf(type, y[i].value), by)
+                                  : CompareAlike(type, x[i].value, y[i].value, by));
     }
     if (order != 0) return order;
   }
   if (x.size() == y.size()) return std::strong_ordering::equal;
   return Status(Code::kInvalidArgument, "42804", "cannot compare record types with different numbers of columns");
+}
+
+StatusOr<std::strong_ordering> CompareAlikeRecords(const Datum& a, const Datum& b, Comparison by) {
+  return CompareAlikeFields(FieldsOf(a), FieldsOf(b), by);
 }
 
 bool TestFields(const Datum& record, bool negated) {
