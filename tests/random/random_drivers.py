@@ -1,0 +1,195 @@
+#!/usr/bin/python3
+"""Statements are sent as drivers send them: literals become parameters without a type, results are binary, and a
+prepared statement runs again after its tables, types, cursors or search path have changed.
+
+Manual: docs/guide/random_sql.md.
+"""
+
+import random
+import re
+import struct
+import sys
+import time
+from typing import NamedTuple
+
+import client
+import options as option
+from compare import OWN_TYPES, TIMEOUT, Answer, answer, difference, signature
+from findings import Findings
+from grammar.blocks import World, random_blocks
+from grammar.calls import CATALOG, Call, read_catalog
+from grammar.schema import random_tables, setup
+from pair import EXPLAINABLE, Pair, Statement
+
+# The first group matches what must stay: names, and the positions and modifiers that only look like literals.
+TOKENS = re.compile(r"""("[^"]*"|(?:\w+|[a-z]\w* |INTERVAL |DATE )'(?:[^']|'')*'|(?:ORDER|GROUP) BY [\dA-Z ,]*"""
+                    r"|(?:char|varchar|numeric|bit|varbit|time\w*|interval)\([-\d, ]+\)|[A-Za-z_]\w*)"
+                    r"|'((?:[^']|'')*)'|(\d[\d.e]*)")
+SCHEMA = """CREATE SCHEMA {s}; CREATE DOMAIN {s}.code AS varchar(3); CREATE TYPE {s}.mood AS ENUM ('low', 'high');
+CREATE TYPE {s}.span AS (since int, source regclass); CREATE TABLE {s}.items (n int, v {type}, c {s}.code, m {s}.mood);
+INSERT INTO {s}.items VALUES (1, '1', '{s}', 'low'); CREATE VIEW {s}.names AS SELECT c FROM {s}.items;
+CREATE FUNCTION {s}.f(int) RETURNS {type} RETURN $1"""
+PARTS = {
+    "type": ["int", "bigint", "numeric", "numeric(8, 2)", "text", "varchar(9)", "float8"],
+    "number": ["1", "2", "7", "5000000000", "1.5"],
+    "code": ["'a'", "'abc'", "'abcd'", "'ab    '"],
+    "mood": ["'low'", "'high'", "'calm'"],
+    "list": ["1", "5000000000", "date '2024-05-06'", "'hello'::text", "1, 2", "n FROM items ORDER BY n"],
+    "with": ["", "", "WITH w AS MATERIALIZED (SELECT)", "WITH RECURSIVE w (i) AS (SELECT true UNION TABLE w)"],
+    "distinct": ["", "", "DISTINCT ON (random())"],
+    "tail": ["", "LIMIT 1", "OFFSET 0", "ORDER BY random()", "FROM items LIMIT 1 FOR UPDATE", "UNION ALL SELECT 3, 4"],
+    "s": ["one", "two"],
+}
+PREPARED = [
+    "FETCH ALL c", "FETCH 1 c", "SELECT * FROM items", "TABLE names", "SELECT f({number})",
+    "SELECT v FROM items WHERE n = {number}", "SELECT n FROM items WHERE v = '{number}'",
+    "SELECT n FROM items WHERE n IN ({number}, 3) OR n = ANY ('{{1,2}}')", "SELECT m FROM items WHERE m >= {mood}",
+    "{with} INSERT INTO items (n, v) SELECT {distinct} {number}, {number} {tail} RETURNING n, v",
+    "INSERT INTO items (n, v) {with} SELECT {distinct} {number}, {number} {tail}",
+    "INSERT INTO items (c, m) VALUES ({code}::code, {mood}) RETURNING *", "SELECT {code}::code, {code}::varchar(3)",
+    "INSERT INTO items (n, c) VALUES ({number}, {code}), (2, 'b') RETURNING c", "SELECT ARRAY[{code}]::code[]::text",
+    "UPDATE items SET (v, c) = ({number}, {code}) WHERE n < 2 RETURNING v, c", "DELETE FROM items WHERE c = {code}",
+    "MERGE INTO items USING (SELECT) s ON n = 7 WHEN NOT MATCHED THEN INSERT (n, c) VALUES ({number}, {code})",
+    "SELECT ('(1,items)'::span).source::text", "SELECT 'postgres=r/postgres'::aclitem::text",
+    "SELECT coalesce(n, {number}), CASE WHEN n > 1 THEN c ELSE {code} END FROM items",
+]
+CHANGES = [
+    "SET search_path = {s}", "CLOSE ALL", *["CLOSE ALL; DECLARE c CURSOR WITH HOLD FOR SELECT {list}"] * 3,
+    "ALTER TABLE items ADD extra {type}", "ALTER TABLE items DROP extra", "ALTER TYPE mood ADD VALUE 'calm'",
+    "ALTER TABLE items ALTER v TYPE {type} USING NULL", "ALTER DOMAIN code ADD CHECK (VALUE <> 'a') NOT VALID",
+    "DROP FUNCTION f; CREATE FUNCTION f(int) RETURNS {type} RETURN $1 + 1", "CREATE INDEX ON items (n)",
+    "CREATE OR REPLACE VIEW names AS SELECT c, n FROM items", "DISCARD PLANS",
+    "CREATE TEMP TABLE items (LIKE {s}.items)", "DROP TABLE pg_temp.items CASCADE",
+]
+SYNC = client.packet("S")
+
+
+class Prepared(NamedTuple):
+    name: str
+    statement: Statement
+    arguments: list[str]
+
+    def parse(self) -> bytes:
+        return client.packet("P", f"{self.name}\0{self.statement.text}\0\0\0".encode()) + self.describe()
+
+    def describe(self) -> bytes:
+        return client.packet("D", f"S{self.name}\0".encode()) + SYNC
+
+    def execute(self, binary: bool) -> bytes:
+        body = f"\0{self.name}\0".encode() + struct.pack("!hh", 0, len(self.arguments))
+        body += b"".join(struct.pack("!i", len(value.encode())) + value.encode() for value in self.arguments)
+        bind = client.packet("B", body + struct.pack("!hh", 1, binary))
+        return bind + client.packet("D", b"P\0") + client.packet("E", bytes(5)) + SYNC
+
+
+def with_parameters(rng: random.Random, name: str, statement: Statement, share: float) -> Prepared:
+    arguments: list[str] = []
+
+    def replace(token: re.Match[str]) -> str:
+        if token[1] or rng.random() > share:
+            return token[0]
+        arguments.append(token[3] or token[2].replace("''", "'"))
+        return f"${len(arguments)}"
+
+    return Prepared(name, statement._replace(text=TOKENS.sub(replace, statement.text)), arguments)
+
+
+def described(reply: client.Reply) -> Answer:
+    """The answer, with the types of the parameters as further columns."""
+    found = answer(reply)
+    types = [kind for letter, body in reply.messages if letter == "t" for (kind,) in struct.iter_unpack("!I", body[2:])]
+    parameters = tuple((f"${i + 1}", min(kind, OWN_TYPES), -1) for i, kind in enumerate(types))
+    return found._replace(columns=found.columns + parameters)
+
+
+class Driver:
+    def __init__(self, pair: Pair, findings: Findings, seed: int) -> None:
+        self.pair, self.findings, self.seed, self.rng = pair, findings, seed, random.Random(seed)
+        self.script: list[str] = []
+        self.has_diverged = False
+
+    def send(self, action: str, prepared: Prepared, data: bytes) -> bool:
+        """Reports a difference. True if both servers have succeeded with identical rows."""
+        self.script.append(f"-- {action} {prepared.name}: {prepared.statement.text} {prepared.arguments}")
+        self.pair.statements += 1
+        ours, theirs = (described(r[0]) for r in client.converse(self.pair.connections, [data], 3 * self.pair.seconds))
+        kind = difference(prepared.statement.whole, ours, theirs, prepared.statement.ordered)
+        if ours.end or theirs.end:
+            self.pair.recover()
+        if kind in ("", "message", "detail", "hint", "position"):
+            return not ours.error and sorted(ours.rows) == sorted(theirs.rows)
+        self.has_diverged = True
+        if theirs.error.get("C") != TIMEOUT and not self.findings.is_known(kind, prepared.statement, ours, theirs):
+            look = f"{action}: {signature(kind, ours, theirs)}"
+            self.findings.looks[look] += 1
+            if self.findings.looks[look] <= self.findings.chosen.same:
+                report = [*self.script, f"/* OrreryDB:\n{ours.text()}\nPostgreSQL:\n{theirs.text()} */\n"]
+                self.findings.write("drivers", look, self.seed, ";\n".join(report))
+        return False
+
+    def run(self, texts: list[str]) -> bool:
+        self.script += texts
+        return all(not difference(text, *answers) for text, answers in zip(texts, self.pair.run(texts)))
+
+    def fill(self, template: str, **fixed: str) -> str:
+        return re.sub(r"\{(\w+)\}|\{(\{.*?\})\}", lambda m: m[2] or fixed.get(m[1]) or self.rng.choice(PARTS[m[1]]),
+                      template)
+
+    def run_across_changes(self, steps: int) -> None:
+        self.pair.connect()
+        self.pair.clean([])
+        self.run([self.fill(SCHEMA, s=schema) for schema in PARTS["s"]] + ["SET search_path = one"])
+        cache: list[Prepared] = []
+        for step in range(steps):
+            choice = self.rng.random()
+            if self.has_diverged:
+                return
+            if choice < 0.25 or not cache:
+                new = with_parameters(self.rng, f"p{step}", Statement(self.fill(self.rng.choice(PREPARED))), 0.8)
+                cache += [new] if self.send("Parse", new, new.parse()) else []
+            elif choice < 0.45:
+                change = self.fill(self.rng.choice(CHANGES))
+                self.send("Query", Prepared("", Statement(change), []), client.query(change))
+            else:
+                old = self.rng.choice(cache)
+                self.send(*(("Describe", old, old.describe()) if choice < 0.5 else ("Execute", old, old.execute(True))))
+
+    def run_generated(self, calls: list[Call], count: int) -> None:
+        """Uses the statements of random_sql that succeed with their literals."""
+        tables = random_tables(self.rng)
+        self.pair.clean([table.name for table in tables])
+        if not self.run(setup(tables)):
+            return
+        for block in random_blocks(self.rng, World(tables, calls), count):
+            statement = block.statements[0]
+            if not EXPLAINABLE.match(statement.text) or "advisory" in statement.text:
+                continue
+            self.script = setup(tables)
+            answers = self.pair.run(["DEALLOCATE ALL; BEGIN", statement.text, "ROLLBACK"])
+            if len(answers) < 3 or answers[1][1].error or difference(statement.whole, *answers[1], statement.ordered):
+                continue
+            prepared = with_parameters(self.rng, "p", statement, min(0.8, 100 / len(statement.text)))
+            goes_on = self.send("Parse", prepared, prepared.parse())
+            for action in ("Execute", "Execute in binary"):
+                self.pair.run(["BEGIN"])
+                goes_on = goes_on and self.send(action, prepared, prepared.execute(action != "Execute"))
+                self.pair.run(["ROLLBACK"])
+
+
+def main() -> int:
+    chosen = option.parser(__doc__ or "", statements=150).parse_args()
+    with option.servers(chosen, "random_drivers") as pair:
+        findings = Findings(pair, chosen)
+        calls = read_catalog(pair.ask(CATALOG))
+        begin = time.monotonic()
+        for seed in chosen.seeds:
+            Driver(pair, findings, seed).run_across_changes(chosen.statements)
+            Driver(pair, findings, seed).run_generated(calls, chosen.statements)
+            findings.seeds += 1
+            if pair.over or chosen.seconds and time.monotonic() - begin > chosen.seconds:
+                break
+        return findings.finish(time.monotonic() - begin)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
