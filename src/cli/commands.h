@@ -36,6 +36,7 @@ struct StartSettings {
   std::string resp_address;      // server::NodeOptions, as the next
   std::string resp_namespace;
   bool resp_cluster = false;
+  bool resp_own_slots = false;
   std::string advertise_address;  // server::NodeOptions
   std::string password_file;     // the first password of `postgres`
   bool no_console = false;

@@ -156,6 +156,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.resp_address = settings.resp_address;
   options.resp_namespace = settings.resp_namespace;
   options.resp_cluster = settings.resp_cluster;
+  options.resp_own_slots = settings.resp_own_slots;
   options.advertise_address = AdvertisedAddress(settings);
   options.join = settings.join;
   options.auto_init = settings.auto_init;
@@ -602,6 +603,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
                  "Table (schema.table) that stores plain Redis keys; see dbctl cache namespace (default: redis.keys, "
                  "created on demand)");
   app.add_flag("--resp-cluster", s.resp_cluster, "Present the nodes to Redis clients as a Redis Cluster");
+  app.add_flag("--resp-own-slots", s.resp_own_slots, "With --resp-cluster, list only the keys of this node's slots");
   app.add_option("--advertise-addr", s.advertise_address,
                  "Host or host:port at which other nodes reach this node (default: --rpc-addr)");
   app.add_flag("--insecure-listen", s.insecure_listen,

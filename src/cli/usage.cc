@@ -18,6 +18,8 @@ monitoring::NodeUsage ReadUsage(const std::string& store) {
   if (rusage used{}; getrusage(RUSAGE_SELF, &used) == 0) {
     usage.cpu_seconds = double(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
                         double(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
+    usage.system_seconds = double(used.ru_stime.tv_sec) + double(used.ru_stime.tv_usec) / 1e6;
+    usage.memory_bytes_peak = uint64_t(used.ru_maxrss) * 1024;
   }
   if (cpu_set_t cpus; sched_getaffinity(getpid(), sizeof cpus, &cpus) == 0) usage.cpus = CPU_COUNT(&cpus);
   double quota = 0, period = 0;

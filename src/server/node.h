@@ -120,7 +120,6 @@ class NodeImpl final : public Node {
   std::vector<cache::RespNode> RespNodes() const;
   std::vector<uint64_t> SilentNodes() const;
   bool IsCutOff() const;
-  uint64_t MemoryBytes() const;
   // node_cache.cc
   void RegisterCacheMetrics();
   sql::QueryEngine* BuildQueryEngine(runtime::TaskGroup& group);

@@ -23,6 +23,11 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
   const auto log_failed_sweep = [this](const std::string& table, const Status& cause) {
     log_.Warning("expired keys could not be deleted", {{"table", table}, {"cause", cause}});
   };
+  const auto usage = [this] {
+    const monitoring::NodeUsage used = hooks_.usage ? hooks_.usage() : monitoring::NodeUsage();
+    return cache::ProcessUsage{used.memory_bytes, used.memory_bytes_peak, used.cpu_seconds - used.system_seconds,
+                               used.system_seconds};
+  };
   ASSIGN_OR_RETURN(resp_, cache::RespServer::Create({.runtime = runtime_,
                                                      .sessions = *sessions_,
                                                      .gate = *gate_,
@@ -34,7 +39,7 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .silent_nodes = [this] { return SilentNodes(); },
                                                      .nodes = [this] { return RespNodes(); },
                                                      .is_cut_off = [this] { return IsCutOff(); },
-                                                     .memory_bytes = [this] { return MemoryBytes(); },
+                                                     .usage = usage,
                                                      .peers = [this] { return OtherLiveNodes(); },
                                                      .is_upgraded = is_upgraded,
                                                      .log_script = log_script,
@@ -43,6 +48,7 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .clients_max = options_.sql_connections_max,
                                                      .version = options_.version,
                                                      .is_cluster = options_.resp_cluster,
+                                                     .lists_own_slots = options_.resp_own_slots,
                                                      .planted = PlantedInCache(options_.store.planted)}));
   return resp_->Start(group, options_.resp_address).Annotate("--resp-addr");
 }
@@ -51,8 +57,6 @@ bool NodeImpl::IsCutOff() const {
   const auto first = membership_->FirstRange();
   return first && membership_->QuorumSilence(*first) > kv::kSilenceMax;
 }
-
-uint64_t NodeImpl::MemoryBytes() const { return hooks_.usage ? hooks_.usage().memory_bytes : 0; }
 
 std::vector<uint64_t> NodeImpl::SilentNodes() const {
   std::vector<uint64_t> nodes;

@@ -59,7 +59,7 @@ def same_in_all_forms(port):
 
 
 def test(run):
-    os.environ.update(ORRERY_RESP_NAMESPACE="public.cache", ORRERY_RESP_CLUSTER="on")
+    os.environ.update(ORRERY_RESP_NAMESPACE="public.cache", ORRERY_RESP_CLUSTER="on", ORRERY_RESP_OWN_SLOTS="on")
     cluster = servers.Cluster(run)
     run.say(f"cluster ready after {cluster.up():.1f} s")
     run.command([run.bin / "dbctl", "cache", "namespace", "public.cache", "--url", cluster.nodes[1].url])
@@ -87,7 +87,11 @@ def test(run):
     run.wait_until(know(2), 20, "the others take its slots")
     after = owners(ports[1])
     check(all(after[slot] == node for slot, node in before.items() if node != ports[3]), "no other slot has moved")
+    del os.environ["ORRERY_RESP_OWN_SLOTS"]
     cluster.up()
+    with resp.Client(ports[3]) as client:
+        check(len(client("KEYS py*")) == 200, "by default, a plain client does not see all keys")
+        check(b"used_memory_peak_perc:" in client("INFO memory") and b"used_cpu_sys:" in client("INFO cpu"), "INFO")
     run.wait_until(lambda: owners(ports[1]) == before, 20, "it has its slots again")
 
     for number in (2, 3):

@@ -27,14 +27,22 @@ inline constexpr auto kScriptsMethod = runtime::Method(84);   // served by Serve
 // A mistake that a simulated node makes on purpose (docs/design/simulation.md).
 enum class PlantedBug : uint8_t { kNone, kScriptInSteps, kRepeatsPops, kSqlLeavesKeys };
 
+struct ProcessUsage {
+  uint64_t memory_bytes = 0;
+  uint64_t memory_bytes_peak = 0;
+  double user_seconds = 0;
+  double system_seconds = 0;
+};
+
 struct RespOptions {
   std::string database = "postgres";  // of keys that name none
   // "[database.]schema.table": where keys go that name no table; its database replaces the one above. Empty: to
   // redis.keys, which the first of them creates.
   std::string default_namespace;
   size_t clients_max = 10'000;
-  std::string version;      // of the product, for INFO
-  bool is_cluster = false;  // clients are told of all nodes, as Redis Cluster tells them
+  std::string version;           // of the product, for INFO
+  bool is_cluster = false;       // clients are told of all nodes, as Redis Cluster tells them
+  bool lists_own_slots = false;  // in a cluster: SCAN, KEYS and DBSIZE skip the slots of other nodes
   PlantedBug planted = PlantedBug::kNone;
 };
 
@@ -58,7 +66,7 @@ struct RespServices {
   std::function<std::vector<uint64_t>()> silent_nodes;  // those that nobody has heard of lately
   std::function<std::vector<RespNode>()> nodes = {};    // all that live; needed for a cluster
   std::function<bool()> is_cut_off = {};                // from most of the others: they may do without this node
-  std::function<uint64_t()> memory_bytes = {};          // that the node has; for INFO
+  std::function<ProcessUsage()> usage = {};             // for INFO
   std::function<std::vector<NodeId>()> peers = {};      // other nodes that respond; they receive published messages
   std::function<bool()> is_upgraded = {};               // kv::Feature::kRedisStreams is active; empty: it is
   std::function<void(const std::string& role, std::string_view message)> log_script = {};  // redis.log

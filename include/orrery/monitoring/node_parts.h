@@ -30,6 +30,8 @@ struct NodeUsage {
   uint64_t disk_used_bytes = 0;  // by whomever
   double cpu_seconds = 0;
   double cpus = 1;
+  double system_seconds = 0;  // the part of cpu_seconds in the kernel
+  uint64_t memory_bytes_peak = 0;
 };
 
 }  // namespace orrery::monitoring

@@ -34,6 +34,7 @@ struct NodeOptions {
   std::string http_address = "127.0.0.1:15632";  // empty: none
   std::string resp_address;             // for Redis clients (cache/resp_server.h); empty: none
   bool resp_cluster = false;            // they are told of all nodes that have this, as Redis Cluster tells them
+  bool resp_own_slots = false;          // each node then lists only the keys of its slots
   std::string resp_namespace;           // where their keys go that name no table: schema.table; empty: nowhere
   std::string advertise_address;        // where other nodes reach this one, if not at rpc_address (server/told_address.h)
   std::vector<std::string> join;        // rpc addresses of other nodes

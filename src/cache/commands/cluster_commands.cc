@@ -74,7 +74,8 @@ void AppendNode(ReplyWriter& reply, const RespNode& node) {
 }  // namespace
 
 StatusOr<std::vector<bool>> ListedSlots(Call& call) {
-  if (!call.connection.state().options.is_cluster || call.connection.is_in_sql()) return std::vector<bool>();
+  const auto& options = call.connection.state().options;
+  if (!options.is_cluster || !options.lists_own_slots || call.connection.is_in_sql()) return std::vector<bool>();
   ASSIGN_OR_RETURN(const Map map, MapOf(call));
   std::vector<bool> listed(kSlotCount);
   for (const SlotRange& range : map.ranges)

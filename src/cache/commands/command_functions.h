@@ -65,7 +65,7 @@ Status ClusterMyId(Call& call);
 Status ClusterKeySlot(Call& call);
 Status ClusterHelp(Call& call);
 Status ClusterMode(Call& call);
-// For each slot, whether this node lists its keys. Empty if it lists all: outside cluster mode, and for SQL.
+// For each slot, whether this node lists its keys. Empty if it lists all: by default, and for SQL.
 StatusOr<std::vector<bool>> ListedSlots(Call& call);
 
 // key_commands.cc

@@ -45,23 +45,41 @@ Section AboutClients(Call& call) {
   return section.Add("blocked_clients", 0).Add("tracking_clients", uint64_t(tracking));
 }
 
+std::string WithTwoDecimals(uint64_t hundredths) {
+  return std::to_string(hundredths / 100) + (hundredths % 100 < 10 ? ".0" : ".") + std::to_string(hundredths % 100);
+}
+
 std::string InUnits(uint64_t bytes) {
   constexpr std::string_view kUnits = "BKMGT";
   size_t unit = 0;
   uint64_t hundredths = bytes * 100;
   for (; hundredths >= 102'400 && unit + 1 < kUnits.size(); ++unit) hundredths /= 1024;
   if (unit == 0) return std::to_string(bytes) + "B";
-  const std::string rest = std::to_string(hundredths % 100);
-  return std::to_string(hundredths / 100) + (rest.size() < 2 ? ".0" : ".") + rest + kUnits[unit];
+  return WithTwoDecimals(hundredths) + kUnits[unit];
+}
+
+ProcessUsage UsageOf(Call& call) {
+  const auto& usage = call.connection.state().services.usage;
+  return usage ? usage() : ProcessUsage();
+}
+
+Section AboutCpu(Call& call) {
+  const ProcessUsage usage = UsageOf(call);
+  Section section("CPU");
+  section.Add("used_cpu_sys", std::to_string(usage.system_seconds));
+  return section.Add("used_cpu_user", std::to_string(usage.user_seconds));
 }
 
 // Of the whole node: rows in memory are there for all its clients.
 Section AboutMemory(Call& call) {
-  const ServerState& state = call.connection.state();
-  const uint64_t used = state.services.memory_bytes ? state.services.memory_bytes() : 0;
+  const ProcessUsage usage = UsageOf(call);
+  const uint64_t used = usage.memory_bytes;
+  const uint64_t peak = std::max({used, usage.memory_bytes_peak, uint64_t{1}});
   Section section("Memory");
   section.Add("used_memory", used).Add("used_memory_human", InUnits(used));
   section.Add("used_memory_rss", used).Add("used_memory_rss_human", InUnits(used));
+  section.Add("used_memory_peak", peak).Add("used_memory_peak_human", InUnits(peak));
+  section.Add("used_memory_peak_perc", WithTwoDecimals(used * 10'000 / peak) + "%");
   return section.Add("maxmemory", 0).Add("maxmemory_human", "0B").Add("maxmemory_policy", "noeviction");
 }
 
@@ -95,10 +113,9 @@ Section AboutCommands(Call& call) {
     const uint64_t calls = use.calls;
     if (calls == 0) continue;
     const uint64_t hundredths = use.nanoseconds / 10 / calls;
-    const std::string rest = std::to_string(hundredths % 100);
     section.Add("cmdstat_" + std::string(command.name),
                 "calls=" + std::to_string(calls) + ",usec=" + std::to_string(use.nanoseconds / 1000) +
-                    ",usec_per_call=" + std::to_string(hundredths / 100) + (rest.size() < 2 ? ".0" : ".") + rest +
+                    ",usec_per_call=" + WithTwoDecimals(hundredths) +
                     ",rejected_calls=0,failed_calls=" + std::to_string(use.failed));
   }
   return section;
@@ -127,15 +144,11 @@ struct SectionMaker {
 };
 // In the order in which they stand, however they are asked for.
 constexpr SectionMaker kSections[] = {
-    {"server", AboutServer},
-    {"clients", AboutClients},
-    {"memory", AboutMemory},
-    {"persistence", AboutPersistence},
-    {"stats", AboutStats},
-    {"replication", AboutReplication},
-    {"commandstats", AboutCommands, false},
-    {"cluster", AboutCluster},
-    {"keyspace", AboutKeyspace},
+    {"server", AboutServer},   {"clients", AboutClients},
+    {"memory", AboutMemory},   {"persistence", AboutPersistence},
+    {"stats", AboutStats},     {"replication", AboutReplication},
+    {"cpu", AboutCpu},         {"commandstats", AboutCommands, false},
+    {"cluster", AboutCluster}, {"keyspace", AboutKeyspace},
 };
 
 bool IsWanted(const Call& call, const SectionMaker& section) {
