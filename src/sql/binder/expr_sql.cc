@@ -9,6 +9,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "orrery/sql/types/xml_syntax.h"
+#include "sql/binder/expr/keyword_calls.h"
 
 namespace orrery::sql {
 
@@ -67,7 +68,15 @@ std::string FieldSql(const Expr& expr) {
   return "(" + ExprToSql(*expr.args[0]) + ")." + QuoteIdentifier(type->fields[position].name);
 }
 
+std::string KeywordCallSql(const Expr& expr) {
+  std::string out;
+  for (const char c : KeywordFormOf(expr))
+    out += c >= '0' && c <= '9' ? ExprToSql(*expr.args[size_t(c - '0')]) : std::string(1, c);
+  return out;
+}
+
 std::string FunctionSql(const Expr& expr) {
+  if (expr.name == kKeywordCall && !KeywordFormOf(expr).empty()) return KeywordCallSql(expr);
   if (expr.name == "AT TIME ZONE")
     return "(" + ExprToSql(*expr.args[1]) + " AT TIME ZONE " + ExprToSql(*expr.args[0]) + ")";
   if (expr.name == "EXTRACT" && IsConstant(*expr.args[0]) && !expr.args[0]->value.is_null())

@@ -102,7 +102,7 @@ class PhraseReader {
   }
 
   std::string OperatorWord() {
-    static constexpr std::string_view kWords[] = {"AND", "OR", "NOT", "ANY", "ALL", "FROM"};
+    static constexpr std::string_view kWords[] = {"AND", "OR", "NOT", "ANY", "ALL", "FROM", "SIMILAR"};
     static constexpr std::string_view kTests[] = {"NOT", "NULL", "TRUE", "FALSE", "UNKNOWN", "DISTINCT", "FROM"};
     if (IsOperatorCharacter(rest_[0]))
       return Take(size_t(std::find_if_not(rest_.begin(), rest_.end(), IsOperatorCharacter) - rest_.begin()));
@@ -215,6 +215,7 @@ Form FormOf(const Piece& phrase) {
   Form form{FormKind::kOperator};
   for (const Piece& piece : phrase.parts) {
     if (piece.kind != PieceKind::kOperator) continue;
+    if (piece.text == "FROM" || piece.text == "SIMILAR") return {FormKind::kTop};  // the arguments of a call
     if (piece.text == "AND") return {FormKind::kAnd};
     if (piece.text == "OR") return {FormKind::kOr};
     if (piece.text == "NOT") return {FormKind::kNot};
@@ -266,16 +267,24 @@ class PhraseWriter {
 
   void Body(const Piece& phrase, const Form& outer) {
     const Form form = phrase.parts.size() < 2 ? outer : FormOf(phrase);
+    const bool is_position = phrase.parts.size() == 3 && phrase.parts[1].text == "IN";
     bool after_any = false;
     for (size_t i = 0; i < phrase.parts.size(); ++i) {
       const Piece& piece = phrase.parts[i];
       const bool is_colon = piece.text == ":" || (i > 0 && phrase.parts[i - 1].text == ":");
       if (i > 0 && !is_colon) out_ += " ";
       if (after_any) AnyArgument(piece);
+      else if (is_position && piece.kind == PieceKind::kGroup) Parenthesized(piece);
       else if (piece.kind == PieceKind::kOperator) out_ += piece.text;
       else Operand(piece, form, i == 0);
       after_any = piece.kind == PieceKind::kOperator && (piece.text == "ANY" || piece.text == "ALL");
     }
+  }
+
+  void Parenthesized(const Piece& group) {
+    out_ += "(";
+    List(group.parts);
+    out_ += ")";
   }
 
   void AnyArgument(const Piece& group) {
@@ -367,7 +376,54 @@ class PhraseWriter {
   std::string out_;
 };
 
+// Only a plain call shows the implicit ones.
+void RemoveTextCasts(std::vector<Piece>& arguments) {
+  for (Piece& phrase : arguments) {
+    if (phrase.parts.size() != 1 || phrase.parts[0].kind != PieceKind::kCast || phrase.parts[0].text != "text")
+      continue;
+    const Piece operand = phrase.parts[0].parts[0];
+    if (operand.kind == PieceKind::kGroup && operand.parts.size() == 1) phrase = operand.parts[0];
+  }
+}
+
+void RemoveCallKeywords(Piece& piece) {
+  static constexpr std::string_view kKeywords[] = {"BOTH", "LEADING", "TRAILING", "FROM",  "FOR",
+                                                   "IN",   "PLACING", "SIMILAR",  "ESCAPE"};
+  static constexpr std::pair<std::string_view, std::string_view> kFunctions[] = {{"BOTH", "btrim"},
+                                                                                 {"LEADING", "ltrim"},
+                                                                                 {"TRAILING", "rtrim"},
+                                                                                 {"POSITION", "\"position\""},
+                                                                                 {"SUBSTRING", "\"substring\""},
+                                                                                 {"OVERLAY", "\"overlay\""}};
+  for (Piece& part : piece.parts) RemoveCallKeywords(part);
+  for (const auto& [keyword, function] : kFunctions)
+    if (piece.kind == PieceKind::kCall && piece.text == function) RemoveTextCasts(piece.parts);
+  if (piece.kind != PieceKind::kCall || piece.parts.size() != 1 || piece.parts[0].parts.empty()) return;
+  const bool is_trim = piece.text == "TRIM";
+  const bool is_position = piece.text == "POSITION";
+  for (const auto& [keyword, function] : kFunctions) {
+    if (keyword != (is_trim ? piece.parts[0].parts[0].text : piece.text)) continue;
+    std::vector<Piece> arguments;
+    for (const Piece& part : piece.parts[0].parts) {
+      if (IsOneOf(part.text, kKeywords)) continue;
+      arguments.push_back(is_position && part.parts.size() == 1 ? part.parts[0]
+                                                                : Piece{PieceKind::kPhrase, "", {part}});
+    }
+    RemoveTextCasts(arguments);
+    if (is_trim || is_position) std::ranges::reverse(arguments);
+    piece = {PieceKind::kCall, std::string(function), std::move(arguments)};
+    return;
+  }
+}
+
 }  // namespace
+
+std::string ComparableExpression(std::string_view sql) {
+  std::vector<Piece> phrases;
+  if (!PhraseReader(sql).Read(phrases)) return std::string(sql);
+  for (Piece& phrase : phrases) RemoveCallKeywords(phrase);
+  return PhraseWriter(Parentheses::kAll).Write(phrases);
+}
 
 std::string ShowExpression(std::string_view sql, Parentheses parentheses) {
   const std::string named = WithTypeNames(sql);

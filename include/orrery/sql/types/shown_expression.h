@@ -14,5 +14,10 @@ enum class Parentheses : uint8_t { kAll, kPretty };
 std::string ShowExpression(std::string_view sql, Parentheses parentheses);
 // Whether it is a call and nothing else: an index part that needs no parentheses around it.
 bool IsBareCall(std::string_view sql);
+// A text that is equal for stored expressions that differ only in the syntax of calls, as TRIM and btrim do.
+std::string ComparableExpression(std::string_view sql);
+inline bool IsSameExpression(std::string_view a, std::string_view b) {
+  return a == b || ComparableExpression(a) == ComparableExpression(b);
+}
 
 }  // namespace orrery::sql

@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/partition_hash.h"
+#include "orrery/sql/types/shown_expression.h"
 #include "sql/binder/ddl/ddl_binder.h"
 
 namespace orrery::sql {
@@ -45,7 +46,7 @@ Status InheritColumn(const ColumnDescriptor& from, const ParsedCreateTable& crea
   earlier->not_null |= column.not_null;
   if (!earlier->default_sql) earlier->default_sql = column.default_sql;
   const auto overrides = [&](const ParsedColumnDefinition& own) { return own.name == from.name && own.default_value; };
-  if (!column.default_sql || earlier->default_sql == column.default_sql ||
+  if (!column.default_sql || IsSameExpression(earlier->default_sql.value_or(""), *column.default_sql) ||
       std::ranges::any_of(create.columns, overrides))
     return OkStatus();
   return Status(Code::kInvalidArgument, "42611", "column \"" + from.name + "\" inherits conflicting default values")

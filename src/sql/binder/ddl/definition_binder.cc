@@ -19,6 +19,7 @@
 #include "sql/binder/ddl/storage_parameters.h"
 #include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/keyword_calls.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/routines/sql_functions.h"
 #include "sql/binder/stored_types.h"
@@ -222,7 +223,7 @@ std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
       text->args.clear();
       return text;
     }
-    const ExprPtr mapped = WithStoredType(MapChildren(e, bare));
+    const ExprPtr mapped = WithStoredType(MapChildren(WithoutVarcharCasts(e), bare));
     if (mapped->kind != Expr::Kind::kCast || e->cast->context == CastContext::kExplicit) return mapped;
     const auto written = std::make_shared<Expr>(*mapped);
     const auto cast = std::make_shared<CastPath>(*e->cast);

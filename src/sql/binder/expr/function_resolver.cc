@@ -18,6 +18,7 @@
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/domain_rules.h"
+#include "sql/binder/expr/keyword_calls.h"
 #include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/routines/routine_resolver.h"
@@ -195,6 +196,7 @@ StatusOr<ExprPtr> FunctionResolver::ScalarCall(const ParsedExpr& expr, const Res
   // The grammar turns these words into calls that are qualified.
   if (expr.names.size() > 1 && expr.names.back() == "timezone") out->name = "AT TIME ZONE";
   if (expr.names.size() > 1 && expr.names.back() == "extract") out->name = "EXTRACT";
+  if (expr.names.size() == 2 && expr.names[0] == "pg_catalog" && !KeywordFormOf(*out).empty()) out->name = kKeywordCall;
   ExprPtr call = coercer_.Fold(std::move(out));
   return BuildsUncheckedValues(*resolved.function) ? coercer_.Ruled(std::move(call))
                                                    : StatusOr<ExprPtr>(std::move(call));

@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "orrery/sql/types/shown_expression.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
@@ -130,7 +131,8 @@ Status AlterTableDdl::Apply(Alteration& a, const AddCheckCommand& action) {
   CheckDescriptor check = action.check;
   if (check.name.empty()) check.name = ChooseCheckName(a.descriptor, check.sql);
   for (CheckDescriptor& inherited : a.descriptor.checks) {
-    const bool is_same = inherited.name == check.name && inherited.sql == check.sql && !check.no_inherit;
+    const bool is_same =
+        inherited.name == check.name && IsSameExpression(inherited.sql, check.sql) && !check.no_inherit;
     if (is_same && !a.descriptor.is_partition && std::exchange(inherited.only_inherited, false)) return OkStatus();
   }
   if (HasConstraint(a.descriptor, check.name)) {

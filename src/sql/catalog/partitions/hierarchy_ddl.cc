@@ -7,6 +7,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/version_19.h"
@@ -50,7 +51,7 @@ Status CheckSameShape(const Table& parent, const Table& child) {
     if (column.generated != Generated::kStored) continue;
     if (own.generated != Generated::kStored)
       return LinkError("42804", named + " in child table must be a generated column");
-    if (own.default_sql != column.default_sql)
+    if (!IsSameExpression(own.default_sql.value_or(""), column.default_sql.value_or("")))
       return LinkError("42804", named + " in child table has a conflicting generation expression");
   }
   for (const CheckDescriptor& check : parent.descriptor.checks) {
@@ -58,7 +59,7 @@ Status CheckSameShape(const Table& parent, const Table& child) {
     const std::string named = "constraint " + InQuotes(check.name);
     const auto own = std::ranges::find(child.descriptor.checks, check.name, &CheckDescriptor::name);
     if (own == child.descriptor.checks.end()) return LinkError("42804", "child table is missing " + named);
-    if (own->sql != check.sql) return LinkError("42804", differs + "definition for check " + named);
+    if (!IsSameExpression(own->sql, check.sql)) return LinkError("42804", differs + "definition for check " + named);
     if (own->no_inherit || (own->not_valid && !check.not_valid))
       return LinkError("42P17", named + " conflicts with " + (own->no_inherit ? "non-inherited" : "NOT VALID") +
                                     " constraint on child table " + InQuotes(child.name()));

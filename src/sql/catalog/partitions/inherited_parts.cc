@@ -4,6 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_names.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
@@ -42,7 +43,7 @@ Status InheritChecks(const std::vector<TablePtr>& parents, TableDescriptor& chil
         child.checks.push_back(
             {.name = check.name, .sql = check.sql, .not_valid = check.not_valid, .only_inherited = true});
       const auto own = std::ranges::find(child.checks, check.name, &CheckDescriptor::name);
-      if (own == child.checks.end() || own->sql != check.sql || own->no_inherit)
+      if (own == child.checks.end() || !IsSameExpression(own->sql, check.sql) || own->no_inherit)
         return {Code::kAlreadyExists, "42710",
                 "constraint \"" + check.name + "\" for relation \"" + child.name + "\" already exists"};
       own->not_valid &= check.not_valid;
@@ -239,7 +240,11 @@ void AdoptInheritedParts(TableDescriptor& table, const std::vector<TablePtr>& pa
 bool IndexesMatch(const Table& parent, const IndexDescriptor& index, const Table& partition,
                   const IndexDescriptor& own) {
   IndexDescriptor wanted = IndexCopyFor(partition, parent, index);
-  const IndexDescriptor found = IndexCopyFor(partition, partition, own);
+  IndexDescriptor found = IndexCopyFor(partition, partition, own);
+  for (IndexDescriptor* const each : {&wanted, &found}) {
+    each->predicate_sql = ComparableExpression(each->predicate_sql);
+    for (IndexPart& part : each->parts) part.expression_sql = ComparableExpression(part.expression_sql);
+  }
   wanted.marks = found.marks;
   wanted.options = found.options;
   if (wanted.unique && wanted.constraint == IndexConstraint::kNone) wanted.constraint = found.constraint;
