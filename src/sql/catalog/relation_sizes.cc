@@ -6,13 +6,14 @@
 #include <utility>
 
 #include "orrery/base/ordered_encoding.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/keys.h"
 
 namespace orrery::sql {
 namespace {
 constexpr uint64_t kSampledEntries = 100;
 constexpr uint64_t kPageBytes = uint64_t{1} << 20;
-constexpr uint64_t kReadBytesMax = uint64_t{4} << 20;  // of one range
+constexpr uint64_t kOwnBytesFirst = uint64_t{4} << 20;  // read before any of the rest of the range
 }  // namespace
 
 const std::map<std::string, uint64_t>& RelationSizes::Ranges() {
@@ -22,19 +23,34 @@ const std::map<std::string, uint64_t>& RelationSizes::Ranges() {
   return *ranges_;
 }
 
-StatusOr<uint64_t> RelationSizes::Measure(const kv::Span& span, uint64_t range_bytes) const {
-  uint64_t bytes = 0;
-  std::optional<kv::Span> rest = span;
-  while (rest && bytes < kReadBytesMax) {
+StatusOr<uint64_t> RelationSizes::Measure(const kv::Span& span, std::vector<kv::Span> others,
+                                          uint64_t range_bytes) const {
+  const auto read_page = [&](std::vector<kv::Span>& unread, uint64_t& bytes) -> Status {
     kv::Batch read;
-    read.Scan(*rest);
+    read.Scan(unread.back());
     read.max_bytes = kPageBytes;
+    if (&unread == &others) read.wait = kv::WaitPolicy::kSkip;  // the writers of other tables must not block the caller
     RETURN_IF_ERROR(sources_.database->Read(context_, read));
     const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
     for (auto at = page.rows.Begin(); at.Next();) bytes += at.key().size() + at.value().size();
-    rest = page.resume;
+    unread.pop_back();
+    if (page.resume) unread.push_back(*page.resume);
+    return OkStatus();
+  };
+  for (kv::Span& other : others) {  // a scan of cold keys would read from object storage
+    other.start = std::max(other.start, std::string(kv::kTableDataStart));
+    other.end = std::min(other.end, std::string(kv::kColdKeysStart));
   }
-  return rest ? std::max(bytes, range_bytes) : bytes;
+  std::erase_if(others, [](const kv::Span& other) { return other.start >= other.end; });
+  const bool is_cold = span.start >= kv::kColdKeysStart;
+  uint64_t bytes = 0;
+  uint64_t other_bytes = 0;
+  for (std::vector<kv::Span> own{span}; !own.empty();) {
+    if (bytes < kOwnBytesFirst + (others.empty() || is_cold ? 0 : other_bytes)) RETURN_IF_ERROR(read_page(own, bytes));
+    else if (!others.empty()) RETURN_IF_ERROR(read_page(others, other_bytes));
+    else return std::max(bytes, range_bytes - std::min(range_bytes, other_bytes));
+  }
+  return bytes;
 }
 
 StatusOr<uint64_t> RelationSizes::OfWhole(const Table& table) {
@@ -52,7 +68,8 @@ StatusOr<uint64_t> RelationSizes::OfWhole(const Table& table) {
       const bool ends_within = next != Ranges().end() && next->first < end;
       const kv::Span span{std::max(begin, at->first), ends_within ? next->first : end};
       if (span.start >= span.end) continue;
-      ASSIGN_OR_RETURN(part, Measure(span, at->second));
+      const std::string range_end = next == Ranges().end() ? std::string(kv::kMaxKey) : next->first;
+      ASSIGN_OR_RETURN(part, Measure(span, {{at->first, span.start}, {span.end, range_end}}, at->second));
     }
     bytes += part;
   }

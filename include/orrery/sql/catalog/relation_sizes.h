@@ -44,8 +44,8 @@ class RelationSizes {
  private:
   using Parts = std::vector<uint64_t>;  // by index
   StatusOr<Parts> PartsOf(const Table& table);
-  // Of a part of a range that has so many. What is too much to read is taken to be all of them.
-  StatusOr<uint64_t> Measure(const kv::Span& span, uint64_t range_bytes) const;
+  // Of a part of a range that has so many. The cost is proportional to the smaller of the part and the rest.
+  StatusOr<uint64_t> Measure(const kv::Span& span, std::vector<kv::Span> others, uint64_t range_bytes) const;
   const std::map<std::string, uint64_t>& Ranges();
 
   const runtime::Context& context_;
