@@ -43,10 +43,16 @@ Timestamp Before(Timestamp ts, Duration duration) { return {std::max<int64_t>(0,
 
 Status NotificationHub::Write(const runtime::Context& context, kv::Txn& txn,
                               const std::vector<NotificationRecord>& records) {
-  const Timestamp now = db_.Now();
+  // The keys must follow those of earlier commits, whose gateways may have faster clocks. Their range has seen them.
   kv::Batch batch;
+  batch.Get(KeyAt(Timestamp::Max()));
+  Timestamp now;
+  RETURN_IF_ERROR(ToSqlError(db_.Read(context, batch, &now)));
+  now.Forward(db_.Now());
+  batch.Clear();
   for (size_t i = 0; i < records.size(); ++i) {
     std::string key = KeyAt(now);
+    ordered::AppendUint(key, uint64_t(now.logical));
     ordered::AppendUint(key, uint64_t(uint32_t(records[i].pid)));
     ordered::AppendUint(key, i);
     batch.Insert(key, wire::Encode(records[i]), kv::InsertedKey::kFresh);
@@ -66,6 +72,11 @@ void NotificationHub::OnAnnounced(Timestamp committed) {
   runtime::MutexLock lock(mutex_);
   announced_.Forward(committed);
   if (!listeners_.empty()) changed_.NotifyAll();
+}
+
+Timestamp NotificationHub::Undelivered() {
+  runtime::MutexLock lock(mutex_);
+  return announced_ > read_to_ ? announced_ : Timestamp();
 }
 
 Status NotificationHub::Listen(const runtime::Context& context, const std::shared_ptr<CancelSlot>& session,
@@ -89,8 +100,9 @@ Status NotificationHub::CatchUp(const runtime::Context& context, Timestamp commi
   for (;;) {
     {
       runtime::MutexLock lock(mutex_);
-      RETURN_IF_ERROR(
-          WaitUntil(context, mutex_, changed_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !is_reading_; }));
+      RETURN_IF_ERROR(WaitUntil(context, mutex_, changed_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return !is_reading_ || read_to_ >= committed;
+      }));
       if (read_to_ >= committed) return OkStatus();
       is_reading_ = true;
     }

@@ -52,6 +52,8 @@ class NotificationHub {
   void Announce(Timestamp committed);
   // Another node has said so. Does not wait.
   void OnAnnounced(Timestamp committed);
+  // The latest commit that was announced but has not been read yet, or zero.
+  Timestamp Undelivered();
 
   // The session is given what is said there: all that commits once this has returned.
   Status Listen(const runtime::Context& context, const std::shared_ptr<CancelSlot>& session, const Channel& channel);

@@ -127,6 +127,7 @@ std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters
 
 std::vector<Notification> Session::TakeNotifications() {
   if (transaction_.state() != SessionTransaction::State::kNone) return {};
+  notifications_.AwaitAnnounced(state_.context);
   return state_.slot->TakeNotifications();
 }
 

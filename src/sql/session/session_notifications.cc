@@ -108,7 +108,7 @@ void SessionNotifications::Leave(const std::string& channel) {
   state_.shared.notifications.Unlisten(state_.slot, {names_.database(), channel});
 }
 
-void SessionNotifications::End(const runtime::Context& context, std::optional<Timestamp> committed) {
+void SessionNotifications::End(std::optional<Timestamp> committed) {
   if (changes_.empty() && joined_.empty() && messages_.empty()) return;
   const std::set<std::string> wanted = committed ? Wanted() : channels_;
   for (const std::string& channel : channels_)
@@ -117,13 +117,16 @@ void SessionNotifications::End(const runtime::Context& context, std::optional<Ti
     if (!wanted.contains(channel)) Leave(channel);
   channels_ = wanted;
   joined_.clear();
-  if (committed && !messages_.empty()) {
-    NotificationHub& hub = state_.shared.notifications;
-    hub.Announce(*committed);
-    // PostgreSQL gives a session what it has said itself before it says that it is ready.
-    if (!channels_.empty()) (void)hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), *committed).ok();
-  }
+  if (committed && !messages_.empty()) state_.shared.notifications.Announce(*committed);
   RollBackTo({});
+}
+
+void SessionNotifications::AwaitAnnounced(const runtime::Context& context) {
+  if (channels_.empty()) return;
+  NotificationHub& hub = state_.shared.notifications;
+  const Timestamp committed = hub.Undelivered();
+  // After a failure, the hub's own task delivers them later.
+  if (!committed.IsZero()) (void)hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), committed).ok();
 }
 
 void SessionNotifications::Close() {

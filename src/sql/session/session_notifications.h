@@ -42,7 +42,9 @@ class SessionNotifications {
   Status BeginListening(const runtime::Context& context);
   Status WriteMessages(const runtime::Context& context, kv::Txn& txn);
   // `committed`: when; nothing: it was rolled back.
-  void End(const runtime::Context& context, std::optional<Timestamp> committed);
+  void End(std::optional<Timestamp> committed);
+  // Waits briefly until a listening session has received all that this node knows to be committed.
+  void AwaitAnnounced(const runtime::Context& context);
   // The session is over.
   void Close();
 

@@ -199,7 +199,7 @@ Status UtilityRunner::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
   sequences_.Discard();
   RETURN_IF_ERROR(locks_.UnlockAll());
   RETURN_IF_ERROR(notifications_.Unlisten(""));
-  notifications_.End(state_.context, Timestamp());  // commits immediately
+  notifications_.End(Timestamp());  // commits immediately
   state_.slot->TakeNotifications();
   RETURN_IF_ERROR(portal_set_.RunClose(ParsedClose{}));
   catalog_.ReleaseCatalog();

@@ -352,7 +352,7 @@ void TransactionController::EndTransaction(bool committed) {
   transaction_.Clear();
   names_.NextEpoch();
   locks_.RollBackTo(0);
-  notifications_.End(state_.context, committed_at);
+  notifications_.End(committed_at);
   TemporarySchema& temporary = names_.temporary();
   // A failure here is retried after the next transaction.
   if (committed && temporary.needs_settling())
