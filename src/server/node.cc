@@ -535,8 +535,10 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
     return runtime_.file_system().ReadFile("/usr/share/zoneinfo/" + std::string(name));
   });
   // A schema change waits this long for the tables that a lost node had in use.
-  catalog_ = sql::NewCatalog(context, client_->database(), {.node = self_.node, .lease_duration = 20s, .version = &version_},
-                              MakeViews());
+  catalog_ = sql::NewCatalog(
+      context, client_->database(),
+      {.node = self_.node, .lease_duration = 20s, .version = &version_, .planted = options_.store.planted},
+      MakeViews());
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return catalog_->Start(c); }));
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return retirement_->Load(c); }));
   sql::SqlServices services{.database = client_->database(), .catalog = *catalog_, .functions = *functions_,

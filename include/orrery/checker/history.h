@@ -43,6 +43,7 @@ enum class Verb : uint8_t {
   kStatus,         // the ReportedStatus of the transaction whose ID is the key
   kStamp,          // a cell's new count, and the wall time of the commit's timestamp
   kSnapshot,       // its count, the read's timestamp, its least and greatest age in ms, and its token or 0
+  kDraw,           // the values that a sequence returned, in order
 };
 enum ReportedStatus : int64_t { kReportedAborted, kReportedCommitted, kReportedInProgress, kReportedNull };
 

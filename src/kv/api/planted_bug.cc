@@ -65,6 +65,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kStaleColumnFile, "stale-column-file"},
     {PlantedBug::kBucketReadTwice, "bucket-read-twice"},
     {PlantedBug::kEndsIdsEarly, "ends-ids-early"},
+    {PlantedBug::kSequencePastLease, "sequence-past-lease"},
     {PlantedBug::kCollectsEarly, "collects-early"},
     {PlantedBug::kCollectsProtected, "collects-protected"},
     {PlantedBug::kServesWhileFrozen, "serves-while-frozen"},

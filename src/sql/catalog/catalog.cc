@@ -29,7 +29,7 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
       on_schema_change_(views.on_schema_change),
       version_(options.version),
       leases_(runtime_, db, options),
-      sequences_(runtime_, db),
+      sequences_(runtime_, db, options),
       access_(runtime_, db, options.node),
       relations_(runtime_, db, access_),
       temporaries_(runtime_, db, options.node,
@@ -101,6 +101,7 @@ Status CatalogImpl::Start(const runtime::Context& context) {
                          leases_.Release(call, request, nullptr));
         return wire::Encode(ReleaseResponse{released});
       });
+  sequences_.Start();
   worker_ = runtime_.scheduler().Spawn(scope_.context, {.name = "catalog"}, [this](const runtime::Context& task) {
     // A single job can wait for longer than the lease lasts, for a lock or for an unavailable range.
     runtime::TaskGroup renewal(task, "descriptor lease");
@@ -119,7 +120,7 @@ Status CatalogImpl::Start(const runtime::Context& context) {
 
 void CatalogImpl::Stop() {
   constexpr Duration kGiveBackTimeout = 2s;  // of all numbers that are left: then they are lost
-  sequences_.GiveBackAll(scope_.context.WithTimeout(kGiveBackTimeout));
+  sequences_.Stop(scope_.context.WithTimeout(kGiveBackTimeout));
   {
     runtime::MutexLock lock(mutex_);
     stopping_ = true;

@@ -18,7 +18,7 @@
 #include "sql/catalog/access/access_cache.h"
 #include "sql/catalog/lease_manager.h"
 #include "sql/catalog/relation_cache.h"
-#include "sql/catalog/sequences/sequence_counters.h"
+#include "sql/catalog/sequences/sequence_router.h"
 #include "sql/catalog/temporary_schemas.h"
 
 namespace orrery::sql {
@@ -67,7 +67,7 @@ class CatalogImpl final : public Catalog {
   TemporarySchemas& temporaries() { return temporaries_; }
   AccessCache& access() { return access_; }
   LeaseManager& leases() { return leases_; }
-  SequenceCounters& sequences() { return sequences_; }
+  SequenceRouter& sequences() { return sequences_; }
   RelationCache& relations() { return relations_; }
   // Whether descriptors may have what older releases would skip (schema_objects.h).
   bool has_schema_objects() const { return version_ == nullptr || version_->IsActive(kv::Feature::kSchemaObjects); }
@@ -134,7 +134,7 @@ class CatalogImpl final : public Catalog {
   const std::function<void(bool)> on_schema_change_;
   const kv::ClusterVersion* const version_;  // null: as in CatalogOptions
   LeaseManager leases_;
-  SequenceCounters sequences_;
+  SequenceRouter sequences_;
   AccessCache access_;
   RelationCache relations_;
   TemporarySchemas temporaries_;

@@ -101,7 +101,8 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
 
   // Sequences (sequences/sequences.cc).
   StatusOr<SequenceState> ReadSequence(const runtime::Context& context, const Table& sequence) override;
-  StatusOr<int64_t> NextValue(const runtime::Context& context, DescriptorId sequence) override;
+  StatusOr<SequenceRun> NextValues(const runtime::Context& context, DescriptorId sequence, uint64_t count) override;
+  void ReturnValues(const runtime::Context& context, const SequenceRun& unused) override;
   Status SetSequence(const runtime::Context& context, DescriptorId sequence, const SequenceState& state) override;
 
   // Schema changes.

@@ -191,7 +191,7 @@ class PastCatalog final : public CatalogTxn {
     return std::ranges::all_of(
         uses, [](const TableUse& use) { return use.table && use.table->virtual_table && !use.table->is_sequence(); });
   }
-  StatusOr<int64_t> NextValue(const runtime::Context&, DescriptorId) override { return NoChange(); }
+  StatusOr<SequenceRun> NextValues(const runtime::Context&, DescriptorId, uint64_t) override { return NoChange(); }
   Status SetSequence(const runtime::Context&, DescriptorId, const SequenceState&) override { return NoChange(); }
   Status RunDdl(const runtime::Context&, const DdlCommand&, DdlResult&) override { return NoChange(); }
   bool has_changes() const override { return false; }

@@ -70,15 +70,33 @@ StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   std::optional<int64_t> value = TakeAgain(sequence);
   if (!value) value = state_.replay.Redraw(sequence);
   if (!value) {
-    const StatusOr<int64_t> next = catalog_.Get().NextValue(state_.context, DescriptorId(sequence));
+    const StatusOr<int64_t> next = Draw(sequence);
     if (!next.ok()) return NoSequence(next.status(), sequence);
     value = *next;
     state_.replay.Record(sequence, *next);
   }
+  if (const auto found = expected_.find(sequence); found != expected_.end() && found->second.calls > 0)
+    --found->second.calls;
   if (given_.size() < kGivenMax) given_.push_back({sequence, *value});
   values_[sequence] = *value;
   last_ = sequence;
   return *value;
+}
+
+StatusOr<int64_t> SessionSequences::Draw(Oid sequence) {
+  Expected single;
+  const auto found = expected_.find(sequence);
+  Expected& expected = found == expected_.end() ? single : found->second;
+  if (expected.drawn.count == 0) {
+    const uint64_t count = std::max<uint64_t>(1, expected.calls);
+    ASSIGN_OR_RETURN(expected.drawn, catalog_.Get().NextValues(state_.context, DescriptorId(sequence), count));
+  }
+  return expected.drawn.Cut(1).first;
+}
+
+void SessionSequences::EndExpected() {
+  for (const auto& [sequence, expected] : std::exchange(expected_, {}))
+    if (expected.drawn.count > 0) catalog_.Get().ReturnValues(state_.context, expected.drawn);
 }
 
 void SessionSequences::OnRerun() {

@@ -32,6 +32,8 @@ class SessionSequences final : public SequenceSource {
   StatusOr<int64_t> Last() override;
   StatusOr<std::optional<int64_t>> Given(Oid sequence) override;
   Status Set(Oid sequence, int64_t value, bool is_called) override;
+  void Expect(Oid sequence, uint64_t count) override { expected_[sequence].calls += count; }
+  void EndExpected() override;
   void Discard();
   // What currval() and lastval() return.
   using LastValues = std::pair<std::map<Oid, int64_t>, std::optional<Oid>>;
@@ -54,6 +56,7 @@ class SessionSequences final : public SequenceSource {
 
  private:
   std::optional<int64_t> TakeAgain(Oid sequence);
+  StatusOr<int64_t> Draw(Oid sequence);
   void Forget() {
     given_.clear();
     again_.clear();
@@ -87,6 +90,11 @@ class SessionSequences final : public SequenceSource {
   };
   std::vector<GivenNumber> given_;  // to this statement, in order
   std::vector<GivenNumber> again_;  // of these, what its next run has not had yet; the next one last
+  struct Expected {
+    uint64_t calls = 0;  // that have not been made yet
+    SequenceRun drawn;
+  };
+  std::map<Oid, Expected> expected_;
   std::map<Oid, int64_t> values_;
   std::optional<Oid> last_;
 };

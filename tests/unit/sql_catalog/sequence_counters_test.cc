@@ -67,16 +67,16 @@ TEST(NextBlockTest, DoesNotOverflow) {
 class SequenceCountersTest : public testing::Test {
  protected:
   int64_t Next(SequenceCounters& node, const SequenceCounters::Right& right) {
-    const auto value = node.Next(context_, *sequence_, right);
+    const auto value = node.Next(context_, *sequence_, right, 1);
     EXPECT_TRUE(value.ok()) << value.status().ToString();
-    return value.ok() ? *value : -1;
+    return value.ok() ? value->first : -1;
   }
 
   std::unique_ptr<runtime::ThreadsRuntime> runtime_ = runtime::ThreadsRuntime::Create();
   runtime::Context context_{*runtime_};
   std::unique_ptr<kv::Database> db_ = kv::MakeFakeDatabase();
-  SequenceCounters one_{*runtime_, *db_};
-  SequenceCounters two_{*runtime_, *db_};
+  SequenceCounters one_{*runtime_, *db_, {.node = NodeId(1)}};
+  SequenceCounters two_{*runtime_, *db_, {.node = NodeId(2)}};
   TablePtr sequence_ = Sequence({.start = 1, .min = 1, .max = kMax});
   SequenceCounters::Right right_ = std::make_shared<int>(1);
 };
@@ -116,9 +116,9 @@ TEST_F(SequenceCountersTest, ShowsTheLastNumberGivenHere) {
   Next(one_, right_);
   const auto state = one_.Read(context_, *sequence_);
   ASSERT_TRUE(state.ok());
-  EXPECT_EQ(state->last_value, 2);
-  EXPECT_EQ(state->log_cnt, 31);
-  EXPECT_TRUE(state->is_called);
+  EXPECT_EQ(state->state.last_value, 2);
+  EXPECT_EQ(state->state.log_cnt, 31);
+  EXPECT_TRUE(state->state.is_called);
 }
 
 }  // namespace

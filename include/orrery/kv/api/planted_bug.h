@@ -1,6 +1,6 @@
 // PlantedBug: a mistake that the nodes of a simulated cluster make on purpose (`dbserver sim --plant=NAME`), each one
 // that a database has really made (correctness.md, section 6). A test that does not find it would not find the real
-// one either. Nothing but the simulation's command sets it: the servers' settings have no name for it.
+// one either. For the fault suite, a real node reads a name from DBSERVER_TEST_PLANT. No setting has a name for it.
 #pragma once
 
 #include <cstdint>
@@ -102,6 +102,8 @@ enum class PlantedBug : uint8_t {
   kRepeatsPops,    // I28: a pop returns the element of an attempt that was rolled back
   kSqlLeavesKeys,  // I28: orrery.redis() reads keys without locking them
   kEndsIdsEarly,   // T44: a snapshot counts an ID as ended that has committed since
+  // Sequences.
+  kSequencePastLease,  // I29: the holder of a sequence hands out values after its lease has ended
   // Changes.
   kSplitLosesChanges,  // W34: a split empties the list of recent writes, which still counts as complete
   kResolvesEarly,      // W34: a store reports a span as resolved although an intent may still commit in the interval

@@ -31,6 +31,10 @@ class Txn;
 struct LockReport;
 }  // namespace orrery::kv
 
+namespace orrery::kv {
+enum class PlantedBug : uint8_t;
+}  // namespace orrery::kv
+
 namespace orrery::sql {
 
 // A lease on one version of one table, held by this node. Opaque; kept by plans.
@@ -197,7 +201,9 @@ class CatalogTxn : public CatalogReader {
   virtual bool Use(const std::vector<TableUse>& uses) = 0;
   // The sequence's next number, and its last one from now on. Neither is part of the transaction nor waits for its end,
   // unless it has changed the sequence itself. 42P01 if there is none of that id, 42809 if it is a table.
-  virtual StatusOr<int64_t> NextValue(const runtime::Context& context, DescriptorId sequence) = 0;
+  // NextValues returns between one and `count` values, and ReturnValues undoes the draw of those that were not used.
+  virtual StatusOr<SequenceRun> NextValues(const runtime::Context& context, DescriptorId sequence, uint64_t count) = 0;
+  virtual void ReturnValues(const runtime::Context&, const SequenceRun& /*unused*/) {}
   virtual Status SetSequence(const runtime::Context& context, DescriptorId sequence, const SequenceState& state) = 0;
   // Executes a schema change. Precondition: SetTxn.
   virtual Status RunDdl(const runtime::Context& context, const DdlCommand& command, DdlResult& result) = 0;
@@ -242,6 +248,7 @@ struct CatalogOptions {
   NodeId node;
   Duration lease_duration = 60s;      // without renewal, and so the wait for a dead node's leases
   const kv::ClusterVersion* version = nullptr;  // null: all nodes understand all that this one does
+  kv::PlantedBug planted = {};
 };
 
 class Catalog {

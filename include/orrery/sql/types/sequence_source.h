@@ -16,6 +16,35 @@ struct SequenceState {
   bool is_called = false;  // false: `last_value` itself comes next
 };
 
+// Consecutive values that were drawn from a sequence together.
+struct SequenceRun {
+  int64_t first = 0;
+  int64_t increment = 0;
+  uint64_t count = 0;
+  uint64_t storage = 0;  // of the counter
+  uint64_t ticket = 0;   // identifies the draw if the run ends with its last value; otherwise 0
+
+  // Removes and returns the first values, at most `wanted`.
+  SequenceRun Cut(uint64_t wanted) {
+    SequenceRun front = *this;
+    if (wanted < count) {
+      front.count = wanted;
+      front.ticket = 0;
+    }
+    count -= front.count;
+    first = int64_t(uint64_t(first) + front.count * uint64_t(increment));  // may wrap behind the last value
+    return front;
+  }
+  template <class V>
+  void Visit(V& v) {
+    v(1, first);
+    v(2, increment);
+    v(3, count);
+    v(4, storage);
+    v(5, ticket);
+  }
+};
+
 class SequenceSource {
  public:
   virtual ~SequenceSource() = default;
@@ -27,6 +56,10 @@ class SequenceSource {
   // pg_sequence_last_value(): nullopt before the sequence's first number.
   virtual StatusOr<std::optional<int64_t>> Given(Oid sequence) = 0;
   virtual Status Set(Oid sequence, int64_t value, bool is_called) = 0;  // setval()
+  // Announces `count` more calls of Next, which then share one request. Until EndExpected, which returns the unused
+  // values, the caller must do nothing that waits for another session or that reads or sets the sequence.
+  virtual void Expect(Oid sequence, uint64_t count) = 0;
+  virtual void EndExpected() = 0;
 };
 
 }  // namespace orrery::sql

@@ -1,8 +1,8 @@
 #include "runtime/threads/rpc/grpc_transport.h"
 
+#include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
 #include <grpcpp/generic/async_generic_service.h>
-#include <absl/synchronization/mutex.h>
 #include <grpcpp/grpcpp.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/lane_methods.h"
 #include "runtime/cancel_scope.h"
 #include "runtime/status_wire.h"
 #include "runtime/threads/rpc/call_lane.h"
@@ -461,7 +462,7 @@ StatusOr<std::string> GrpcTransport::Call(const Context& context, NodeId to, Met
   if (LanesOnly()) return CallByLane(context, to, address, method, request);
   ASSIGN_OR_RETURN(const auto stream, StreamTo(to, address, LaneOf(method)));
   // The stream watches the peer for the lanes.
-  if (method == Method::kKvBatch && stream->Ready()) {
+  if (UsesCallLane(method) && stream->Ready()) {
     const auto lanes = CallLanesTo(to);
     if (auto answer = lanes ? lanes->Call(context, address, method, request) : std::nullopt) return std::move(*answer);
     RETURN_IF_ERROR(context.Check());

@@ -1,11 +1,14 @@
 #include "sql/catalog/sequences/sequence_counters.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/kv/api/planted_bug.h"
+#include "orrery/runtime/probe.h"
 
 namespace orrery::sql {
 
@@ -16,6 +19,11 @@ constexpr uint64_t kBlockMax = 1 << 16;
 // A block that is used up sooner is followed by a longer one, one that lasts longer by a shorter one.
 constexpr Duration kShortBlock = 200ms;
 constexpr Duration kLongBlock = 2s;
+// All releases must agree on the lease. The wait also covers the drift of monotonic clocks.
+constexpr Duration kHolderLease = 400ms;
+constexpr Duration kHolderLeaseWait = 500ms;
+// A gateway that sends so many consecutive requests becomes the holder, which costs two writes.
+constexpr uint64_t kHandoverRequests = 256;
 
 SequenceRecord InitialRecord(const Table& sequence) { return {.last = sequence.descriptor.sequence.start}; }
 
@@ -60,6 +68,57 @@ StatusOr<SequenceBlock> NextBlock(const Table& sequence, const SequenceRecord& s
 
 // ---------------------------------------------------------------------------------------------------------
 
+// While `busy` is set, the other fields belong to the task that has set it. Otherwise the mutex guards them.
+struct SequenceCounters::Counter {
+  Status AwaitIdle(const runtime::Context& context) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    while (busy) RETURN_IF_ERROR(idle.Wait(context, mutex));
+    return OkStatus();
+  }
+  Status MakeBusy(const runtime::Context& context) {
+    runtime::MutexLock lock(mutex);
+    RETURN_IF_ERROR(AwaitIdle(context));
+    busy = true;
+    return OkStatus();
+  }
+  void Install(const SequenceRecord& before, const SequenceRecord& after, const SequenceBlock& block, int64_t step) {
+    stored = after;
+    given = {before.epoch, before.last, before.is_called};
+    rest = {block.first, step, block.count, storage.value()};
+    ++ticket;
+  }
+  void Discard() {
+    stored.reset();
+    rest.count = 0;
+    lease_end = {};
+    ++ticket;
+  }
+  SequenceRun Draw(uint64_t count) {
+    SequenceRun run = rest.Cut(count);
+    run.ticket = ++ticket;
+    NoteGiven();
+    return run;
+  }
+  void NoteGiven() {
+    given.last = int64_t(uint64_t(rest.first) - uint64_t(rest.increment));
+    given.is_called = true;
+  }
+
+  runtime::Mutex mutex{"sequence_counter"};
+  runtime::CondVar idle;
+  bool busy ABSL_GUARDED_BY(mutex) = false;
+  DescriptorId storage;
+  Right right;
+  SequenceRun rest;
+  uint64_t ticket = 0;                   // of the last draw, until anything else changes `rest`
+  SequenceRecord given;                  // what the record would be if the rest had not been taken
+  std::optional<SequenceRecord> stored;  // the record as this node last wrote it
+  uint64_t block_size = 0;
+  MonoTime block_time;
+  MonoTime lease_end;
+  NodeId last_gateway;
+  uint64_t gateway_requests = 0;  // consecutive ones
+};
+
 class SequenceCounters::Work {
  public:
   // Precondition: the caller has found it idle and set `busy`.
@@ -79,26 +138,35 @@ class SequenceCounters::Work {
 SequenceCounters::CounterPtr SequenceCounters::Find(DescriptorId storage) {
   runtime::MutexLock lock(mutex_);
   CounterPtr& counter = counters_[storage.value()];
-  if (!counter) counter = std::make_shared<Counter>();
+  if (!counter) {
+    counter = std::make_shared<Counter>();
+    counter->storage = storage;
+    counter->ticket = runtime_.random().Next() >> 1;  // unlike those of other nodes and incarnations
+  }
   return counter;
 }
 
-StatusOr<int64_t> SequenceCounters::Next(const runtime::Context& context, const Table& sequence, const Right& right) {
+SequenceCounters::CounterPtr SequenceCounters::FindExisting(DescriptorId storage) {
+  runtime::MutexLock lock(mutex_);
+  const auto found = counters_.find(storage.value());
+  return found == counters_.end() ? nullptr : found->second;
+}
+
+StatusOr<std::optional<SequenceRecord>> SequenceCounters::Load(const runtime::Context& context, DescriptorId storage) {
+  kv::Batch read;
+  read.Get(SequenceKey(storage));
+  RETURN_IF_ERROR(db_.Read(context, read));
+  return DecodeRecord(read);
+}
+
+StatusOr<SequenceRun> SequenceCounters::Next(const runtime::Context& context, const Table& sequence, const Right& right,
+                                             uint64_t count) {
   const CounterPtr counter = Find(sequence.descriptor.storage);
   while (true) {
     {
       runtime::MutexLock lock(counter->mutex);
-      RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
-                                         [&]()
-                                             ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
-      if (counter->left > 0 && counter->right == right) {
-        const int64_t value = counter->next;
-        // Beyond the last one there may be no such number.
-        if (--counter->left > 0) counter->next += counter->increment;
-        counter->given.last = value;
-        counter->given.is_called = true;
-        return value;
-      }
+      RETURN_IF_ERROR(counter->AwaitIdle(context));
+      if (counter->rest.count > 0 && counter->right == right) return counter->Draw(count);
       counter->busy = true;
     }
     const Work work(*counter);
@@ -108,24 +176,110 @@ StatusOr<int64_t> SequenceCounters::Next(const runtime::Context& context, const 
 
 Status SequenceCounters::Refill(const runtime::Context& context, Counter& counter, const Table& sequence,
                                 const Right& right) {
-  bool has_rest = false;
-  {
-    runtime::MutexLock lock(counter.mutex);
-    has_rest = counter.left > 0;
+  if (counter.rest.count > 0) {  // of another right: it is still the node's unless the counter was set meanwhile
+    ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, Load(context, counter.storage));
+    if (!record || record->epoch != counter.given.epoch) counter.Discard();
   }
-  if (has_rest) {  // of another right: it is still the node's unless the counter was set meanwhile
-    kv::Batch read;
-    read.Get(SequenceKey(sequence.descriptor.storage));
-    RETURN_IF_ERROR(db_.Read(context, read));
-    ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, DecodeRecord(read));
-    runtime::MutexLock lock(counter.mutex);
-    if (record && counter.stored && record->epoch == counter.stored->epoch) {
-      counter.right = right;
-      return OkStatus();
+  if (counter.rest.count == 0) RETURN_IF_ERROR(TakeBlock(context, counter, sequence));
+  counter.right = right;
+  return OkStatus();
+}
+
+StatusOr<SequenceCounters::Drawn> SequenceCounters::NextAsHolder(const runtime::Context& context, const Table& sequence,
+                                                                 const Demand& demand) {
+  // A call that begins within the lease is concurrent with all that a later holder serves, however long it takes.
+  const MonoTime begun = planted_ == kv::PlantedBug::kSequencePastLease ? MonoTime() : runtime_.clock().MonoNow();
+  const CounterPtr counter = Find(sequence.descriptor.storage);
+  while (true) {
+    bool hands_over = false;
+    {
+      runtime::MutexLock lock(counter->mutex);
+      RETURN_IF_ERROR(counter->AwaitIdle(context));
+      if (counter->rest.count > 0 && begun < counter->lease_end) {
+        if (std::exchange(counter->last_gateway, demand.gateway) != demand.gateway) counter->gateway_requests = 0;
+        hands_over = demand.gateway != self_ && (++counter->gateway_requests > kHandoverRequests ||
+                                                 ORRERY_BUGGIFY(runtime_, "sequence: early handover"));
+        if (!hands_over) return Drawn{counter->Draw(demand.count), self_};
+        counter->gateway_requests = 0;
+      }
+      counter->busy = true;
     }
-    counter.left = 0;
+    const Work work(*counter);
+    if (hands_over) RETURN_IF_ERROR(Release(context, *counter, demand.gateway));
+    ASSIGN_OR_RETURN(const NodeId holder, Hold(context, *counter, sequence, demand));
+    if (holder != self_) return Drawn{{}, holder};
+    RETURN_IF_ERROR(context.Check());
   }
-  return TakeBlock(context, counter, sequence, right);
+}
+
+// Takes one step towards a lease and a block, or returns the other node that should be asked, if any.
+StatusOr<NodeId> SequenceCounters::Hold(const runtime::Context& context, Counter& counter, const Table& sequence,
+                                        const Demand& demand) {
+  const MonoTime before_read = runtime_.clock().MonoNow();
+  ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, Load(context, counter.storage));
+  if (record != counter.stored) counter.Discard();
+  const NodeId holder = record ? record->holder : NodeId();
+  if (holder == self_ && counter.rest.count > 0) {
+    counter.lease_end = before_read + kHolderLease;
+  } else if (holder == self_ || (!holder && demand.gateway == self_)) {
+    RETURN_IF_ERROR(Reserve(context, counter, sequence, record));
+  } else if (holder && holder == demand.unreachable) {
+    RETURN_IF_ERROR(Depose(context, counter.storage, *record));
+  } else {
+    return holder;
+  }
+  return self_;
+}
+
+Status SequenceCounters::Depose(const runtime::Context& context, DescriptorId storage, SequenceRecord record) {
+  ORRERY_PROBE(runtime_, "sequence: an unreachable holder is replaced");
+  // Two nodes that cannot reach each other would otherwise interrupt each other's wait for ever.
+  if (record.is_contested) RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, 2 * kHolderLeaseWait));
+  const SequenceRecord expected = record;
+  record.holder = self_;
+  record.is_contested = true;
+  ++record.revision;
+  return Replace(context, storage, expected, record).status();
+}
+
+Status SequenceCounters::Reserve(const runtime::Context& context, Counter& counter, const Table& sequence,
+                                 const std::optional<SequenceRecord>& record) {
+  const SequenceRecord found = record.value_or(InitialRecord(sequence));
+  // A rest remains from before the cluster was upgraded.
+  const SequenceRecord before = counter.rest.count > 0 ? counter.given : found;
+  ChooseSize(counter, sequence);
+  ASSIGN_OR_RETURN(const SequenceBlock block, NextBlock(sequence, before, counter.block_size));
+  counter.Discard();
+  if (found.is_contested) RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, kHolderLeaseWait));
+  const SequenceRecord after{found.epoch, block.last, true, self_, false, found.revision + 1};
+  const MonoTime before_write = runtime_.clock().MonoNow();
+  ASSIGN_OR_RETURN(const bool is_written, Replace(context, counter.storage, record, after));
+  if (!is_written) return OkStatus();
+  counter.Install(before, after, block, sequence.descriptor.sequence.increment);
+  counter.lease_end = before_write + kHolderLease;
+  return OkStatus();
+}
+
+// Ends the node's block and lease, and stores the exact position unless another node has written since.
+Status SequenceCounters::Release(const runtime::Context& context, Counter& counter, NodeId successor) {
+  const std::optional<SequenceRecord> stored = counter.stored;
+  counter.Discard();
+  if (!stored || stored == counter.given) return OkStatus();
+  SequenceRecord record = counter.given;
+  record.holder = successor;
+  if (stored->holder) record.revision = stored->revision + 1;
+  return Replace(context, counter.storage, stored, record).status();
+}
+
+void SequenceCounters::Return(const SequenceRun& unused) {
+  const CounterPtr counter = FindExisting(DescriptorId(unused.storage));
+  if (!counter) return;
+  runtime::MutexLock lock(counter->mutex);
+  if (counter->busy || counter->ticket != unused.ticket) return;
+  ++counter->ticket;
+  counter->rest.first = unused.first;
+  counter->rest.count += unused.count;
+  counter->NoteGiven();
 }
 
 void SequenceCounters::ChooseSize(Counter& counter, const Table& sequence) const {
@@ -140,20 +294,22 @@ void SequenceCounters::ChooseSize(Counter& counter, const Table& sequence) const
   counter.block_time = now;
 }
 
-// True if the record was `expected`, and is `record` now. Any error may mean so as well.
+// True if the record was `expected`, and is `record` now. False and errors leave it unknown.
 StatusOr<bool> SequenceCounters::Replace(const runtime::Context& context, DescriptorId storage,
-                                         const SequenceRecord& expected, const SequenceRecord& record) {
+                                         const std::optional<SequenceRecord>& expected, const SequenceRecord& record) {
   const std::unique_ptr<kv::Txn> txn = db_.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "sequence"});
   kv::Batch write;
-  write.ConditionalPut(SequenceKey(storage), wire::Encode(record), wire::Encode(expected));
+  write.ConditionalPut(SequenceKey(storage), wire::Encode(record),
+                       expected ? std::optional(wire::Encode(*expected)) : std::nullopt);
   const Status status = txn->RunAndCommit(context, write);
-  if (kv::GetError<kv::ConditionFailedError>(status)) return false;
+  if (kv::GetError<kv::ConditionFailedError>(status) || kv::GetError<kv::TxnRetryError>(status) ||
+      status.code() == Code::kAmbiguous)
+    return false;
   RETURN_IF_ERROR(status);
   return true;
 }
 
-Status SequenceCounters::TakeBlock(const runtime::Context& context, Counter& counter, const Table& sequence,
-                                   const Right& right) {
+Status SequenceCounters::TakeBlock(const runtime::Context& context, Counter& counter, const Table& sequence) {
   ChooseSize(counter, sequence);
   SequenceRecord before;
   SequenceBlock block;
@@ -179,80 +335,54 @@ Status SequenceCounters::TakeBlock(const runtime::Context& context, Counter& cou
       return txn.Run(context, batch);
     }));
   }
-  runtime::MutexLock lock(counter.mutex);
-  counter.stored = after();
-  counter.given = before;
-  counter.right = right;
-  counter.next = block.first;
-  counter.increment = sequence.descriptor.sequence.increment;
-  counter.left = block.count;
+  counter.Install(before, after(), block, sequence.descriptor.sequence.increment);
+  counter.lease_end = {};
   return OkStatus();
 }
 
-StatusOr<SequenceState> SequenceCounters::Read(const runtime::Context& context, const Table& sequence) {
-  kv::Batch read;
-  read.Get(SequenceKey(sequence.descriptor.storage));
-  RETURN_IF_ERROR(db_.Read(context, read));
-  ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, DecodeRecord(read));
+StatusOr<SequenceCounters::Seen> SequenceCounters::Read(const runtime::Context& context, const Table& sequence) {
+  const CounterPtr counter = FindExisting(sequence.descriptor.storage);
+  std::optional<Work> work;  // so that this node does not change the record after it has been read
+  if (counter) {
+    RETURN_IF_ERROR(counter->MakeBusy(context));
+    work.emplace(*counter);
+  }
+  ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, Load(context, sequence.descriptor.storage));
   const SequenceRecord now = record.value_or(InitialRecord(sequence));
-  const CounterPtr counter = Find(sequence.descriptor.storage);
-  runtime::MutexLock lock(counter->mutex);
-  RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
-                                     [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
-  const bool is_own = counter->stored == now;
-  if (!is_own) return SequenceState{now.last, 0, now.is_called};
-  return SequenceState{counter->given.last, int64_t(counter->left), counter->given.is_called};
+  if (!counter || counter->stored != now) return Seen{{now.last, 0, now.is_called}, now.holder};
+  return Seen{{counter->given.last, int64_t(counter->rest.count), counter->given.is_called}, now.holder};
 }
 
 Status SequenceCounters::Set(const runtime::Context& context, const Table& sequence, const SequenceState& state) {
   const CounterPtr counter = Find(sequence.descriptor.storage);
-  {
-    runtime::MutexLock lock(counter->mutex);
-    RETURN_IF_ERROR(runtime::WaitUntil(context, counter->mutex, counter->idle,
-                                       [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; }));
-    counter->busy = true;
-    counter->left = 0;
-  }
+  RETURN_IF_ERROR(counter->MakeBusy(context));
   const Work work(*counter);
-  counter->stored.reset();
-  return db_.RunTxn(context, "set sequence", [&](kv::Txn& txn) -> Status {
+  counter->Discard();
+  SequenceRecord next;
+  RETURN_IF_ERROR(db_.RunTxn(context, "set sequence", [&](kv::Txn& txn) -> Status {
     kv::Batch batch;
     batch.Get(SequenceKey(sequence.descriptor.storage), kv::LockStrength::kExclusive);
     RETURN_IF_ERROR(txn.Run(context, batch));
     ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, DecodeRecord(batch));
-    const SequenceRecord next{record ? record->epoch + 1 : 1, state.last_value, state.is_called};
+    next = {record ? record->epoch + 1 : 1, state.last_value, state.is_called};
+    next.is_contested = record && (record->is_contested || (record->holder && record->holder != self_));
     batch.Clear();
     batch.Put(SequenceKey(sequence.descriptor.storage), wire::Encode(next));
     return txn.Run(context, batch);
-  });
+  }));
+  return next.is_contested ? runtime_.scheduler().SleepFor(context, kHolderLeaseWait) : OkStatus();
 }
 
 void SequenceCounters::GiveBack(const runtime::Context& context, DescriptorId storage) {
-  CounterPtr counter;
-  {
-    runtime::MutexLock lock(mutex_);
-    const auto it = counters_.find(storage.value());
-    if (it == counters_.end()) return;
-    counter = it->second;
-    counters_.erase(it);
-  }
-  SequenceRecord given;
-  {
-    runtime::MutexLock lock(counter->mutex);
-    if (!runtime::WaitUntil(context, counter->mutex, counter->idle,
-                            [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) { return !counter->busy; })
-             .ok())
-      return;
-    if (counter->left == 0 || !counter->stored) return;
-    counter->busy = true;
-    counter->left = 0;
-    given = counter->given;
-  }
+  const CounterPtr counter = FindExisting(storage);
+  if (!counter || !counter->MakeBusy(context).ok()) return;
   const Work work(*counter);
-  const SequenceRecord stored = *counter->stored;
-  counter->stored.reset();
   // A failure costs the numbers, as another node's block in between does.
-  (void)Replace(context, storage, stored, given).ok();
+  (void)Release(context, *counter, NodeId()).ok();
+  // A counter that has other users stays: a second one for the same storage would also act as the holder.
+  runtime::MutexLock lock(mutex_);
+  const auto found = counters_.find(storage.value());
+  if (found != counters_.end() && found->second == counter && counter.use_count() == 2) counters_.erase(found);
 }
 
 void SequenceCounters::Forget(DescriptorId storage) {

@@ -1,9 +1,14 @@
 // SequenceCounters: the numbers of all sequences that this node gives out (docs/design/indexes.md, "Sequences").
 //
-// A counter is one key behind its sequence's storage. The node takes a block of numbers in one write and gives them out
-// in order to whoever asks. Numbers are given under a `right`: something that lives as long as nobody else may change
-// the counter but by taking later numbers (a lease on the descriptor, or a transaction's own version of it). Under
-// another right the rest of a block counts only once the counter's epoch has been looked at. Thread-safe.
+// A counter is one key behind its sequence's storage. The node reserves a block of numbers in one write and hands them
+// out in order. Uniqueness depends only on that conditional write. Thread-safe.
+//
+// With Next, each node has a block. Numbers are given under a `right`: something that lives as long as nobody else may
+// change the counter but by taking later numbers (a lease on the descriptor, or a transaction's own version of it).
+// Under another right the rest of a block counts only once the counter's epoch has been checked.
+//
+// With NextAsHolder, only the node that the record names has a block (I29). Its lease begins before it reads or writes
+// such a record. A node that replaces the holder without its consent lets a whole lease pass after doing so.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +19,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/types/sequence_source.h"
 
@@ -24,12 +30,18 @@ struct SequenceRecord {
   uint64_t epoch = 0;      // +1 whenever the counter is set
   int64_t last = 0;        // of all numbers that nodes have taken
   bool is_called = false;  // false: `last` itself comes next
+  NodeId holder = {};
+  bool is_contested = false;  // the lease of a previous holder may not have ended
+  uint64_t revision = 0;      // +1 with each write by a holder, so that no record recurs
   friend bool operator==(const SequenceRecord&, const SequenceRecord&) = default;
   template <class V>
   void Visit(V& v) {
     v(1, epoch);
     v(2, last);
     v(3, is_called);
+    v(4, holder);
+    v(5, is_contested);
+    v(6, revision);
   }
 };
 std::string SequenceKey(DescriptorId storage);
@@ -47,11 +59,31 @@ class SequenceCounters {
  public:
   using Right = std::shared_ptr<const void>;
 
-  // Both must outlive it.
-  SequenceCounters(runtime::Runtime& runtime, kv::Database& db) : runtime_(runtime), db_(db) {}
+  struct Demand {
+    uint64_t count = 1;
+    NodeId gateway;           // only for its own sessions does a node become the holder uninvited
+    NodeId unreachable = {};  // a holder that may be replaced
+  };
+  struct Drawn {
+    SequenceRun run;  // empty if this node is not the holder
+    NodeId holder;
+  };
+  struct Seen {
+    SequenceState state;  // the end of the last block, unless that is this node's
+    NodeId holder;
+  };
 
-  StatusOr<int64_t> Next(const runtime::Context& context, const Table& sequence, const Right& right);
-  StatusOr<SequenceState> Read(const runtime::Context& context, const Table& sequence);
+  // The runtime and the database must outlive it.
+  SequenceCounters(runtime::Runtime& runtime, kv::Database& db, const CatalogOptions& options)
+      : runtime_(runtime), db_(db), self_(options.node), planted_(options.planted) {}
+
+  // Both may return fewer values than were requested.
+  StatusOr<SequenceRun> Next(const runtime::Context& context, const Table& sequence, const Right& right,
+                             uint64_t count);
+  StatusOr<Drawn> NextAsHolder(const runtime::Context& context, const Table& sequence, const Demand& demand);
+  // Puts the end of a run back, unless later values have been drawn. Precondition: its first value was used.
+  void Return(const SequenceRun& unused);
+  StatusOr<Seen> Read(const runtime::Context& context, const Table& sequence);
   // Precondition: no other node has a right to the sequence, nor will get one before this returns.
   Status Set(const runtime::Context& context, const Table& sequence, const SequenceState& state);
   // Gives the rest of the node's block back if no other node has taken numbers since; else they are lost.
@@ -61,32 +93,29 @@ class SequenceCounters {
   void Forget(DescriptorId storage);
 
  private:
-  struct Counter {
-    runtime::Mutex mutex{"sequence_counter"};
-    runtime::CondVar idle;
-    bool busy ABSL_GUARDED_BY(mutex) = false;  // somebody works on the record, and alone may change what follows
-    Right right ABSL_GUARDED_BY(mutex);
-    int64_t next ABSL_GUARDED_BY(mutex) = 0;
-    int64_t increment ABSL_GUARDED_BY(mutex) = 1;
-    uint64_t left ABSL_GUARDED_BY(mutex) = 0;
-    SequenceRecord given ABSL_GUARDED_BY(mutex);  // what the record would be if the rest had not been taken
-    std::optional<SequenceRecord> stored;         // the record as this node last wrote it
-    uint64_t block_size = 0;
-    MonoTime block_time;
-  };
+  struct Counter;
   using CounterPtr = std::shared_ptr<Counter>;
   class Work;  // makes a counter busy for its lifetime
 
   CounterPtr Find(DescriptorId storage);
+  CounterPtr FindExisting(DescriptorId storage);
   // These with the counter busy.
   Status Refill(const runtime::Context& context, Counter& counter, const Table& sequence, const Right& right);
-  Status TakeBlock(const runtime::Context& context, Counter& counter, const Table& sequence, const Right& right);
+  Status TakeBlock(const runtime::Context& context, Counter& counter, const Table& sequence);
+  StatusOr<NodeId> Hold(const runtime::Context& context, Counter& counter, const Table& sequence, const Demand& demand);
+  Status Depose(const runtime::Context& context, DescriptorId storage, SequenceRecord record);
+  Status Reserve(const runtime::Context& context, Counter& counter, const Table& sequence,
+                 const std::optional<SequenceRecord>& record);
+  Status Release(const runtime::Context& context, Counter& counter, NodeId successor);
   void ChooseSize(Counter& counter, const Table& sequence) const;
-  StatusOr<bool> Replace(const runtime::Context& context, DescriptorId storage, const SequenceRecord& expected,
-                         const SequenceRecord& record);
+  StatusOr<std::optional<SequenceRecord>> Load(const runtime::Context& context, DescriptorId storage);
+  StatusOr<bool> Replace(const runtime::Context& context, DescriptorId storage,
+                         const std::optional<SequenceRecord>& expected, const SequenceRecord& record);
 
   runtime::Runtime& runtime_;
   kv::Database& db_;
+  const NodeId self_;
+  const kv::PlantedBug planted_;
   runtime::Mutex mutex_{"sequence_counters"};
   absl::flat_hash_map<uint64_t, CounterPtr> counters_ ABSL_GUARDED_BY(mutex_);  // by storage
 };

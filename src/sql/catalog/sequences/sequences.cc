@@ -95,10 +95,10 @@ StatusOr<TablePtr> CatalogTxnImpl::OwnVersion(const runtime::Context& context, D
   return lookup_.TakeLoaded(context, id);
 }
 
-StatusOr<int64_t> CatalogTxnImpl::NextValue(const runtime::Context& context, DescriptorId id) {
+StatusOr<SequenceRun> CatalogTxnImpl::NextValues(const runtime::Context& context, DescriptorId id, uint64_t count) {
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own && !own->is_sequence()) return NotASequence(*own);
-  if (own) return scope_.catalog().sequences().Next(context, *own, own);
+  if (own) return scope_.catalog().sequences().Next(context, *own, own, count);
   TableUser user(scope_.catalog().leases().users(), pins_.user().owner());
   TableLeasePtr lease;
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
@@ -107,7 +107,11 @@ StatusOr<int64_t> CatalogTxnImpl::NextValue(const runtime::Context& context, Des
   }));
   if (!lease || !schemas_.IsOfDatabase(lease->table->descriptor)) return NoSuchRelation(id);
   if (!lease->table->is_sequence()) return NotASequence(*lease->table);
-  return scope_.catalog().sequences().Next(context, *lease->table, lease);
+  return scope_.catalog().sequences().Next(context, *lease->table, lease, count);
+}
+
+void CatalogTxnImpl::ReturnValues(const runtime::Context& context, const SequenceRun& unused) {
+  scope_.catalog().sequences().Return(context, unused);
 }
 
 Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId id, const SequenceState& state) {

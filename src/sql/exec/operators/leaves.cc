@@ -3,6 +3,7 @@
 #include "orrery/sql/types/array.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/sequence_calls.h"
 
 namespace orrery::sql {
 namespace {
@@ -68,6 +69,8 @@ class ValuesOperator final : public RowOperator {
   Status Next(ExecState& state, RowBatch& out) override {
     RETURN_IF_ERROR(late_.status());
     out.Reset(node_.output.size());
+    const size_t count = std::min(node_.rows.size() - next_, out.rows_wanted());
+    const SequenceCalls calls(state.env.eval, std::span(node_.rows).subspan(next_, count), 1);
     for (; next_ < node_.rows.size() && !out.full(); ++next_) {
       std::span<Datum> row = out.AddRow();
       for (size_t i = 0; i < row.size(); ++i) {

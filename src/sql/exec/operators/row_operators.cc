@@ -5,6 +5,7 @@
 #include "orrery/sql/types/compare.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/sequence_calls.h"
 
 namespace orrery::sql {
 namespace {
@@ -49,6 +50,7 @@ class ProjectOperator final : public RowOperator, public Narrowable {
     }
     out.Reset(node_.exprs.size());
     out.PinAllOf(in_);
+    const SequenceCalls calls(state.env.eval, {&node_.exprs, 1}, std::min(in_.count() - next_, out.rows_wanted()));
     for (; next_ < in_.count() && !out.full(); ++next_) {
       std::span<Datum> row = out.AddRow();
       for (size_t c = 0; c < row.size(); ++c) {
