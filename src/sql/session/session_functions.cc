@@ -49,6 +49,10 @@ StatusOr<TransactionSnapshot> SessionFunctions::CurrentSnapshot() {
   const std::pair statement(state_.eval.statement_time, state_.eval.format.transaction_time);
   if (lsn_statement_ == statement) return SnapshotWithLsn();
   const bool is_repeated = std::exchange(snapshot_statement_, statement) == statement && !snapshot_at_.IsZero();
+  if (!is_repeated) {  // the IDs that have ended on a node with a faster clock count too
+    RETURN_IF_ERROR(transaction_.txn ? transaction_.MakeCertain()
+                                     : state_.shared.services.database.Begin({})->MakeCertain(state_.context));
+  }
   const Timestamp at = transaction_.txn ? transaction_.txn->read_timestamp()
                        : is_repeated    ? snapshot_at_
                                         : state_.shared.services.database.Now();

@@ -86,6 +86,25 @@ TEST(OutcomeLog, RecordsOnlyAfterTheUpgrade) {
   });
 }
 
+TEST(OutcomeLog, CountsAboveTheTimedIds) {
+  WithLogs([](TwoLogs& logs) {
+    kv::ClusterVersion unaware;
+    for (auto* version : {&logs.version, &unaware}) version->Raise(uint32_t(kv::Feature::kOrderedCounters) - 1);
+    const uint64_t timed = logs.Commit();
+    logs.version.Raise(uint32_t(kv::Feature::kOrderedCounters));
+    const uint64_t counted = logs.Commit();
+    EXPECT_GT(counted, timed);
+    EXPECT_EQ((*logs.second.Assign(logs.context))->value(), counted + 1);
+    const SqlServices third_node{*logs.database, *logs.catalog, *logs.functions, nullptr, NodeId(3), &unaware};
+    OutcomeLog third(third_node);
+    EXPECT_EQ((*third.Assign(logs.context))->value(), counted + 2);
+    EXPECT_EQ(logs.Find(timed), TransactionOutcome::kCommitted);
+    EXPECT_EQ(logs.Find(counted), TransactionOutcome::kCommitted);
+    EXPECT_EQ(logs.Find(counted + 1), TransactionOutcome::kAborted);
+    EXPECT_EQ(logs.second.Find(logs.context, counted + 3).status().sqlstate(), "22023");
+  });
+}
+
 TEST(OutcomeLog, AReportedAbortPreventsTheCommit) {
   WithLogs([](TwoLogs& logs) {
     logs.version.Raise(kv::kNewestClusterVersion);
@@ -107,7 +126,7 @@ TEST(OutcomeLog, AnswersForADayAndIsThenErased) {
     (void)logs.first.Run(logs.context.WithTimeout(3h));
     EXPECT_EQ(logs.Find(committed), TransactionOutcome::kForgotten);
     EXPECT_EQ(logs.Find(recent), TransactionOutcome::kCommitted);
-    EXPECT_EQ(logs.Records().count(), 3u) << "the horizon, the recent outcome and one slot";
+    EXPECT_EQ(logs.Records().count(), 4u) << "the horizon, the recent outcome, the counter and one slot";
   });
 }
 

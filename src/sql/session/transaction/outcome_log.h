@@ -4,7 +4,8 @@
 // An ID has one record, and its first writer decides the outcome: the transaction inserts "committed" atomically with
 // its other writes, and a session that finds no record and no running transaction inserts "aborted".
 //
-// For snapshots (T44), each ID is first stored in one of its node's slots, at a timestamp before the ID's own time.
+// For snapshots (T44), each ID is first stored in one of its node's slots, atomically with the increment of the
+// cluster's counter. Until that exists, IDs are *timed*: derived from the clock, and stored before their own time.
 // Invariant: a slot is overwritten only after its previous transaction has ended.
 #pragma once
 
@@ -25,11 +26,27 @@ namespace orrery::sql {
 
 class OutcomeLog;
 struct SqlServices;
+struct IdOrigin;
+
+// docs/formats/catalog.md.
+struct IdCounter {
+  uint64_t first = 0;       // above all timed IDs, and the bounds of their snapshots
+  uint64_t last_timed = 0;  // the highest one that was in a slot
+  uint64_t next = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, first);
+    v(2, last_timed);
+    v(3, next);
+  }
+};
 
 // The transaction counts as in progress for the lifetime of this object, which the log must outlive.
 class AssignedId {
  public:
-  AssignedId(OutcomeLog& log, kv::Database& database, uint64_t value) : log_(log), database_(database), value_(value) {}
+  enum class Recording : uint8_t { kOff, kOn };
+  AssignedId(OutcomeLog& log, kv::Database& database, uint64_t value, Recording record)
+      : log_(log), database_(database), value_(value), recording_(record) {}
   ~AssignedId();
   AssignedId(const AssignedId&) = delete;
   AssignedId& operator=(const AssignedId&) = delete;
@@ -45,6 +62,7 @@ class AssignedId {
   OutcomeLog& log_;
   kv::Database& database_;
   const uint64_t value_;
+  const Recording recording_;
   mutable bool is_in_doubt_ = false;  // it may still commit
 };
 
@@ -65,12 +83,22 @@ class OutcomeLog {
   Status Run(const runtime::Context& context);
 
  private:
+  struct Applicant;
+  using Applicants = std::vector<std::shared_ptr<Applicant>>;
+
+  bool MayCount() const;
+  // Creates the counter if there is none. Only its constant fields are up to date.
+  StatusOr<IdCounter> OpenCounter(const runtime::Context& context);
+  StatusOr<uint64_t> AnnounceCounted(const runtime::Context& context, uint64_t slot);
+  StatusOr<uint64_t> Increment(const runtime::Context& context, Applicants& applicants);
+  StatusOr<uint64_t> BoundAt(const runtime::Context& context, Timestamp at, const std::optional<IdCounter>& stored);
+  StatusOr<TransactionOutcome> Decide(const runtime::Context& context, const IdOrigin& origin, Duration lock_timeout);
   bool IsActive(kv::Feature feature) const;
   uint64_t NextId(uint64_t tick_min, bool is_recorded);
   StatusOr<uint64_t> TakeSlot(const runtime::Context& context);
-  StatusOr<uint64_t> Announce(const runtime::Context& context, uint64_t slot);
+  StatusOr<uint64_t> AnnounceTimed(const runtime::Context& context, uint64_t slot);
   Status LoadHorizon(const runtime::Context& context);
-  bool IsRunning(const runtime::Context& context, uint64_t id);
+  bool IsRunning(const runtime::Context& context, const IdOrigin& origin);
   Status EraseExpired(const runtime::Context& context);
 
   const SqlServices& services_;
@@ -82,6 +110,12 @@ class OutcomeLog {
   std::vector<uint64_t> free_slots_ ABSL_GUARDED_BY(mutex_);
   std::deque<uint64_t> slots_in_doubt_ ABSL_GUARDED_BY(mutex_);
   uint64_t next_slot_ ABSL_GUARDED_BY(mutex_) = 0;  // an earlier incarnation may have used it
+  std::optional<IdCounter> counter_ ABSL_GUARDED_BY(mutex_);
+  runtime::CondVar incremented_;
+  bool is_incrementing_ ABSL_GUARDED_BY(mutex_) = false;
+  Applicants applicants_ ABSL_GUARDED_BY(mutex_);  // for the next increment
+  // The IDs from here on may already be in this node's slots, although they are not in `running_` yet.
+  uint64_t announced_from_ ABSL_GUARDED_BY(mutex_) = UINT64_MAX;
 };
 
 }  // namespace orrery::sql
