@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "monitoring/advice/index_search.h"
+#include "monitoring/advice/sequence_advice.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/inverted_index.h"
@@ -86,6 +87,7 @@ class Advisor {
     GatherWorkload(catalog);
     RETURN_IF_ERROR(AdviseNewIndexes());
     AdviseOnHotKey();
+    AdviseOnSequences();
     for (const auto& statement : workload_) AdviseOnJoins(*statement);
     for (const auto& [id, table] : tables_) {
       AdviseOnStatistics(*table);
@@ -288,6 +290,17 @@ class Advisor {
     advice.relation = absl::StrJoin(tables, ", ");
     advice.statement += "ANALYZE " + advice.relation;
     Add(std::move(advice), {&statement.record()});
+  }
+
+  void AdviseOnSequences() {
+    const kv::Membership* const membership = read_.monitor.sources().parts().membership;
+    for (const sql::TablePtr& sequence : relations_) {
+      if (!sequence->is_sequence() || membership == nullptr || membership->Nodes().size() < 2) continue;
+      auto statements = statements_of_[sequence->id().value()];
+      for (const auto* statement : statements_of_[sequence->descriptor.sequence.owner_table.value()])
+        if (std::ranges::count(statements, statement) == 0) statements.push_back(statement);
+      if (auto advice = AdviseOnSequence(*sequence, statements)) Add(std::move(*advice), statements);
+    }
   }
 
   void AdviseOnHotKey() {
