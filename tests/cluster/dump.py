@@ -76,6 +76,32 @@ def round_trip(run, source, target, what, *options):
     run.say(f"{what}: {os.path.getsize(path)} bytes, the same again")
 
 
+EXPOSED = """
+CREATE TABLE by_time (at timestamptz PRIMARY KEY DEFAULT now());
+CREATE TABLE prices (price money);
+CREATE SEQUENCE cached CACHE 10;
+CREATE TABLE plain (id serial PRIMARY KEY, at timestamptz DEFAULT now());
+CREATE VIEW ordered AS SELECT id FROM plain ORDER BY id LIMIT 1;
+CREATE VIEW unordered AS SELECT id FROM plain LIMIT 1;
+CREATE VIEW localized AS SELECT to_char(at, 'TMDay') FROM plain;
+CREATE TABLE clustered (a int UNIQUE); ALTER TABLE clustered CLUSTER ON clustered_a_key;
+CREATE TABLE ruled (a int); CREATE RULE r AS ON INSERT TO ruled DO SELECT 1;
+CREATE FUNCTION versions() RETURNS xid LANGUAGE sql AS 'SELECT xmin FROM plain';
+CREATE FUNCTION tick() RETURNS text LANGUAGE sql AS 'SELECT txid_current_snapshot()::text';
+CREATE PROCEDURE moves() LANGUAGE sql AS 'WITH d AS (DELETE FROM plain RETURNING id) TABLE d';
+CREATE PROCEDURE renews() LANGUAGE sql AS 'DELETE FROM plain WHERE id = 1; INSERT INTO plain VALUES (1)';
+"""
+
+
+def check_exposures(run):
+    path = run.folder / "exposed.sql"
+    path.write_text(EXPOSED, encoding="utf-8")
+    said = run.command([run.bin / "dbctl", "check-schema", path])
+    named = sorted(line.split(": ")[-1] for line in said.splitlines() if line.startswith("warning: "))
+    wanted = "by_time cached clustered localized moves() prices public.ruled renews() tick() unordered versions()"
+    check(named == wanted.split(), f"check-schema warns about other objects: {said}")
+
+
 def check_schema(run):
     path = run.folder / "checked.sql"
     path.write_text("""\\restrict x
@@ -98,6 +124,7 @@ CREATE RULE r AS ON SELECT TO t
 
 def test(run):
     check_schema(run)
+    check_exposures(run)
     cluster = servers.Cluster(run, 1)
     postgres = servers.PostgresServer(run, 1)
     cluster.up()

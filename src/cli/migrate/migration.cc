@@ -26,6 +26,7 @@ Status RunMigration(Migration& migration) {
     return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
   migration.report.state = options.only_checks ? "checked" : options.cuts_over ? kCutOver : "following";
   RETURN_IF_ERROR(CheckSource(migration));
+  if (!options.cuts_over) RETURN_IF_ERROR(WarnAboutExposures(migration));
   if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(Obstacle(migration, CheckCutover(migration)));
   RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
   if (migration.obstacles > 0)

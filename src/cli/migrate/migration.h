@@ -115,6 +115,8 @@ Status CheckCutover(Migration& migration);
 Status CheckUnusedTarget(Migration& migration);
 // Warns where the target would behave differently from the source.
 Status CompareDefinitions(Migration& migration);
+// Warns about the objects whose results can differ although their definitions are equal.
+Status WarnAboutExposures(Migration& migration);
 
 // migration_setup.cc
 Status CheckSource(Migration& migration);

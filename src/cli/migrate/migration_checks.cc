@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/migrate/migration.h"
+#include "cli/schema_check/exposures.h"
 
 namespace orrery::cli {
 namespace {
@@ -104,6 +105,14 @@ Status CheckUnusedTarget(Migration& migration) {
     return FailedPreconditionError("the target's table " + table[0] + " already has rows")
         .WithHint("A migration needs empty tables. Check whether this database is already in use.");
   }
+  return OkStatus();
+}
+
+Status WarnAboutExposures(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string is_same_product, migration.source.Value("SELECT version() LIKE '%OrreryDB%'"));
+  if (is_same_product == "t") return OkStatus();
+  ASSIGN_OR_RETURN(const auto exposures, migration.source.Query(kExposuresQuery, 2));
+  for (const auto& exposure : exposures) WarnAbout(migration, exposure[0], exposure[1]);
   return OkStatus();
 }
 

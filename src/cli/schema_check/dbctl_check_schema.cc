@@ -14,6 +14,7 @@
 #include "cli/faults/interruptible.h"
 #include "cli/faults/local_cluster.h"
 #include "cli/schema_check/dump_reader.h"
+#include "cli/schema_check/exposures.h"
 #include "cli/table_file/late_libpq.h"
 
 namespace orrery::cli {
@@ -68,6 +69,15 @@ bool MayContactPublisher(const DumpStatement& statement) {
   return (words >> verb >> object) && absl::EqualsIgnoreCase(object, "subscription");
 }
 
+Status PrintExposures(PGconn* connection) {
+  if (const auto refusal = TryStatement(connection, "RESET ALL")) return UnavailableError(refusal->message);
+  const PqResult result(PQexec(connection, kExposuresQuery));
+  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return UnavailableError(PQerrorMessage(connection));
+  for (int row = 0; row < PQntuples(result.get()); ++row)
+    std::printf("warning: %s: %s\n", PQgetvalue(result.get(), row, 0), PQgetvalue(result.get(), row, 1));
+  return OkStatus();
+}
+
 int CheckStatements(LocalCluster& node, std::istream& in, const std::string& file) {
   const PqConnection connection(PQconnectdb(node.EndpointOf(1).url.c_str()));
   PQsetNoticeProcessor(
@@ -94,6 +104,7 @@ int CheckStatements(LocalCluster& node, std::istream& in, const std::string& fil
                 WayRound(*refusal).c_str());
   }
   if (in.bad()) return Fail(InvalidArgumentError("cannot read " + file));
+  if (const Status printed = PrintExposures(connection.get()); !printed.ok()) return Fail(printed);
   std::printf("%s tried, %s refused\n", CountText(tried, "statement").c_str(), std::to_string(refused).c_str());
   return refused == 0 ? 0 : kSomeAreRefused;
 }
