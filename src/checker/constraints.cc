@@ -1,4 +1,4 @@
-// The checkers of counters, row locks, unique and foreign keys, and account totals.
+// The checkers of counters, sequences, row locks, unique and foreign keys, and account totals.
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -48,6 +48,32 @@ void CheckCounters(Examination& examination) {
       if (access.verb() == Verb::kCounter && !examination.MustBeFresh(*access.operation)) continue;
       examination.Report("not monotonic", absl::StrCat("counter ", key, " went from ", earlier->rank, " to ", value),
                          {earlier->access, access});
+    }
+  }
+}
+
+// I29.
+void CheckSequences(Examination& examination) {
+  for (const auto& [key, accesses] : examination.ByKey({Verb::kDraw})) {
+    std::vector<Frontier::Entry> draws;
+    for (const Access& access : accesses)
+      if (access.ok() && !access.step->values.empty()) draws.push_back({access, access.value()});
+    const Frontier frontier(draws);
+    std::map<int64_t, Access> seen;
+    for (const auto& [access, last] : draws) {
+      const Frontier::Entry* const earlier = frontier.Before(access.operation->invoked);
+      Frontier::Entry previous = earlier != nullptr ? *earlier : Frontier::Entry{access, INT64_MIN};
+      for (const int64_t value : access.step->values) {
+        if (const auto [first, is_new] = seen.emplace(value, access); !is_new) {
+          examination.Report("repeated value", absl::StrCat("sequence ", key, " returned ", value, " twice"),
+                             {first->second, access});
+        } else if (value < previous.rank) {
+          examination.Report("not monotonic",
+                             absl::StrCat("sequence ", key, " went from ", previous.rank, " to ", value),
+                             {previous.access, access});
+        }
+        previous = {access, value};
+      }
     }
   }
 }

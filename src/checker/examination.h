@@ -75,6 +75,7 @@ void CheckRegisters(Examination& examination);
 void CheckSets(Examination& examination);
 void CheckLongForks(Examination& examination);
 void CheckCounters(Examination& examination);
+void CheckSequences(Examination& examination);
 void CheckMutualExclusion(Examination& examination);
 void CheckStaleReads(Examination& examination);
 void CheckKeys(Examination& examination);

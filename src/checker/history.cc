@@ -29,8 +29,8 @@ constexpr VerbForm kVerbForms[] = {
     {"cas", 2, false},       {"add", 1, false},      {"members", kAnyCount, true},  {"fork", kAnyCount, true},
     {"increment", 1, false}, {"counter", 1, true},   {"enter", 1, false},           {"claim", 1, false},
     {"reference", 1, false}, {"remove", 0, false},   {"balances", kAnyCount, true}, {"xid", 0, false},
-    {"status", 1, true},     {"stamp", 2, false},    {"snapshot", 5, true}};
-static_assert(std::size(kVerbForms) == size_t(Verb::kSnapshot) + 1);
+    {"status", 1, true},     {"stamp", 2, false},    {"snapshot", 5, true},         {"draw", kAnyCount, true}};
+static_assert(std::size(kVerbForms) == size_t(Verb::kDraw) + 1);
 constexpr std::string_view kOutcomeTypes[] = {"ok", "fail", "info"};
 
 void WriteLine(const Json& line, std::ostream& out) {

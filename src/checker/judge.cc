@@ -75,8 +75,9 @@ WorkloadJudgement JudgeWorkload(const History& history, uint32_t workload, Retry
   CheckOperations(examination, result);
   if (history.lists_all_faults && history.workloads[workload].isolation == Isolation::kReadCommitted)
     CheckNoRetries(examination, promise);
-  for (const auto check : {CheckLists, CheckRegisters, CheckSets, CheckLongForks, CheckCounters, CheckMutualExclusion,
-                           CheckKeys, CheckBalances, CheckReportedOutcomes, CheckStaleReads, CheckIsolatedNodes}) {
+  for (const auto check :
+       {CheckLists, CheckRegisters, CheckSets, CheckLongForks, CheckCounters, CheckSequences, CheckMutualExclusion,
+        CheckKeys, CheckBalances, CheckReportedOutcomes, CheckStaleReads, CheckIsolatedNodes}) {
     check(examination);
   }
   result.verdict = !result.anomalies.empty() ? Verdict::kFailed

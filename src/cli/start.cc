@@ -195,6 +195,8 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
     options.store.gc_interval = 10s;
     options.store.gc_ttl = 1min;
   }
+  if (const char* const name = std::getenv("DBSERVER_TEST_PLANT"))
+    options.store.planted = kv::PlantedBugByName(name).value_or(kv::PlantedBug::kNone);
   if (settings.test_restless != 0) {
     options.restless_seed = settings.test_restless;
     options.statistics_tick = 500ms;

@@ -22,6 +22,7 @@ std::unique_ptr<Workload> NewMutex(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewKeys(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewTrigger(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewOutcomes(const WorkloadOptions& options);
+std::unique_ptr<Workload> NewSequence(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewStale(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewBank(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewOrders(const WorkloadOptions& options);

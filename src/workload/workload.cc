@@ -19,6 +19,7 @@ std::span<const WorkloadType> WorkloadTypes() {
       {"keys", NewKeys},
       {"trigger", NewTrigger},
       {"outcomes", NewOutcomes},
+      {"sequence", NewSequence},
       {"stale", NewStale},
       {.name = "bank", .create = NewBank, .is_application = true},
       {.name = "orders", .create = NewOrders, .is_application = true},

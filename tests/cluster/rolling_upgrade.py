@@ -11,7 +11,7 @@ from harness import orders, pgbench, processes, run as run_module, servers
 from harness.run import PATIENCE, ROOT, Failure, check
 from harness.wire import ServerError
 
-RELEASES = ("111b397e", "4a05eb87")
+RELEASES = ("111b397e", "4a05eb87", "ed517524")
 STORED = "encode(decode(substring(ev_action::text, 'storedQuery ([0-9a-f]*)'), 'hex'), 'escape')"
 BY_NAMES = f"SELECT count(*) FROM pg_rewrite WHERE {STORED} NOT LIKE '/*ids%'"
 SCHEMA = """
@@ -51,6 +51,7 @@ def run_each(cluster, node, statements, number):
 
 
 def read_everywhere(cluster, schemas):
+    draw_tickets(cluster)
     for node in cluster.nodes:
         with cluster.session(node, 120) as session:
             for number in range(schemas):
@@ -66,6 +67,25 @@ def change_many_rows(cluster, node, number):
         with cluster.session(reader, 120) as session:
             total = session.value(f"SELECT sum(weight) FROM crates{number}")
             check(total == "-55", f"node {reader} shows a sum of {total} in crates{number}")
+
+
+def draw_tickets(cluster):
+    """Returns a sequence value and a transaction ID from each node, twice. The table's keys refuse repeated ones."""
+    drawn = []
+    for node in [*cluster.nodes] * 2:
+        with cluster.session(node, 120) as session:
+            drawn += session.rows("INSERT INTO tickets (xid) VALUES (txid_current()) RETURNING id, xid")
+    return [(int(number), int(xid)) for number, xid in drawn]
+
+
+def check_ordered_tickets(cluster, session, old_version):
+    drawn = draw_tickets(cluster)
+    number, xid = drawn[0]
+    check(drawn == [(number + i, xid + i) for i in range(len(drawn))], f"values or IDs are not consecutive: {drawn}")
+    later = session.value(f"SELECT count(*) FROM tickets WHERE id >= {number} OR xid >= {xid}")
+    check(int(later) == len(drawn), "values or IDs do not continue above those of the older release")
+    outcomes = [row[0] for row in session.rows("SELECT DISTINCT txid_status(xid) FROM tickets")]
+    check(old_version < 15 or outcomes == ["committed"], f"the outcomes of earlier IDs are {outcomes}")
 
 
 def cluster_version(cluster, node):
@@ -108,11 +128,12 @@ def test(run):
     cluster.up()
     released, run.bin = run.bin, current
     old_version = cluster_version(cluster, 1)
-    newer = OF_VERSION_24 + ([SHARDED, *OF_VERSION_19] if old_version < 19 else [])
+    newer = (OF_VERSION_24 if old_version < 24 else []) + ([SHARDED, *OF_VERSION_19] if old_version < 19 else [])
     pgbench.initialise(run, cluster.nodes[1].port, 1, 120)
     orders.initialise(run, cluster)
     cluster.dbctl("range", "split", "\\x09")
     cluster.wait_whole(60)
+    run_each(cluster, 1, "CREATE TABLE tickets (id serial PRIMARY KEY, xid bigint UNIQUE)", 0)
     committed = schemas = 0
     for node in sorted(cluster.nodes):
         check(cluster_version(cluster, 1) == old_version, f"the cluster version rose before node {node} was upgraded")
@@ -153,6 +174,8 @@ def test(run):
                        "the boundary from the older release is pinned")
         rows = int(session.value("SELECT count(*) FROM pgbench_history"))
     check(rows == committed, f"pgbench committed {committed} transactions, pgbench_history has {rows} rows")
+    with cluster.session(1, 120) as session:
+        check_ordered_tickets(cluster, session, old_version)
     change_many_rows(cluster, 1, 0)
     read_everywhere(cluster, schemas)
     pgbench.invariants(cluster)

@@ -49,6 +49,7 @@ sim_test(spans 1..3 100 --workload=spans)
 foreach(workload append register redis set long-fork monotonic mutex keys trigger outcomes bank orders tpcc ycsb)
   sim_test(sql_${workload} 1..2 3 --workload=sql-${workload} --duration=4)
 endforeach()
+sim_test(sql_sequence 1..4 3 --workload=sql-sequence --duration=6)
 set_tests_properties(sim_sql_orders PROPERTIES LABELS "sim;full")
 sim_test(zones 1..3 1000 --workload=sql-stale --nodes=6 --nemesis=zone,split,merge,move,crash,clock --duration=4
   --pace=200)

@@ -99,8 +99,11 @@ fi
 if [ -n "$full" ] && [[ cluster_rolling_upgrade =~ $only || cluster_zones =~ $only ]]; then
   "$ROOT/tools/dev/released.sh" 111b397e >/dev/null
 fi
-if [ -n "$full" ] && [[ cluster_rolling_upgrade_latest =~ $only ]]; then
+if [ -n "$full" ] && [[ cluster_rolling_upgrade_previous =~ $only ]]; then
   "$ROOT/tools/dev/released.sh" 4a05eb87 >/dev/null
+fi
+if [ -n "$full" ] && [[ cluster_rolling_upgrade_latest =~ $only ]]; then
+  "$ROOT/tools/dev/released.sh" ed517524 >/dev/null
 fi
 wait "$node_packages" || die "installing the tests' Node.js packages failed"
 say "Programs are built after $(($(date +%s) - started)) s. Testing:"

@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""An ordered sequence when its holder stops or dies, the advice on it, and a planted holder in the fault suite."""
+
+import os
+import signal
+
+from harness import processes, run as run_module, servers, suite
+from harness.run import PATIENCE, check
+
+INSERT = "INSERT INTO log DEFAULT VALUES RETURNING id"
+ADVICE = "SELECT statement FROM orrery.advice WHERE kind = 'ordered sequence'"
+
+
+def insert_through(cluster, *nodes):
+    values = []
+    for node in nodes:
+        with cluster.session(node, 60) as session:
+            values.append(int(session.value(INSERT)))
+    return values
+
+
+def lost_holders(cluster):
+    check(insert_through(cluster, 1, 2, 1, 3) == [1, 2, 3, 4], "values are not consecutive across nodes")
+    cluster.signal(1, signal.SIGTERM)
+    check(processes.wait_gone([cluster.nodes[1].pid], 30 * PATIENCE), "the holder does not stop")
+    check(insert_through(cluster, 2, 3) == [5, 6], "a holder that stops leaves a gap")
+    cluster.up()
+    cluster.kill(2)
+    values = insert_through(cluster, 3, 1)
+    cluster.up()
+    values += insert_through(cluster, 2, 3)
+    check(values == [38, 39, 40, 41], f"after the holder's death, the values are {values}")
+
+
+def advice(session):
+    check(not session.rows(ADVICE), "CACHE is advised for a sequence that is hardly used")
+    session.query(f"PREPARE put AS {INSERT}")
+    session.query("EXECUTE put;" * 1000)
+    session.query(session.value(ADVICE))
+    check(session.value("SELECT cache_size FROM pg_sequences") == "100", "the advice has no effect")
+    check(not session.rows(ADVICE), "the advice remains after it was applied")
+
+
+def planted_holder(run):
+    os.environ["DBSERVER_TEST_PLANT"] = "sequence-past-lease"
+    report = suite.dbctl(run, suite.FAILED, "faults", "run", "--nodes=3", "--workloads=sequence", "--faults=pause",
+                         "--duration=40", "--seed", run.seed)
+    check(suite.anomalies(report) == {"not monotonic"}, f"the planted bug is not found: {report}")
+
+
+def test(run):
+    if run.options.planted:
+        planted_holder(run)
+        return
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    with cluster.session(3, 60) as session:
+        session.query("CREATE TABLE log (id serial PRIMARY KEY)")
+        lost_holders(cluster)
+        advice(session)
+    cluster.down()
+
+
+def add_options(parser):
+    parser.add_argument("--planted", action="store_true", help="run only the fault suite with the planted bug")
+
+
+run_module.main(test, "sequences", deadline=180, add_options=add_options)
