@@ -23,6 +23,7 @@ from pair import EXPLAINABLE, Pair, Statement
 
 # The first group matches what must stay: names, and the positions and modifiers that only look like literals.
 TOKENS = re.compile(r"""("[^"]*"|(?:\w+|[a-z]\w* |INTERVAL |DATE )'(?:[^']|'')*'|(?:ORDER|GROUP) BY [\dA-Z ,]*"""
+                    r"|CASE \d[\d.e]*"  # PostgreSQL takes such a parameter for text, whatever it is compared with
                     r"|(?:char|varchar|numeric|bit|varbit|time\w*|interval)\([-\d, ]+\)|[A-Za-z_]\w*)"
                     r"|'((?:[^']|'')*)'|(\d[\d.e]*)")
 SCHEMA = """CREATE SCHEMA {s}; CREATE DOMAIN {s}.code AS varchar(3); CREATE TYPE {s}.mood AS ENUM ('low', 'high');
@@ -59,7 +60,8 @@ CHANGES = [
     "ALTER TABLE items ALTER v TYPE {type} USING NULL", "ALTER DOMAIN code ADD CHECK (VALUE <> 'a') NOT VALID",
     "DROP FUNCTION f; CREATE FUNCTION f(int) RETURNS {type} RETURN $1 + 1", "CREATE INDEX ON items (n)",
     "CREATE OR REPLACE VIEW names AS SELECT c, n FROM items", "DISCARD PLANS",
-    "CREATE TEMP TABLE items (LIKE {s}.items)", "DROP TABLE pg_temp.items CASCADE",
+    # PostgreSQL does not always notice that a new table hides the one that a prepared statement uses.
+    "CREATE TEMP TABLE items (LIKE {s}.items); DISCARD PLANS", "DROP TABLE pg_temp.items CASCADE",
 ]
 SYNC = client.packet("S")
 
@@ -94,12 +96,24 @@ def with_parameters(rng: random.Random, name: str, statement: Statement, share: 
     return Prepared(name, statement._replace(text=TOKENS.sub(replace, statement.text)), arguments)
 
 
+def without_null_flags(row: bytes) -> bytes:
+    """PostgreSQL also sets the flag of a binary array if the array was only derived from one with nulls."""
+    result, at = bytearray(row), 2
+    while at < len(row):
+        length = int.from_bytes(row[at:at + 4], "big", signed=True)
+        value = row[at + 4:at + 4 + max(length, 0)]
+        if length >= 20 and re.match(rb"\0\0\0[\x01-\x06]\0\0\0\x01\0\0", value):
+            result[at + 11] = 0
+        at += 4 + len(value)
+    return bytes(result)
+
+
 def described(reply: client.Reply) -> Answer:
     """The answer, with the types of the parameters as further columns."""
     found = answer(reply)
     types = [kind for letter, body in reply.messages if letter == "t" for (kind,) in struct.iter_unpack("!I", body[2:])]
     parameters = tuple((f"${i + 1}", min(kind, OWN_TYPES), -1) for i, kind in enumerate(types))
-    return found._replace(columns=found.columns + parameters)
+    return found._replace(columns=found.columns + parameters, rows=tuple(map(without_null_flags, found.rows)))
 
 
 class Driver:
@@ -116,6 +130,8 @@ class Driver:
         kind = difference(prepared.statement.whole, ours, theirs, prepared.statement.ordered)
         if ours.end or theirs.end:
             self.pair.recover()
+        if (ours.error.get("R"), theirs.error.get("C")) == ("RevalidateCachedQuery", "23514"):
+            return False  # both errors apply, and PostgreSQL checks the domains of parameters first
         if kind in ("", "message", "detail", "hint", "position"):
             return not ours.error and sorted(ours.rows) == sorted(theirs.rows)
         self.has_diverged = True

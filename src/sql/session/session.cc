@@ -433,6 +433,7 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
   if (const auto& parsed = prepared.compiled->parsed; parsed && std::holds_alternative<ParsedFetch>(parsed->node)) {
     ASSIGN_OR_RETURN(target.compiled, compiler_.CompileParsed(parsed, prepared.compiled->text, {}));
   }
+  RETURN_IF_ERROR(compiler_.CheckParameters(*target.compiled, target.parameters));
   RETURN_IF_ERROR(compiler_.CheckStart(*target.compiled, target.parameters));
   const size_t columns = target.compiled->result.size();
   if (target.compiled->returns_rows() && result_formats.size() > 1 && result_formats.size() != columns) {
@@ -451,10 +452,12 @@ StatusOr<StatementDescription> Session::DescribeStatement(const runtime::Context
   auto it = portal_set_.statements().find(name);
   if (it == portal_set_.statements().end()) return scope.Finish(NoStatement(name));
   AdoptStaleness(state_, transaction_, controller_);
-  if (transaction_.state() != SessionTransaction::State::kFailed) {
+  if (it->second.compiled->returns_rows()) {  // the types of parameters never change
+    if (transaction_.state() == SessionTransaction::State::kFailed) return TransactionFailed();
     RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(it->second.compiled)));
-  } else if (it->second.compiled->returns_rows()) {
-    return TransactionFailed();
+    const ParsedNode& node = it->second.compiled->parsed->node;
+    if (const auto* fetch = std::get_if<ParsedFetch>(&node); fetch && portal_set_.RowsOf(node) == nullptr)
+      return scope.Finish(Status(Code::kNotFound, "34000", "cursor \"" + fetch->cursor + "\" does not exist"));
   }
   StatementDescription description;
   for (Type type : it->second.compiled->parameter_types) description.parameters.push_back(type.oid);

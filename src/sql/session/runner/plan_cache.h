@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,7 @@ struct CompiledStatement {
   std::shared_ptr<const BoundStatement> bound;    // COPY, EXPLAIN, DDL
   ExecutablePlanPtr plan;                         // of the statement itself, or of the one inside COPY, EXPLAIN
   std::vector<Type> parameter_types;
+  std::map<Oid, std::shared_ptr<const CastPath>> parameter_checks;  // by type; null if it has no constraints
   std::vector<ResultColumn> result;
   std::vector<TableUse> uses;
   std::vector<RequiredPrivilege> privileges;

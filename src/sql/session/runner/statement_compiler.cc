@@ -111,6 +111,24 @@ bool TakeExpressions(const BoundStatement& bound, const VariableSource* variable
   return true;
 }
 
+// The binder wraps a parameter in a cast if its type has constraints.
+Status SetParameters(const runtime::Context& context, BinderOptions options, const BoundStatement& statement,
+                     CompiledStatement& out) {
+  out.parameter_types = statement.parameter_types;
+  if (options.variables != nullptr) return OkStatus();
+  RoutineUses unused;
+  options.routine_uses = &unused;
+  for (const Type& type : out.parameter_types) {
+    if (type.oid < kFirstUserOid || out.parameter_checks.contains(type.oid)) continue;
+    ASSIGN_OR_RETURN(const std::vector<ParsedStatement> select, sql::Parse("SELECT $1"));
+    ASSIGN_OR_RETURN(const BoundStatement bound, Binder(options).Bind(context, select[0], std::span(&type.oid, 1)));
+    const auto values = PlainExpressionsOf(bound.node);
+    // A constraint that calls a routine needs a running statement, and is checked when the value is used.
+    out.parameter_checks[type.oid] = values && !unused.runs_routines() ? values->front()->cast : nullptr;
+  }
+  return OkStatus();
+}
+
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
 
 }  // namespace
@@ -185,7 +203,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
-  compiled->parameter_types = shared_bound->parameter_types;
+  RETURN_IF_ERROR(SetParameters(state_.context, options, *shared_bound, *compiled));
   RETURN_IF_ERROR(
       CurrentRow::Bound(*parsed, *shared_bound, declared.size() + compiled->routines.variables.size(), *compiled));
   CopyProperties(*shared_bound, *compiled);
@@ -296,6 +314,16 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
         .WithPayload(std::make_shared<ReportedAt>("plancache.c", 730, "RevalidateCachedQuery"));
   }
   compiled = std::move(fresh);
+  return OkStatus();
+}
+
+Status StatementCompiler::CheckParameters(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  for (size_t i = 0; i < parameters.size() && !compiled.parameter_checks.empty(); ++i) {
+    const auto check = compiled.parameter_checks.find(compiled.parameter_types[i].oid);
+    if (check == compiled.parameter_checks.end() || !check->second) continue;
+    Datum checked;
+    RETURN_IF_ERROR(EvaluateCast(state_.eval, *check->second, parameters[i], &checked));
+  }
   return OkStatus();
 }
 

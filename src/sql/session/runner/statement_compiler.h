@@ -56,6 +56,8 @@ class StatementCompiler {
   Status Revalidate(CompiledStatementPtr& compiled);
   // Reports the errors that need no row: those of constants, and missing privileges.
   Status CheckStart(const CompiledStatement& compiled, std::span<const Datum> parameters);
+  // Applies the constraints of domains to the values of a Bind message, even if no row will use them.
+  Status CheckParameters(const CompiledStatement& compiled, std::span<const Datum> parameters);
   // The plan to run for these values: the generic one, or a custom one as plan_cache_mode allows.
   ExecutablePlanPtr PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters);
   PlanKey KeyOf(std::string_view text, std::span<const Oid> declared);
