@@ -17,7 +17,7 @@ bool IsBlank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r' ||
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsOfWord(char c) {
   const char lower = char(c | 0x20);
-  return (lower >= 'a' && lower <= 'z') || IsDigit(c) || c == '_' || c < 0;
+  return (lower >= 'a' && lower <= 'z') || IsDigit(c) || c == '_' || uint8_t(c) >= 0x80;
 }
 // `:=` names an argument.
 bool IsOperator(char c) { return std::string_view("+-*/<>=~!@#%^&|`?:").find(c) != std::string_view::npos; }
