@@ -170,6 +170,8 @@ StatusOr<const DatabaseDescriptor*> DatabaseDdl::FindDatabaseToDrop(const Access
 Status DatabaseDdl::Run(const AlterDatabase& command) {
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindClusterForChange());
   const DatabaseDescriptor* const found = access->FindDatabase(command.name);
+  ddl_.result.skipped = found == nullptr && statement_.command == "UPDATE";  // of pg_database
+  if (ddl_.result.skipped) return OkStatus();
   DatabaseDescriptor database = found != nullptr ? *found : DatabaseDescriptor();
   RETURN_IF_ERROR(ReadOptions(*access, command.options, database, nullptr));
   RETURN_IF_ERROR(ddl_.privileges.FindOwnDatabase(*access, command.name).status());

@@ -318,6 +318,7 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     if (is_postponed) return OkStatus();
     DdlResult result;
     RETURN_IF_ERROR(RunDdl(*step, sink, result));
+    if (tag.starts_with("UPDATE")) tag = result.skipped ? "UPDATE 0" : "UPDATE 1";  // of pg_database
     if (result.skipped) return OkStatus();
     if (call.compiled()) tag = "SELECT 0";  // as in PostgreSQL, even WITH NO DATA
     steps.made = result.made;
