@@ -37,7 +37,8 @@ class LibpqServer final : public replication::RemoteServer {
                "SET search_path = ''; SET standard_conforming_strings = on; SET DateStyle = ISO; "
                "SET IntervalStyle = postgres; SET extra_float_digits = 3; SET TimeZone = 'UTC'; "
                "SET bytea_output = hex; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
-               "SET default_transaction_read_only = off");
+               "SET default_transaction_read_only = off; "
+               "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'");
   }
 
   StatusOr<Rows> Query(const runtime::Context& context, const std::string& text, size_t columns) override {
