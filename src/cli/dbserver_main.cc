@@ -7,8 +7,10 @@
 
 #include "cli/allocator.h"
 #include "cli/commands.h"
+#include "cli/memory.h"
 #include "cli/version.h"
 #include "orrery/base/knobs.h"
+#include "orrery/runtime/threads_runtime.h"
 #include "simulator/command.h"
 
 int main(int argc, char** argv) {
@@ -18,6 +20,8 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "dbserver: DBSERVER_TEST_KNOBS: %s\n", std::string(set.message()).c_str());
     return 2;
   }
+  if (const auto quota = orrery::cli::CpuQuota(); quota && *quota < orrery::runtime::ProcessorCount())
+    orrery::runtime::SetProcessorCount(*quota);
   CLI::App app(
       "OrreryDB: a distributed SQL database that speaks PostgreSQL.\n"
       "Without a command: starts a single node with its data in ./orrery-data.");

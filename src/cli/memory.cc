@@ -67,6 +67,22 @@ uint64_t UsableMemoryBytes(const std::filesystem::path& root) {
   return bytes == kNoLimit ? 0 : bytes;
 }
 
+std::optional<uint64_t> CpuQuota(const std::filesystem::path& root) {
+  std::optional<uint64_t> cpus;
+  std::ifstream groups(root / "proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    if (!line.starts_with("0::")) continue;
+    std::filesystem::path group = root / "sys/fs/cgroup";
+    for (const std::filesystem::path& name : std::filesystem::path(line.substr(3))) {
+      group /= name.relative_path();
+      uint64_t quota = 0, period = 0;
+      if (std::ifstream in(group / "cpu.max"); in >> quota >> period && period > 0)
+        cpus = std::min(cpus.value_or(kNoLimit), (quota + period - 1) / period);
+    }
+  }
+  return cpus;
+}
+
 std::optional<MemoryShares> ShareMemory(uint64_t usable, const MemoryWishes& wishes, uint64_t disk) {
   constexpr uint64_t kUnknown = 4096 * kMib;  // a machine that does not say what it has
   MemoryShares shares;

@@ -11,6 +11,8 @@ namespace orrery::cli {
 // (https://docs.kernel.org/admin-guide/cgroup-v2.html, "memory.max"; version 1: memory.limit_in_bytes). 0 if nothing says.
 // `root`: where /proc and /sys are.
 uint64_t UsableMemoryBytes(const std::filesystem::path& root = "/");
+// The CPU quota of the control groups ("cpu.max"), rounded up to whole CPUs; nothing if there is none.
+std::optional<uint64_t> CpuQuota(const std::filesystem::path& root = "/");
 
 // In bytes, the whole size of the disk on which the folder is, or would be made. 0 if nothing says.
 uint64_t DiskBytes(const std::filesystem::path& folder);

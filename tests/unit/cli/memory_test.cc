@@ -41,6 +41,16 @@ TEST_F(MemoryTest, TheLowestLimitAboveAServiceCounts) {
   EXPECT_EQ(UsableMemoryBytes(root_), 40'000'000U);
 }
 
+TEST_F(MemoryTest, TheLowestCpuQuotaCounts) {
+  Write("proc/self/cgroup", "0::/pod/node\n");
+  Write("sys/fs/cgroup/pod/node/cpu.max", "max 100000\n");
+  EXPECT_EQ(CpuQuota(root_), std::nullopt);
+  Write("sys/fs/cgroup/cpu.max", "400000 100000\n");
+  EXPECT_EQ(CpuQuota(root_), 4U);
+  Write("sys/fs/cgroup/pod/cpu.max", "150000 100000\n");
+  EXPECT_EQ(CpuQuota(root_), 2U);
+}
+
 // A container sees its own group as the root, and may be told of a path around it.
 TEST_F(MemoryTest, AContainersLimitIsFoundAtTheRoot) {
   Write("proc/self/cgroup", "3:cpu,cpuacct:/docker/1f\n2:memory:/docker/1f\n0::/docker/1f\n");
