@@ -11,6 +11,7 @@
 
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/time_zone.h"
+#include "server/time_zone_files.h"
 
 namespace orrery::cli {
 
@@ -20,7 +21,7 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 constexpr int64_t kMicrosecondNs = 1000;
 
 StatusOr<std::string> ReadZone(std::string_view name) {
-  std::ifstream file("/usr/share/zoneinfo/" + std::string(name), std::ios::binary);
+  std::ifstream file(server::TimeZoneFile(name), std::ios::binary);
   if (!file) return NotFoundError("no such time zone");
   return std::string(std::istreambuf_iterator<char>(file), {});
 }

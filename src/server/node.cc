@@ -11,6 +11,7 @@
 #include "server/health/quorum_watch.h"
 #include "server/inheritance.h"
 #include "server/restless.h"
+#include "server/time_zone_files.h"
 #include "server/told_address.h"
 
 namespace orrery::server {
@@ -531,9 +532,8 @@ Status NodeImpl::UntilItCanBeRead(const runtime::Context& context,
 Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& group) {
   retirement_ = std::make_unique<NodeRetirement>(*membership_, client_->database(), log_);
   functions_ = sql::BuildFunctionCatalog();
-  time_zones_ = std::make_unique<sql::TimeZoneDatabase>([this](std::string_view name) {
-    return runtime_.file_system().ReadFile("/usr/share/zoneinfo/" + std::string(name));
-  });
+  time_zones_ = std::make_unique<sql::TimeZoneDatabase>(
+      [this](std::string_view name) { return runtime_.file_system().ReadFile(TimeZoneFile(name)); });
   // A schema change waits this long for the tables that a lost node had in use.
   catalog_ = sql::NewCatalog(
       context, client_->database(),

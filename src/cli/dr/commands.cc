@@ -22,7 +22,7 @@ Status ShowAssessment(const Settings& settings, const DrOptions& options) {
 
 Status ShowDrill(const runtime::Context& context, LocalClusterOptions cluster, const std::string& format) {
   std::error_code error;
-  const std::filesystem::path dbctl = std::filesystem::read_symlink("/proc/self/exe", error);
+  const std::filesystem::path dbctl = std::filesystem::read_symlink("/proc/self/exe", error).replace_filename("dbctl");
   if (cluster.program.empty()) cluster.program = dbctl.parent_path() / "dbserver";
   ASSIGN_OR_RETURN(cluster.directory, CreateOutputDirectory(cluster.directory, "drill-"));
   cluster.directory = std::filesystem::absolute(cluster.directory, error);
