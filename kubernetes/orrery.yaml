@@ -1,20 +1,31 @@
-# Three OrreryDB nodes, each on a disk of its own: docs/guide/deploy.md, "Kubernetes", says what to make before and how to
-# go on. Names, storage and memory are yours to change; the addresses in ORRERY_JOIN follow the names.
+---
+# Source: orrery/templates/orrery.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: orrery
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: "orrery"}
+---
+# Source: orrery/templates/orrery.yaml
 apiVersion: v1
 kind: Service
 metadata:
   name: orrery  # clients: postgresql://postgres@orrery:5432/postgres, whichever node answers
-  labels: {app.kubernetes.io/name: orrery}
+  labels: {app.kubernetes.io/name: "orrery"}
 spec:
-  selector: {app.kubernetes.io/name: orrery}
+  selector: {app.kubernetes.io/name: "orrery"}
   ports:
     - {name: sql, port: 5432, targetPort: sql}
 ---
+# Source: orrery/templates/orrery.yaml
 apiVersion: v1
 kind: Service
 metadata:
   name: orrery-nodes  # the nodes by name: orrery-0.orrery-nodes
-  labels: {app.kubernetes.io/name: orrery}
+  labels: {app.kubernetes.io/name: "orrery"}
   annotations:  # the scrape job also needs the CA and a server name: see the guide
     prometheus.io/scrape: "true"
     prometheus.io/port: "15632"
@@ -23,35 +34,28 @@ spec:
   clusterIP: None
   # They have to find each other before any of them is ready.
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: orrery}
+  selector: {app.kubernetes.io/name: "orrery"}
   ports:
     - {name: rpc, port: 15532, targetPort: rpc}
     - {name: http, port: 15632, targetPort: http}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: orrery
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: orrery}
----
+# Source: orrery/templates/orrery.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: orrery
-  labels: {app.kubernetes.io/name: orrery}
+  labels: {app.kubernetes.io/name: "orrery"}
 spec:
   serviceName: orrery-nodes
   replicas: 3
+  minReadySeconds: 5
   # All at once: the first is ready when a majority is there. Updates still go one by one.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {app.kubernetes.io/name: orrery}
+    matchLabels: {app.kubernetes.io/name: "orrery"}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: orrery}
+      labels: {app.kubernetes.io/name: "orrery"}
     spec:
       terminationGracePeriodSeconds: 60
       enableServiceLinks: false
@@ -67,7 +71,7 @@ spec:
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {app.kubernetes.io/name: orrery}
+            matchLabels: {app.kubernetes.io/name: "orrery"}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -75,7 +79,7 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
-                  matchLabels: {app.kubernetes.io/name: orrery}
+                  matchLabels: {app.kubernetes.io/name: "orrery"}
       containers:
         - name: orrery
           image: orrerydb:latest
@@ -93,12 +97,16 @@ spec:
             - name: POD_HOST
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: ORRERY_LOCALITY, value: "zone=$(POD_ZONE),host=$(POD_HOST)"}
-            - {name: ORRERY_CLUSTER, value: orrery}
+            - {name: ORRERY_CLUSTER, value: "orrery"}
             - name: ORRERY_JOIN  # the first three, also when there are more
               value: orrery-0.orrery-nodes:15532,orrery-1.orrery-nodes:15532,orrery-2.orrery-nodes:15532
             - {name: ORRERY_CERTS, value: /secrets}
             - {name: ORRERY_REQUIRE_LOGIN, value: "true"}
             - {name: POSTGRES_PASSWORD_FILE, value: /secrets/password}
+            - name: POD_IP  # the node listens on IPv6 if the pod has such an address
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - {name: ORRERY_CPUS, value: "1"}
+            - {name: ORRERY_DRAIN_WAIT, value: "45"}
           resources:
             # The node sizes itself by the limit, and pods that use more than their request are evicted first.
             requests: {cpu: "1", memory: 4Gi}
@@ -115,11 +123,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # It serves SQL: not before its cluster is made, nor while it drains.
+          # It serves SQL, and its replicas have caught up since it started.
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
+            httpGet: {path: /readyz/replicas, port: http, scheme: HTTPS}
             periodSeconds: 2
-            timeoutSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 2
           securityContext:
             allowPrivilegeEscalation: false

@@ -35,6 +35,7 @@ struct StartSettings {
   std::string http_address = "127.0.0.1:15632";
   std::string resp_address;      // server::NodeOptions, as the next
   std::string resp_namespace;
+  uint32_t drain_wait_s = 10;
   bool resp_cluster = false;
   bool resp_own_slots = false;
   std::string advertise_address;  // server::NodeOptions

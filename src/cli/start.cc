@@ -185,6 +185,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.console_hosts = settings.console_hosts;
   options.audit_log = settings.audit_log;
   options.audit_classes = settings.audit_classes;
+  options.drain_wait = std::chrono::seconds(settings.drain_wait_s);
   options.holds_upgrade = settings.hold_upgrade;
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
   options.store.joint_entries = settings.commit_ways == "joint" || settings.commit_ways == "both";
@@ -568,6 +569,8 @@ static void AddMemoryOptions(CLI::App& app, StartSettings& s) {
   app.add_option_function<size_t>("--cpus", runtime::SetProcessorCount,
                                   "Size the pools of threads for this many CPUs (default: those that it may use)")
       ->check(CLI::Range(1, 1024));
+  app.add_option("--drain-wait", s.drain_wait_s, "Seconds that a stopping node waits for repairs that need it")
+      ->capture_default_str();
 }
 
 static void AddClusterOptions(CLI::App& app, StartSettings& s) {

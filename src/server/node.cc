@@ -21,8 +21,6 @@ constexpr Duration kClockTick = 1s;
 constexpr Duration kFormerStoresInterval = 10s;
 
 constexpr Duration kLookPause = 100ms;
-// A repair takes seconds, or it takes longer than whoever stops a node waits.
-constexpr Duration kStayMax = 10s;
 
 runtime::TaskOptions Named(std::string_view name) { return {.name = name}; }
 
@@ -645,7 +643,7 @@ void NodeImpl::StayForRepairs(const runtime::Context& context) {
     if (!failure_.ok() && !waits_for_clock_) return;  // it must not go on, not even for that
   }
   phase_ = Phase::kDraining;
-  const MonoTime until = runtime_.clock().MonoNow() + kStayMax;
+  const MonoTime until = runtime_.clock().MonoNow() + options_.drain_wait;
   for (size_t before = 0;;) {
     const auto nodes = kv::PlacementNodes(membership_->Nodes(), kv::PlacementOptions().dead_timeout);
     const auto ranges = store_->ListRanges();

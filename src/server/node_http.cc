@@ -1,10 +1,13 @@
 // The routes of the node's HTTP port. None shows keys or values of rows without the login of a superuser.
 #include <array>
+#include <atomic>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
 #include "server/api/public_status.h"
+#include "server/health/caught_up.h"
 #include "server/node.h"
 
 namespace orrery::server {
@@ -55,6 +58,18 @@ void NodeImpl::RegisterHttp() {
   http_.Handle("/healthz", live);
   http_.Handle("/health", live);  // other databases' name for it
   http_.Handle("/readyz", [this](const Context&, const HttpRequest&) { return Readiness(); });
+  // Checked only until it first succeeds, so that a later repair takes no node out of service.
+  const auto has_caught_up = std::make_shared<std::atomic<bool>>(false);
+  http_.Handle("/readyz/replicas", [this, has_caught_up](const Context& context, const HttpRequest&) {
+    if (*has_caught_up || phase_ != Phase::kReady) return Readiness();
+    const size_t behind = CountRangesBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
+    if (behind > 0) {
+      const nlohmann::json body{{"ready", false}, {"reason", "replicas are catching up"}, {"ranges", behind}};
+      return HttpResponse{503, "application/json", body.dump() + "\n"};
+    }
+    *has_caught_up = true;
+    return Readiness();
+  });
   http_.Handle("/metrics", metrics);
   http_.Handle("/_status/vars", metrics);
   http_.Handle("/api/nodes", [this](const Context& context, const HttpRequest&) {

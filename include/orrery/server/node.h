@@ -71,6 +71,7 @@ struct NodeOptions {
   std::shared_ptr<runtime::RpcPort> rpc;  // the runtime's, for programs (server/api); null: none
   Duration statistics_tick = 5s;          // sql::SessionLimits
   uint64_t restless_seed = 0;             // for tests; if not 0, ranges change all the time (server/restless.h)
+  Duration drain_wait = 10s;              // for the repair of ranges that have no majority without this node
   uint32_t understands = kv::kNewestClusterVersion;  // a test's node may play an older release
 };
 
