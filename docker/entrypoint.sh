@@ -2,12 +2,16 @@
 # Starts a node by the environment that the `postgres` image has (https://hub.docker.com/_/postgres): POSTGRES_PASSWORD,
 # POSTGRES_USER, POSTGRES_DB (each also with _FILE), POSTGRES_HOST_AUTH_METHOD, POSTGRES_INITDB_ARGS and PGDATA. The
 # files of /docker-entrypoint-initdb.d run once, at the cluster's first start. Options of dbserver are ORRERY_….
+# The command is that of dbserver, or `postgres -c name=value …`.
 set -euo pipefail
 
 readonly INIT_FOLDER=/docker-entrypoint-initdb.d
 readonly ACCOUNT_HOME=/var/lib/orrery
 readonly POSTGRES_HOME=/var/lib/postgresql  # not in the image: it exists only if a volume is mounted there
-readonly PASSWORD_FILE=/run/orrery/pgpass
+readonly RUN_FOLDER=/dev/shm/orrery  # writable also under --read-only, and for any --user
+readonly PASSWORD_FILE=$RUN_FOLDER/pgpass
+readonly THREAD_LIMIT_FILE=/sys/fs/cgroup/pids.max
+readonly THREADS_MIN=256
 # An explicit ORRERY_STORE and an existing store take precedence over the directories of the `postgres` image.
 if [ "$ORRERY_STORE" = "$ACCOUNT_HOME/store" ] && [ ! -e "$ORRERY_STORE/engine" ]; then
   if [ -n "${PGDATA:-}" ] || [ -d "$POSTGRES_HOME" ]; then export ORRERY_STORE=${PGDATA:-$POSTGRES_HOME/data}/store; fi
@@ -17,7 +21,10 @@ readonly DATA=${ORRERY_STORE%/*}
 readonly PREPARING=$DATA/preparing
 # Exists in volumes that began with --require-login. Those of earlier releases keep their rules.
 readonly REQUIRES_LOGIN=$DATA/require-login
-readonly PORT=${ORRERY_SQL_ADDR##*:}
+# The names of the settings that the last start took from its command line.
+readonly APPLIED_SETTINGS=$DATA/settings
+PORT=${ORRERY_SQL_ADDR##*:}
+settings=()
 
 say() { printf 'entrypoint: %s\n' "$*" >&2; }
 die() {
@@ -115,7 +122,7 @@ read_initdb_arguments() {
 
 # Lets `docker exec … psql` log in. Only root and the node's account can read the file.
 write_password_file() {
-  [ -w "${PASSWORD_FILE%/*}" ] || return 0
+  [ -O "$RUN_FOLDER" ] || return 0
   local user
   for user in postgres "$POSTGRES_USER"; do
     printf '127.0.0.1:%s:*:' "$PORT"
@@ -144,11 +151,71 @@ SELECT :'name' <> 'postgres' AS needs_role,
 SQL
 }
 
-# The `postgres` image does this with a temporary server; here the node already serves, but is not healthy yet.
-prepare_database() {
+# Translates the options of `postgres` into variables of dbserver and into `settings`.
+read_postgres_arguments() {
+  local setting name
+  while [ $# -gt 0 ]; do
+    case $1 in
+      -[cNpBh]) [ $# -ge 2 ] || die "postgres: $1 needs a value"; set -- "$1$2" "${@:3}"; continue ;;
+      -c*=* | --*=*) setting=${1:2} ;;
+      -N*) setting=max_connections=${1:2} ;;
+      -p*) setting=port=${1:2} ;;
+      -B*) setting=shared_buffers=${1:2} ;;
+      -h*) setting=listen_addresses=${1:2} ;;
+      -F) setting=fsync=off ;;
+      *) die "postgres: the option $1 is not supported" ;;
+    esac
+    shift
+    name=${setting%%=*} name=${name//-/_} name=${name,,}
+    case $name in
+      max_connections) export ORRERY_MAX_CONNECTIONS=${setting#*=} ;;
+      port) PORT=${setting#*=}; export ORRERY_SQL_ADDR=${ORRERY_SQL_ADDR%:*}:$PORT ;;
+      hba_file) die "postgres: hba_file is not supported. See the authentication rules in docs/guide/security.md." ;;
+      *) settings+=("$name=${setting#*=}") ;;
+    esac
+  done
+}
+
+# In SQL, the elements of a search path are separate values.
+set_default() {
+  local answer
+  answer=$(run_psql -v name="$1" -v value="$2" 2>&1 <<'SQL'
+SELECT format('ALTER ROLE ALL SET %I = %s', :'name', string_agg(quote_literal(trim(part, ' "')), ', '))
+FROM regexp_split_to_table(:'value', CASE :'name' WHEN 'search_path' THEN ',' ELSE '\n' END) part \gexec
+SQL
+  ) && [ -z "$answer" ] || say "the setting $1 has no effect: ${answer%%$'\n'*}"
+}
+
+# As in PostgreSQL, a setting lasts only while it is on the command line.
+apply_settings() {
+  local setting name
+  if [ -e "$APPLIED_SETTINGS" ]; then
+    while read -r name; do
+      [[ " ${settings[*]}" == *" $name="* ]] || run_psql -v name="$name" <<<'ALTER ROLE ALL RESET :"name"' ||
+        say "the setting $name was not reset"
+    done <"$APPLIED_SETTINGS"
+    rm "$APPLIED_SETTINGS"
+  fi
+  for setting in "${settings[@]}"; do
+    echo "${setting%%=*}" >>"$APPLIED_SETTINGS"
+    set_default "${setting%%=*}" "${setting#*=}"
+  done
+}
+
+# Test frameworks wait for this line: twice at the first start, and once at later ones.
+say_ready() { say "database system is ready to accept connections"; }
+
+await_node() {
   export PGHOST=127.0.0.1 PGPORT=$PORT PGUSER=postgres PGDATABASE=postgres PGPASSWORD=${POSTGRES_PASSWORD:-}
   until pg_isready -q; do pause_while_node_runs; done
+}
+
+prepare_database() {
+  await_node
   if is_new_cluster; then
+    [ -z "${TZ:-}" ] || set_default timezone "${TZ#:}"
+    apply_settings
+    say_ready
     [ "$POSTGRES_USER/$POSTGRES_DB" = postgres/postgres ] || create_user_and_database
     export PGUSER=$POSTGRES_USER PGDATABASE=$POSTGRES_DB
     set +u  # scripts written for the `postgres` image may read unset variables
@@ -165,25 +232,43 @@ refuse_half_prepared() {
 Correct the cause and remove the volume (in a cluster, those of all nodes). To keep the database as it is, remove $PREPARING."
 }
 
-# This shell remains the node's parent, so that the container can end with an error when a step fails.
+# This shell remains the node's parent, so that the container can end with an error when a step fails. A single node takes
+# no outside clients meanwhile, and is then stopped for its real start. Only in that case does the function return.
 start_and_prepare() {
   [ ! -d "$INIT_FOLDER" ] || ls "$INIT_FOLDER" >/dev/null  # an unreadable folder must not pass for an empty one
-  local node status=0
-  setpriv --pdeathsig KILL "$@" &
+  local node status=0 address=$ORRERY_SQL_ADDR starts_again=""
+  [ -n "${ORRERY_JOIN:-}" ] || address=127.0.0.1:$PORT starts_again=yes
+  ORRERY_SQL_ADDR=$address setpriv --pdeathsig KILL "$@" &
   node=$!
-  trap 'kill -TERM "$node" 2>/dev/null || true' TERM INT
+  trap 'starts_again=""; kill -TERM "$node" 2>/dev/null || true' TERM INT
   trap '' HUP
   (
     set +e
     # Not part of a condition or of an && list, where `set -e` would have no effect.
     (set -e; prepare_database)
-    [ ! -e "$PREPARING" ] || kill -TERM "$node" 2>/dev/null
+    if [ -e "$PREPARING" ] || [ -n "$starts_again" ]; then kill -TERM "$node" 2>/dev/null; else announce; fi
   ) &
   # A signal interrupts `wait`.
   while kill -0 "$node" 2>/dev/null; do wait "$node" || true; done
   wait "$node" || status=$?
   refuse_half_prepared
-  exit "$status"
+  trap - TERM INT HUP
+  [ -n "$starts_again" ] && [ "$status" = 0 ] && [ ! -e "$PREPARING" ] || exit "$status"
+  say "PostgreSQL init process complete; ready for start up."
+}
+
+announce() {
+  await_node
+  apply_settings
+  rm -f "$RUN_FOLDER/starting"
+  say_ready
+}
+
+check_thread_limit() {
+  local limit=max
+  [ ! -r "$THREAD_LIMIT_FILE" ] || limit=$(<"$THREAD_LIMIT_FILE")
+  [ "$limit" = max ] || [ "$limit" -ge "$THREADS_MIN" ] ||
+    say "WARNING: --pids-limit allows only $limit threads. An idle node has about 100, and ends if it cannot start more."
 }
 
 make_authority() { [ -e "$1/ca.key" ] || dbctl cert create-ca --certs "$1" >&2; }
@@ -209,6 +294,10 @@ make_secrets() {
     chown -R orrery:orrery "$folder/$node"
   done
   chgrp orrery "$folder/password"
+  # Each container mounts only its own share, and so cannot read the keys of the others.
+  [ -n "${SHARES:-}" ] || return 0
+  for node in "$@"; do cp -a "$folder/$node" "$folder/password" "$folder/ca.crt" "$SHARES/$node/"; done
+  cp -a "$folder/ca.crt" "$SHARES/public/"
 }
 
 # The first of the join list, or a single node.
@@ -224,6 +313,16 @@ start_node() {
   if is_new_store && ! { mkdir -p "$DATA" && [ -w "$DATA" ]; }; then
     die "ORRERY_STORE=$ORRERY_STORE: its parent directory must be writable. Specify a subdirectory of the volume."
   fi
+  check_thread_limit
+  if [ "$1" = postgres ]; then
+    read_postgres_arguments "${@:2}"
+    set -- dbserver start --store "$ORRERY_STORE"
+  fi
+  local name
+  for name in ORRERY_{SQL,RPC,HTTP,RESP}_ADDR; do  # Kubernetes probes the pod's own address
+    if [[ ${POD_IP:-} == *:* && ${!name:-} == 0.0.0.0:* ]]; then export "$name=[::]:${!name##*:}"; fi
+  done
+  [ -d "$RUN_FOLDER" ] || mkdir -m 700 "$RUN_FOLDER" || say "clients inside the container will need a password"
   take POSTGRES_PASSWORD
   take POSTGRES_USER
   take POSTGRES_DB
@@ -251,24 +350,39 @@ Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, only in a trusted network, -
     fi
   fi
   if [ -n "${ORRERY_JOIN:-}" ]; then export ORRERY_AUTO_INIT=${ORRERY_AUTO_INIT:-true}; fi
+  if [ -O "$RUN_FOLDER" ]; then
+    : >"$RUN_FOLDER/starting"
+    echo "$PORT" >"$RUN_FOLDER/port"
+    echo "${ORRERY_CERTS:-}" >"$RUN_FOLDER/certs-folder"
+  fi
 
   if is_new_store && is_first; then : >"$PREPARING"; fi
   refuse_half_prepared
   if [ -e "$PREPARING" ]; then start_and_prepare "$@"; fi
+  (node=$$; announce &)  # not a child of the node, which would never reap it
   exec "$@"
 }
 
 case ${1:-} in
   is-healthy)
-    [ ! -e "$PREPARING" ] && exec pg_isready -q -h 127.0.0.1 -p "$PORT"
+    [ ! -r "$RUN_FOLDER/port" ] || PORT=$(<"$RUN_FOLDER/port")
+    [ ! -e "$PREPARING" ] && [ ! -e "$RUN_FOLDER/starting" ] && exec pg_isready -q -h 127.0.0.1 -p "$PORT"
     exit 1 ;;
   make-secrets)
     shift
     make_secrets "$@"
     exit ;;
+  as-administrator)
+    shift
+    if [ -z "${PGPASSWORD:-}" ] && [ -r "${POSTGRES_PASSWORD_FILE:-}" ]; then PGPASSWORD=$(<"$POSTGRES_PASSWORD_FILE"); fi
+    export PGPASSWORD=${PGPASSWORD:-${POSTGRES_PASSWORD:-}}
+    [ ! -r "$RUN_FOLDER/certs-folder" ] || export ORRERY_CERTS=${ORRERY_CERTS:-$(<"$RUN_FOLDER/certs-folder")}
+    exec "$@" ;;
+  -[cNpBF]*) set -- postgres "$@" ;;
   -*) set -- dbserver start "$@" ;;
 esac
-if [ "$1" != dbserver ] || [[ "${2:-start}" != start && "${2:-}" != -* ]]; then exec "$@"; fi
+if [ "$*" = "postgres --version" ]; then exec dbserver version; fi
+if [[ $1 != postgres && ($1 != dbserver || (${2:-start} != start && ${2:-} != -*)) ]]; then exec "$@"; fi
 if is_new_store && [ -e "$DATA/PG_VERSION" ]; then
   die "$DATA contains a PostgreSQL data directory. Use an empty volume, and move the data with pg_dump."
 fi

@@ -12,6 +12,9 @@ from harness.run import ROOT, Run, check, main
 
 NOBODY = pwd.getpwnam("nobody")
 ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+SNAPSHOT = ["UPDATE pg_database SET datistemplate = FALSE WHERE datname = 'saved'", "DROP DATABASE IF EXISTS saved",
+            "CREATE DATABASE saved WITH TEMPLATE shop OWNER postgres", "ALTER DATABASE saved WITH is_template = TRUE",
+            "DROP DATABASE shop WITH (FORCE)", "CREATE DATABASE shop WITH TEMPLATE saved OWNER postgres"]
 
 
 class Container(LoneNode):
@@ -23,9 +26,11 @@ class Container(LoneNode):
             (folder / file).write_text(text, encoding="utf-8")
         self.entrypoint = self.folder / "entrypoint.sh"
         text = (ROOT / "docker" / "entrypoint.sh").read_text(encoding="utf-8")
-        for path, own in (("/var/lib/orrery", ""), ("/run/orrery", ""), ("/var/lib/postgresql", "postgresql")):
+        for path, own in (("/var/lib/orrery", ""), ("/dev/shm/orrery", ""), ("/var/lib/postgresql", "postgresql"),
+                          ("/sys/fs/cgroup", "")):
             text = text.replace(f"={path}", f"={self.folder / own}")
         text = text.replace("/root/.aws", f"{self.folder}/root/.aws")
+        text = text.replace("orrery:orrery", "$UID").replace("chgrp orrery", "chown $UID")
         self.entrypoint.write_text(text.replace("=/docker-entrypoint-initdb.d", f"={folder}"), encoding="utf-8")
         self.env = {"PATH": f"{run.folder / 'bin'}:{os.environ['PATH']}", "HOME": str(self.folder),
                     "ORRERY_STORE": str(self.store), "ORRERY_SQL_ADDR": f"127.0.0.1:{self.port}",
@@ -34,10 +39,10 @@ class Container(LoneNode):
         if ACCOUNT:
             os.chown(self.folder, NOBODY.pw_uid, NOBODY.pw_gid)
 
-    def launch(self):
+    def launch(self, *command):
         # The harness finds the processes of a run by its folder in their arguments.
-        words = ["bash", self.entrypoint, "dbserver", "start", "--audit-log", self.folder / "audit"]
-        self.spawn(words, self.env, cwd=self.folder, **ACCOUNT)
+        command = command or ("dbserver", "start", "--audit-log", self.folder / "audit")
+        self.spawn(["bash", self.entrypoint, *command], self.env, cwd=self.folder, **ACCOUNT)
 
     def is_healthy(self):
         return attempt(["bash", self.entrypoint, "is-healthy"], self.env)[0] == 0
@@ -47,8 +52,8 @@ class Container(LoneNode):
         self.run.wait_until(lambda: self.process.poll() is not None or self.is_healthy(), 120, "healthy", 0.2)
         check(self.process.poll() is None, f"{self.name} has ended")
 
-    def up(self):
-        self.launch()
+    def up(self, *command):
+        self.launch(*command)
         self.wait_healthy()
 
     def ends_with_error(self, expected):
@@ -97,7 +102,7 @@ def postgres_conventions(run: Run) -> None:
     container.up()
     check(not container.store.exists(), "PGDATA is ignored")
     dockerfile = (ROOT / "docker" / "Dockerfile").read_text(encoding="utf-8")
-    inside = dict(re.findall(r"\b(PG\w+)=(\S+)", dockerfile.replace("/run/orrery", str(container.folder))))
+    inside = dict(re.findall(r"\b(PG\w+)=(\S+)", dockerfile.replace("/dev/shm/orrery", str(container.folder))))
     check("PGHOST" in inside, "clients would look for a Unix socket")
     inside["PGPORT"] = str(container.port)
     succeeds(attempt(["pg_isready"], inside))
@@ -110,6 +115,32 @@ def postgres_conventions(run: Run) -> None:
     fails(container.psql("SELECT 1", "wrong"), "password authentication failed")
     container.stop()
     run.say("compressed scripts, a locale, PGDATA, clients inside the container, a restart without the password")
+
+
+def stands_in(run: Run) -> None:
+    """The steps of Testcontainers, and what users do with `docker exec`."""
+    ready = "database system is ready to accept connections"
+    script = 'if pg_isready -h 127.0.0.2; then echo "outside clients are served"; false; fi'
+    container = Container(run, "standin", {"1.sh": script}, POSTGRES_DB="shop", TZ="Europe/Berlin")
+    container.env["ORRERY_SQL_ADDR"] = f"0.0.0.0:{container.port}"
+    (container.folder / "pids.max").write_text("60", encoding="ascii")
+    container.launch("postgres", "-c", "fsync=off", "--search-path=a,public", "-clock_timeout=7s")
+    run.wait_until(lambda: container.log().count(ready) == 2, 120, "the line is logged twice")
+    succeeds(attempt(["pg_isready", "-h", "127.0.0.2", "-p", container.port]))
+    shown = "SHOW TimeZone; SHOW search_path; SHOW lock_timeout"
+    succeeds(container.psql(shown, "secret"), "Europe/Berlin\na, public\n7s\n")
+    for text in ("fsync has no effect", "--pids-limit allows only 60"):
+        check(text in container.log(), f"the log lacks: {text}")
+    for statement in SNAPSHOT * 2:
+        succeeds(container.psql(statement, "secret"))
+    succeeds(attempt(["bash", container.entrypoint, "as-administrator", "dbctl", "sql", "SELECT 6 * 7", "--host",
+                      container.rpc], container.env), "42")
+    container.stop()
+    container.up("-c", "max_connections=200")
+    succeeds(container.psql(shown, "secret"), 'Europe/Berlin\n"$user", public\n0\n')
+    succeeds(attempt(["grep", "-qz", "^ORRERY_MAX_CONNECTIONS=200$", f"/proc/{container.process.pid}/environ"]))
+    container.stop()
+    run.say("the command line and the log lines of the postgres image")
 
 
 def refusals(run: Run) -> None:
@@ -167,10 +198,15 @@ def lost_volume(run):
     run.say("in a cluster the scripts run once, even if the first node loses its volume")
 
 
-def test(run):
+def copy_programs(run):
     (run.folder / "bin").mkdir()
     for program in ("dbserver", "dbctl"):  # the account may have no access to the build
         shutil.copy(run.bin / program, run.folder / "bin")
+
+
+def test(run):
+    copy_programs(run)
+    stands_in(run)
     failing_scripts(run)
     user_and_database(run)
     postgres_conventions(run)
