@@ -13,9 +13,9 @@ Builds the Debian package (./dev package) and, from it, the Docker image NAME (d
   esac
 done
 command -v docker >/dev/null || die "docker is missing: apt-get install docker.io, or https://docs.docker.com/engine/install"
-context=$(mktemp -d)
+context=$(mktemp -d "$ROOT/image.XXXXXX")  # where the container of ./dev can write too
 trap 'rm -rf "$context"' EXIT
-bash "$ROOT/tools/dev/package.sh" --preset "$PRESET" --output "$context/orrery.deb" >&2
+"$ROOT/dev" package --preset "$PRESET" --output "$context/orrery.deb" >&2
 cp "$ROOT/docker/Dockerfile" "$ROOT/docker/entrypoint.sh" "$context/"
 docker build --tag "$name" "$context" >&2
 echo "$name"
