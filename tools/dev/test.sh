@@ -64,7 +64,8 @@ needs_prisma=$(grep -x prisma <<<"$packages" || true)
 needs_redis_libraries=$(grep -x redis-libraries <<<"$packages" || true)
 needs_api_servers=$(grep -x api-servers <<<"$packages" || true)
 needs_postgres_18=$(grep -x postgresql-18 <<<"$packages" || true)
-packages=$(grep -vx -e prisma -e redis-libraries -e api-servers -e postgresql-18 <<<"$packages" || true)
+needs_deployment_tools=$(grep -x deployment-tools <<<"$packages" || true)
+packages=$(grep -vx -e deployment-tools -e prisma -e redis-libraries -e api-servers -e postgresql-18 <<<"$packages" || true)
 # Node.js that is not from Debian brings its own npm.
 ! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
@@ -86,6 +87,10 @@ install_node_packages() {
   [ -z "$needs_redis_libraries" ] || "$ROOT/tests/clients/redis/install.sh" >/dev/null
   if [ -n "$needs_postgres_18" ] && [ ! -d "$ROOT/build/postgresql-18" ] && command -v micromamba >/dev/null; then
     micromamba create -q -y -p "$ROOT/build/postgresql-18" -c conda-forge postgresql=18 >/dev/null
+  fi
+  if [ -n "$needs_deployment_tools" ] && [ ! -d "$ROOT/build/deployment-tools" ] && command -v micromamba >/dev/null; then
+    micromamba create -q -y -p "$ROOT/build/deployment-tools" -c conda-forge kubernetes-helm docker-compose actionlint \
+      rclone >/dev/null
   fi
 } &
 node_packages=$!
