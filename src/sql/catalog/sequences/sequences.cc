@@ -10,7 +10,6 @@
 #include <variant>
 #include <vector>
 
-#include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/types/relation_names.h"
@@ -128,24 +127,22 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
     RETURN_IF_ERROR(check(*own));
     return scope_.catalog().sequences().Set(context, *own, state);
   }
-  // As a schema change, in a transaction of its own: the new version keeps newcomers out until the old one has no user.
+  // A separate transaction locks the descriptor, which keeps new users out until the others have left. It writes no new
+  // version, with which the caller's own snapshot would conflict.
   return scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
     return scope_.catalog().db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
       kv::Batch read;
-      read.Get(DescriptorKey(id), kv::LockStrength::kExclusive);
+      read.Get(DescriptorKey(id), kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
       RETURN_IF_ERROR(txn.Run(limited, read));
       const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
       if (!bytes) return NoSuchRelation(id);
       ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
       if (!schemas_.IsOfDatabase(descriptor)) return NoSuchRelation(id);
-      ++descriptor.version;
-      kv::Batch write;
-      write.Put(DescriptorKey(id), wire::Encode(descriptor));
       const TablePtr table = MakeTable(std::move(descriptor), "");
       RETURN_IF_ERROR(check(*table));
-      RETURN_IF_ERROR(txn.Run(limited, write));
       RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, pins_.user(), {.table = id}).status());
-      return scope_.catalog().sequences().Set(limited, *table, state);
+      RETURN_IF_ERROR(scope_.catalog().sequences().Set(limited, *table, state));
+      return txn.ConfirmLocks(limited).status();  // otherwise a node may have resumed its old block
     });
   });
 }
