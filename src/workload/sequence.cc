@@ -14,7 +14,8 @@ class SequenceWorkload final : public Workload {
   std::vector<std::string> Setup() const override {
     std::string statements;
     for (int64_t key = 1; key <= kSequences; ++key) statements += "CREATE SEQUENCE " + NameOf(key) + ";";
-    return {statements, "CREATE TABLE @tickets (id bigint PRIMARY KEY DEFAULT nextval('" + NameOf(1) + "'))"};
+    return {statements,
+            "CREATE TABLE @tickets (id bigint PRIMARY KEY DEFAULT nextval('" + NameOf(1) + "'), seen bigint)"};
   }
 
   void Transact(Client& client) override {
@@ -27,6 +28,9 @@ class SequenceWorkload final : public Workload {
       client.Name("insert");
       client.Record(Verb::kDraw, 1,
                     client.Query("INSERT INTO @tickets VALUES (DEFAULT), (DEFAULT) RETURNING id").Ints());
+    } else if (client.Percent(20)) {
+      client.Name("follow");
+      client.One("INSERT INTO @tickets (seen) SELECT max(id) FROM @tickets");
     } else if (client.Percent(5)) {
       client.Name("abandon");  // the values of the later rows are returned to the holder
       client.Query(select + " / (g - 2) FROM generate_series(1, 5) g");
@@ -39,7 +43,9 @@ class SequenceWorkload final : public Workload {
     client.Sleep(client.Random(0, 5) * 1ms);
   }
 
-  void ReadAll(Client& client) override { client.Query("SELECT count(*) FROM @tickets"); }
+  std::vector<Invariant> Invariants() const override {
+    return {{"a value follows those that its statement has read", "SELECT id, seen FROM @tickets WHERE seen > id"}};
+  }
 
  private:
   static constexpr int64_t kSequences = 4;

@@ -67,6 +67,7 @@ StatusOr<int64_t> SessionSequences::Next(Oid sequence) {
 
 StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   RETURN_IF_ERROR(CheckWritable("nextval", sequence));
+  if (!again_.empty()) RETURN_IF_ERROR(DropOvertaken(sequence));
   std::optional<int64_t> value = TakeAgain(sequence);
   if (!value) value = state_.replay.Redraw(sequence);
   if (!value) {
@@ -106,6 +107,25 @@ void SessionSequences::OnRerun() {
   rest.insert(rest.end(), given_.begin(), given_.end());
   again_ = std::move(rest);
   given_.clear();
+}
+
+// A repeated statement reads a later snapshot, in which it must not find values that follow its own.
+Status SessionSequences::DropOvertaken(Oid sequence) {
+  const auto is_of_it = [sequence](const GivenNumber& number) { return number.sequence == sequence; };
+  if (state_.replay.is_replaying || std::ranges::any_of(given_, is_of_it)) return OkStatus();
+  const auto first = std::find_if(again_.rbegin(), again_.rend(), is_of_it);
+  if (first == again_.rend()) return OkStatus();
+  ASSIGN_OR_RETURN(const TablePtr table, Find(sequence));
+  const SequenceDescriptor& options = table->descriptor.sequence;
+  if (options.cache > 1 || options.cycle) return OkStatus();
+  ASSIGN_OR_RETURN(const SequenceState now, catalog_.Get().ReadSequence(state_.context, *table));
+  const auto count = size_t(std::ranges::count_if(again_, is_of_it));
+  if (uint64_t(now.last_value) - uint64_t(first->value) == (count - 1) * uint64_t(options.increment)) return OkStatus();
+  std::erase_if(again_, is_of_it);
+  ReplayState::Drawn& recorded = state_.replay.drawn[sequence];
+  recorded.used -= std::min(recorded.used, count);
+  recorded.values.resize(recorded.used);
+  return OkStatus();
 }
 
 std::optional<int64_t> SessionSequences::TakeAgain(Oid sequence) {

@@ -41,7 +41,7 @@ class SessionSequences final : public SequenceSource {
   void set_last_values(const LastValues& values) { std::tie(values_, last_) = values; }
 
   // Lives while a statement runs. If that runs again, without its client's knowledge, it gets the numbers that it has
-  // had: ids have no gaps for it.
+  // had: ids have no gaps for it, unless another session has drawn later ones.
   class Statement {
    public:
     explicit Statement(SessionSequences& sequences) : sequences_(sequences) { sequences_.Forget(); }
@@ -56,6 +56,7 @@ class SessionSequences final : public SequenceSource {
 
  private:
   std::optional<int64_t> TakeAgain(Oid sequence);
+  Status DropOvertaken(Oid sequence);
   StatusOr<int64_t> Draw(Oid sequence);
   void Forget() {
     given_.clear();
