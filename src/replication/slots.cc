@@ -18,7 +18,8 @@ std::string SlotSubject(const std::string& name) { return "replication slot \"" 
 
 Status SlotIsLost(const std::string& name) {
   return Status(Code::kFailedPrecondition, "55000", "cannot read from logical " + SlotSubject(name))
-      .WithDetail("The slot was too far behind, or the cluster was recovered or rolled back and may have lost changes.");
+      .WithDetail(
+          "The slot was too far behind, or the cluster was recovered or rolled back and may have lost changes.");
 }
 
 Status CheckSlotIsFree(const Slot& slot, const std::string& name, int32_t pid, Timestamp now) {
@@ -92,10 +93,12 @@ StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wante
 
 // A rollback of the stores needs a restart, so a position from after this node's start is one that the client has chosen.
 Status Slots::CheckStart(const runtime::Context& context, const Slot& wanted, pgoutput::Lsn start) const {
-  ASSIGN_OR_RETURN(const Slot slot, services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name)));
+  ASSIGN_OR_RETURN(const Slot slot,
+                   services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name)));
   if (slot.database != wanted.database || slot.is_invalidated || slot.horizon == 0) return OkStatus();
   if (start <= slot.horizon || start >= uint64_t(started_.wall_ns)) return OkStatus();
-  RETURN_IF_ERROR(Invalidate(context, slot.name, "a replication slot whose client is ahead of the stores was invalidated"));
+  RETURN_IF_ERROR(
+      Invalidate(context, slot.name, "a replication slot whose client is ahead of the stores was invalidated"));
   sources_.update_conditions();
   return SlotIsLost(slot.name);
 }

@@ -27,7 +27,8 @@ StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {
   if (result.must_recover) e.left_staged = result.pushee;
   PushTxnResponse response;
   response.pushee = result.pushee;
-  const bool is_planted = e.view.planted == PlantedBug::kCommitsLateWrites || e.view.planted == PlantedBug::kAcceptsLateWrites;
+  const bool is_planted =
+      e.view.planted == PlantedBug::kCommitsLateWrites || e.view.planted == PlantedBug::kAcceptsLateWrites;
   if (is_planted && !record) response.pushee.ignored.clear();
   if (result.must_wait || result.must_recover) return Response(std::move(response));
   StageRecordChange(e.overlay, request.pushee, result.change);
