@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/eval_context.h"
 #include "sql/pgwire/codec.h"
@@ -137,7 +138,8 @@ StatusOr<Login::Step> Login::AnswerPassword(const runtime::Context& context, std
 Status Login::Refuse(const runtime::Context& context) {
   if (reason_.empty()) reason_ = "Password does not match for user " + Quoted(start_.user) + ".";
   const Duration pause = visit_.gate().NoteFailure(visit_);
-  if (pause > Duration::zero()) (void)context.runtime().scheduler().SleepFor(context, pause);
+  if (pause > Duration::zero())
+    IgnoreError(context.runtime().scheduler().SleepFor(context, pause), "the login is refused either way");
   return {Code::kPermissionDenied, "28P01", "password authentication failed for user " + Quoted(start_.user)};
 }
 

@@ -4,6 +4,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "orrery/base/assert.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/pgwire/codec.h"
@@ -124,7 +125,7 @@ Status MessageSink::FlushIfFull() {
   if (!flush_status_.ok()) return flush_status_;
   const Status held = session_ ? session_->HoldOutput(out_.capacity()) : OkStatus();
   if (held.ok()) flush_status_ = flusher_->Flush(*context_, out_);
-  if (session_) (void)session_->HoldOutput(0);
+  if (session_) IgnoreError(session_->HoldOutput(0), "releasing memory cannot fail");
   RETURN_IF_ERROR(held);
   if (!flush_status_.ok()) return flush_status_;
   sent_bytes_ += out_.size();

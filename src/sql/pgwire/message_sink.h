@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/pgwire/connection.h"
 #include "orrery/sql/session/client_session.h"
 
@@ -48,7 +49,7 @@ class MessageSink final : public ResultSink {
 
   // Sends what is there: what comes next may take long. An error shows in flush_status.
   void SendPending() {
-    if (!out_.empty()) (void)FlushIfFull().ok();
+    if (!out_.empty()) IgnoreError(FlushIfFull(), "the next write reports it");
   }
   // The flusher's error, if it failed: the client has gone.
   const Status& flush_status() const { return flush_status_; }

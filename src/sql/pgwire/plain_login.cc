@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/password.h"
@@ -102,7 +103,8 @@ class Attempt {
     else if (!own) reason_ = "The role has no password.";
     else reason_ = has_expired ? "The password has expired." : "The password does not match.";
     const Duration pause = visit_.gate().NoteFailure(visit_);
-    if (pause > Duration::zero()) (void)context.runtime().scheduler().SleepFor(context, pause).ok();
+    if (pause > Duration::zero())
+      IgnoreError(context.runtime().scheduler().SleepFor(context, pause), "the login is refused either way");
     return Wrong();
   }
 

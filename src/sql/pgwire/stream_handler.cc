@@ -1,6 +1,7 @@
 // The stream handler: from a stream's events to the connection and back.
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/pgwire/connection.h"
 
@@ -50,7 +51,7 @@ class ConnectionHandler final : public runtime::StreamHandler {
         if (!connection_.finished() && Answer(context, stream).ok()) return OnReadable(context, stream);
         break;
     }
-    (void)Answer(context, stream);
+    IgnoreError(Answer(context, stream), "the connection is closed anyway");
     return {StreamNext::Action::kClose};
   }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -203,7 +204,7 @@ Status NotificationHub::Run(const runtime::Context& context, const std::function
       };
       const bool is_quiet = listeners_.empty() && now > clear_until_;
       const runtime::Context limited = is_quiet ? context : context.WithDeadline(now + kLookInterval);
-      (void)WaitUntil(limited, mutex_, changed_, has_work).ok();
+      IgnoreError(WaitUntil(limited, mutex_, changed_, has_work), "a timeout only ends the wait");
       RETURN_IF_ERROR(context.Check());
       to_tell = std::exchange(to_tell_, {});
       if (!to_tell.IsZero()) clear_until_ = clock.MonoNow() + kKept + 2 * kClearInterval;
@@ -216,7 +217,7 @@ Status NotificationHub::Run(const runtime::Context& context, const std::function
     }
     if (!clears) continue;
     next_clear = clock.MonoNow() + kClearInterval;
-    (void)ClearOld(context.WithTimeout(kReadTimeout)).ok();
+    IgnoreError(ClearOld(context.WithTimeout(kReadTimeout)), "the next round retries");
   }
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/database.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_state.h"
@@ -125,8 +126,9 @@ void SessionNotifications::AwaitAnnounced(const runtime::Context& context) {
   if (channels_.empty()) return;
   NotificationHub& hub = state_.shared.notifications;
   const Timestamp committed = hub.Undelivered();
-  // After a failure, the hub's own task delivers them later.
-  if (!committed.IsZero()) (void)hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), committed).ok();
+  if (!committed.IsZero())
+    IgnoreError(hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), committed),
+                "the hub's own task delivers them later");
 }
 
 void SessionNotifications::Close() {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/keys.h"
@@ -378,7 +379,7 @@ void SequenceCounters::GiveBack(const runtime::Context& context, DescriptorId st
   if (!counter || !counter->MakeBusy(context).ok()) return;
   const Work work(*counter);
   // A failure costs the numbers, as another node's block in between does.
-  (void)Release(context, *counter, NodeId()).ok();
+  IgnoreError(Release(context, *counter, NodeId()), "the unused values become a gap");
   // A counter that has other users stays: a second one for the same storage would also act as the holder.
   runtime::MutexLock lock(mutex_);
   const auto found = counters_.find(storage.value());

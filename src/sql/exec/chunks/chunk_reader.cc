@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/probe.h"
 #include "sql/exec/fragments/engine_parts.h"
 
@@ -232,7 +233,7 @@ void ChunkReader::OrderFile(const runtime::Context& context, const Morsel& morse
   for (uint32_t i = 0; i < fragment_.table->columns().size(); ++i)
     if (chunk.columns.contains(ColumnIdentity(fragment_.table->columns()[i]))) order.ordinals.push_back(i);
   if (!BuildsFilesImmediately(fragment_.settings)) return parts_.files.Order(std::move(order));
-  (void)parts_.files.Build(context.WithTimeout(1s), order).ok();
+  IgnoreError(parts_.files.Build(context.WithTimeout(1s), order), "the rows are read without a file");
 }
 
 }  // namespace orrery::sql::columnar

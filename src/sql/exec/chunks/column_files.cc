@@ -8,6 +8,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/disposable_files.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/collation.h"
@@ -84,7 +85,8 @@ void ColumnFiles::Maintain(const runtime::Context& context) {
     if (const std::optional<FileOrder> order = NextOrder(context)) {
       YieldToQueries(context);
       // After a failure, the next report orders the file again.
-      (void)ContainStatus([&] { return Build(context.WithTimeout(kFileBuildTimeout), *order); }).ok();
+      IgnoreError(ContainStatus([&] { return Build(context.WithTimeout(kFileBuildTimeout), *order); }),
+                  "the rows are read without a file");
     }
     if (node_.runtime.clock().MonoNow() < next_sweep || context.cancelled()) continue;
     Sweep();
@@ -96,7 +98,8 @@ void ColumnFiles::AwaitLoaded(const runtime::Context& context) {
   if (is_loaded_) return;
   const runtime::Context limited = context.WithTimeout(10s);
   const runtime::MutexLock lock(mutex_);
-  (void)runtime::WaitUntil(limited, mutex_, changed_, [this] { return is_loaded_.load(); }).ok();
+  IgnoreError(runtime::WaitUntil(limited, mutex_, changed_, [this] { return is_loaded_.load(); }),
+              "a timeout only ends the wait");
 }
 
 // A crash may have left files that overlap. Each of them is valid, and the newest is the most useful.
@@ -111,7 +114,8 @@ void ColumnFiles::Load(const runtime::Context& context) {
     const bool is_own =
         name.starts_with(name_prefix_) && std::from_chars(name.data() + name_prefix_.size(), end, number).ptr == end;
     if (!is_own || !node_.images || !paths.emplace(number, directory_ + '/' + name).second)
-      (void)runtime::RemoveDisposable(files, directory_ + '/' + name).ok();
+      IgnoreError(runtime::RemoveDisposable(files, directory_ + '/' + name),
+                  "a leftover file is validated before any use");
   }
   uint64_t loaded_bytes = 0;
   for (const auto& [number, path] : paths) {
@@ -122,7 +126,7 @@ void ColumnFiles::Load(const runtime::Context& context) {
       cache_.PutIfVacant(std::make_shared<const Chunk>(Chunk::OfFile(*file)));
       Register(*file);
     } else {
-      (void)runtime::RemoveDisposable(files, path).ok();
+      IgnoreError(runtime::RemoveDisposable(files, path), "a leftover file is validated before any use");
     }
   }
   const runtime::MutexLock lock(mutex_);
@@ -158,7 +162,9 @@ void ColumnFiles::Order(FileOrder order) {
 std::optional<FileOrder> ColumnFiles::NextOrder(const runtime::Context& context) {
   const runtime::MutexLock lock(mutex_);
   is_building_ = false;
-  if (orders_.empty()) (void)changed_.Wait(files_.empty() ? context : context.WithTimeout(kSweepInterval), mutex_).ok();
+  if (orders_.empty())
+    IgnoreError(changed_.Wait(files_.empty() ? context : context.WithTimeout(kSweepInterval), mutex_),
+                "a timeout starts the next sweep");
   if (orders_.empty()) return std::nullopt;
   is_building_ = true;
   return std::move(orders_.extract(orders_.begin()).mapped());
@@ -216,7 +222,8 @@ StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, con
   cache_.Put(shared);
   // The first read of an image proves it, and must happen before the history is collected.
   const kv::ScanBase base{*shared->image, span};
-  (void)ScanForFile(context, node_.sender, order, {.span = span, .base = &base}).ok();
+  IgnoreError(ScanForFile(context, node_.sender, order, {.span = span, .base = &base}),
+              "the next reader advances the image");
   return contents;
 }
 
@@ -288,7 +295,7 @@ StatusOr<ColumnFilePtr> ColumnFiles::Write(std::string_view contents) {
   if (file.ok()) {
     Register(*file);
   } else {
-    (void)runtime::RemoveDisposable(files, path).ok();
+    IgnoreError(runtime::RemoveDisposable(files, path), "a leftover file is validated before any use");
   }
   return file;
 }
@@ -328,7 +335,9 @@ void ColumnFiles::RemoveUnlisted() {
       return true;
     });
   }
-  for (const std::string& path : paths) (void)runtime::RemoveDisposable(node_.runtime.file_system(), path).ok();
+  for (const std::string& path : paths)
+    IgnoreError(runtime::RemoveDisposable(node_.runtime.file_system(), path),
+                "a leftover file is validated before any use");
 }
 
 }  // namespace orrery::sql::columnar

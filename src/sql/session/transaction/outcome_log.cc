@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/errors.h"
@@ -286,7 +287,7 @@ StatusOr<uint64_t> OutcomeLog::AnnounceTimed(const runtime::Context& context, ui
     Status status = counter.ok() ? txn->Run(context, batch) : counter.status();
     if (status.ok()) status = txn->Commit(context);
     if (status.ok()) return id;
-    (void)txn->Rollback(context);
+    IgnoreError(txn->Rollback(context), "an abandoned transaction expires");
     Release(id, Ending::kCertain);
     if (attempt == kAttemptsMax || !context.Check().ok()) return OutcomeError(status);
   }
@@ -532,7 +533,7 @@ Status OutcomeLog::EraseExpired(const runtime::Context& context) {
 Status OutcomeLog::Run(const runtime::Context& context) {
   for (;;) {
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kOutcomeSweepInterval));
-    (void)EraseExpired(context.WithTimeout(1min)).ok();  // the next sweep covers a failed one
+    IgnoreError(EraseExpired(context.WithTimeout(1min)), "the next sweep covers a failed one");
   }
 }
 
