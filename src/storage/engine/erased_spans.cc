@@ -24,6 +24,21 @@ bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
   return !entries->Valid() && entries->status().ok();
 }
 
+// RocksDB takes no suggestion for its last level with files, which in a small store is level 0.
+void CompactErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb::Range& range) {
+  rocksdb::ColumnFamilyMetaData tree;
+  db.GetColumnFamilyMetaData(family, &tree);
+  std::vector<std::string> newest;
+  for (const rocksdb::SstFileMetaData& file : tree.levels[0].files) newest.push_back(file.name);
+  rocksdb::CompactionOptions options;
+  options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
+  const rocksdb::Status status =
+      newest.size() == tree.file_count
+          ? db.CompactFiles(options, family, newest, tree.levels.back().level)
+          : rocksdb::experimental::SuggestCompactRange(&db, family, &range.start, &range.limit);
+  status.PermitUncheckedError();  // the next round tries again, and the engine's listener is told of I/O errors
+}
+
 }  // namespace
 
 void ErasedSpans::Add(std::string_view begin, std::string_view end) {
@@ -80,7 +95,7 @@ void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) 
     if (span.rounds == kReclaimRounds || (span.rounds == 0 && !IsStillErased(db, family, range))) continue;
     if (compactions == 0) {
       if (span.rounds++ == 0) needs_flush = true;
-      else (void)rocksdb::experimental::SuggestCompactRange(&db, family, &range.start, &range.limit).ok();
+      else CompactErased(db, family, range);
     }
     remaining.push_back(std::move(span));
   }

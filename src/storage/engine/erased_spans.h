@@ -16,7 +16,7 @@ namespace orrery::storage {
 class ErasedSpans {
  public:
   void Add(std::string_view begin, std::string_view end);
-  // Call it every few seconds. It schedules a flush or compactions, and never waits for them.
+  // Call it every few seconds. It schedules a flush or compactions, and waits only for one of level 0.
   void Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family);
   // For a full disk, where compactions cannot start. Deletes the files of the last level that hold only erased entries,
   // in this call or a later one. One task at a time.

@@ -137,8 +137,10 @@ void RunEngineUpkeep(const runtime::Context& context, Engine& engine) {
     }
     return OkStatus();
   });
-  for (uint64_t second = 1; runtime.scheduler().SleepFor(context, 1s).ok(); ++second)
-    if (second % 10 == 0 || store->CheckSpace().level != SpaceLevel::kEnough) store->ReclaimErased();
+  for (uint64_t second = 1, hurries_until = 0; runtime.scheduler().SleepFor(context, 1s).ok(); ++second) {
+    if (store->CheckSpace().level != SpaceLevel::kEnough) hurries_until = second + 30;
+    if (second % 10 == 0 || second < hurries_until) store->ReclaimErased();
+  }
   store->db().DisableManualCompaction();  // which interrupts the task
   (void)group.Join().ok();
 }
