@@ -41,6 +41,7 @@ std::map<uint64_t, uint32_t> AuditedParts(const Table& table, AuditStep::Subject
 // This and the next function return the first fault, or nothing.
 StatusOr<std::string> AuditIndexPage(const SessionParts& parts, const TablePtr& table, AuditedPage page) {
   SessionState& state = parts.state;
+  const RestrictedOperation as_owner(state, parts.transaction, *parts.roles.known(), OwnerOf(table->descriptor));
   ASSIGN_OR_RETURN(const BoundStatement bound,
                    parts.compiler.NewBinder(BindAs::kServer).BindJob(state.context, {.from = table, .to = table}));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = parts.catalog.Functions()}));
@@ -54,6 +55,8 @@ StatusOr<std::string> AuditChildPage(const SessionParts& parts, ForeignKeyUse us
   ASSIGN_OR_RETURN(const TableUse parent, parts.catalog.Get().FindTableById(parts.state.context, key.parent));
   if (!parent.table) return "foreign key " + key.name + ": the referenced table is missing";
   use.parent = parent.table;
+  const RestrictedOperation as_owner(parts.state, parts.transaction, *parts.roles.known(),
+                                     OwnerOf(use.parent->descriptor));
   const Status checked =
       FindOrphanInPage(parts.state.context, *parts.transaction.txn, use, parts.state.eval, read,
                        [&](auto keys) { return parts.runner.foreign_keys().SeesParents(use, keys); });
@@ -76,7 +79,6 @@ Status AdvanceAudit(const SessionParts& parts, const TablePtr& table, AuditStep&
   read.max_keys = std::max<uint64_t>(step.rows, 1);
   read.max_bytes = kAuditStepBytes;
   RETURN_IF_ERROR(parts.transaction.txn->Run(parts.state.context, read));
-  const RestrictedOperation as_owner(parts.state, parts.transaction, *parts.roles.known(), OwnerOf(table->descriptor));
   ASSIGN_OR_RETURN(step.fault, of_indexes ? AuditIndexPage(parts, table, {part->second, read})
                                           : AuditChildPage(parts, {table, nullptr, part->second}, read));
   const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
