@@ -49,6 +49,12 @@ def test(run):
     cluster.nodes[1].command = cluster.nodes[1].command[:cluster.nodes[1].command.index("--join")]
     copies.start(cluster)
     check(readers.backup() == (rows, total), "the remaining rows cannot be saved")  # the older version is left
+    readers.sql("INSERT INTO t SELECT -g, 0, 'most rows' FROM generate_series(1, 200000) g")
+    run.wait_until(lambda: ranges.metric(cluster, 1, "orrery_kv_recounts_total") > 0, 60, "the range is counted")
+    copies.stop(cluster)
+    copies.edit_store(cluster, 1, "lose", "most rows")
+    copies.start(cluster)
+    expect_failure(run, "a backup after a great loss", readers.backup, "rows are missing")
     copies.stop(cluster)
     for fault in "short walks", "lost row":
         refuse_new_replicas(run, fault)

@@ -20,13 +20,13 @@ StatusOr<AppliedStateRecord> AppliedStateIn(const storage::Reader& snapshot, Ran
 
 }  // namespace
 
-Status Census::AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span) {
+Status Census::AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span, int64_t versions_max) {
   constexpr int64_t kEntriesBetweenChecks = 4096;
   if (span.end <= span.start) return OkStatus();
   const storage::EngineBounds bounds = storage::BoundsOf(span.start, span.end);
   for (const auto cf : {storage::ColumnFamily::kMvcc, storage::ColumnFamily::kLock}) {
     const auto entries = snapshot.NewIterator(cf, {.lower = bounds.lower, .upper = bounds.upper, .once = true});
-    for (entries->SeekToFirst(); entries->Valid(); entries->Next()) {
+    for (entries->SeekToFirst(); entries->Valid() && versions_ <= versions_max; entries->Next()) {
       Add(cf);
       if ((versions_ + locks_) % kEntriesBetweenChecks == 0) RETURN_IF_ERROR(context.Check());
     }
@@ -55,14 +55,14 @@ Status CheckCountsAround(const runtime::Context& context, const storage::Reader&
   for (const Span& span : copied) {
     const Span part{std::max(span.start, others.back().start), std::min(span.end, range.end)};
     if (part.end <= part.start) continue;
-    RETURN_IF_ERROR(census.AddSpan(context, snapshot, part));
+    RETURN_IF_ERROR(census.AddSpan(context, snapshot, part, INT64_MAX));
     others.back().end = part.start;
     others.push_back({part.end, range.end});
   }
-  if (applied.stats.version_count > kCostFactorMax * census.versions() + Knob<int64_t>("store.always_counted_versions"))
-    return OkStatus();
-  for (const Span& span : others) RETURN_IF_ERROR(census.AddSpan(context, snapshot, span));
-  return census.Check(snapshot, range.range);
+  // Only the walk shows whether the rest is large. By the statistics, a great loss would look like a small copy.
+  const int64_t budget = kCostFactorMax * census.versions() + Knob<int64_t>("store.always_counted_versions");
+  for (const Span& span : others) RETURN_IF_ERROR(census.AddSpan(context, snapshot, span, budget));
+  return census.versions() > budget ? OkStatus() : census.Check(snapshot, range.range);
 }
 
 }  // namespace orrery::kv

@@ -31,6 +31,7 @@ void CompactErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
   std::vector<std::string> newest;
   for (const rocksdb::SstFileMetaData& file : tree.levels[0].files) newest.push_back(file.name);
   rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // which means the family's
   options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
   const rocksdb::Status status =
       newest.size() == tree.file_count
