@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/runtime/runtime.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/dml/values_apart.h"
@@ -13,6 +14,9 @@ namespace orrery::sql {
 namespace {
 
 constexpr uint64_t kAuditedPageBytes = uint64_t{1} << 20;
+constexpr size_t kAuditedEntriesMax = 8192;
+// Computing all keys of a row for each of its entries is quadratic, so a step samples the entries of rows with more.
+constexpr size_t kKeysOfUnsampledRow = 16;
 
 // Rows are compared with their entries, then entries with their rows: what is missing shows in the one, what is left
 // over in the other.
@@ -39,8 +43,7 @@ class TableAudit {
     return OkStatus();
   }
   Status RunPage(AuditedPage page) {
-    const auto run = [&](kv::Batch& read) { return txn_.Run(context_, read); };
-    RETURN_IF_ERROR(FetchValuesApart(table_, {run, unread_columns_}, page.read));
+    is_sampling_ = true;
     const KvBlock& pairs = std::get<kv::ScanResponse>(page.read.responses[0]).rows;
     return page.index == 0 ? CompareRows(pairs) : CompareEntries(page.index, pairs);
   }
@@ -54,11 +57,16 @@ class TableAudit {
     std::string value;
   };
 
-  // Fetches the large values that index entries are made of.
-  Status Read(kv::Batch& batch) {
-    const auto run = [&](kv::Batch& read) { return txn_.Run(context_, read); };
-    RETURN_IF_ERROR(run(batch));
-    return FetchValuesApart(table_, {run, unread_columns_}, batch);
+  Status Read(kv::Batch& batch) { return txn_.Run(context_, batch); }
+
+  // Fetches the large values that index entries are made of, for one row at a time. `row` lives until the next call.
+  Status ReadRow(std::string_view key, std::string_view stored, std::span<Datum> row) {
+    whole_.Clear();
+    whole_.Get(key);
+    whole_.responses.emplace_back(kv::GetResponse{.value = std::string(stored)});
+    const auto run = [&](kv::Batch& read) { return Read(read); };
+    RETURN_IF_ERROR(FetchValuesApart(table_, {run, unread_columns_}, whole_));
+    return reader_.Read(key, *std::get<kv::GetResponse>(whole_.responses[0]).value, row);
   }
 
   Status ReadPages(const std::string& prefix, const std::function<Status(const KvBlock&)>& use) {
@@ -79,14 +87,19 @@ class TableAudit {
     std::vector<Entry> entries;
     std::vector<Datum> row(table_.columns().size());
     for (auto at = page.Begin(); at.Next();) {
-      RETURN_IF_ERROR(reader_.Read(at.key(), at.value(), row));
+      RETURN_IF_ERROR(ReadRow(at.key(), at.value(), row));
       for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
         if (table_.indexes[i].descriptor.is_pending()) continue;
         std::string value;
         ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row, value));
         for (const std::string& key : keys) entries.push_back({i, std::string(at.key()), key, value});
       }
+      if (entries.size() >= kAuditedEntriesMax) RETURN_IF_ERROR(FindEntries(std::exchange(entries, {})));
     }
+    return FindEntries(entries);
+  }
+
+  Status FindEntries(const std::vector<Entry>& entries) {
     kv::Batch look;
     for (const Entry& entry : entries) look.Get(entry.key);
     if (!entries.empty()) RETURN_IF_ERROR(Read(look));
@@ -118,16 +131,19 @@ class TableAudit {
     RETURN_IF_ERROR(Read(look));
     std::vector<Datum> row(table_.columns().size());
     size_t i = 0;
+    size_t one_in = 1;
     for (auto at = page.Begin(); at.Next(); ++i) {
       const auto& stored = std::get<kv::GetResponse>(look.responses[i]).value;
       if (!stored) {
         RETURN_IF_ERROR(Note(index, at.key(), "entry has no row"));
         continue;
       }
+      if (one_in > 1 && context_.runtime().random().Below(one_in) != 0) continue;
       const std::string& row_key = std::get<kv::GetRequest>(look.requests[i]).key;
-      RETURN_IF_ERROR(reader_.Read(row_key, *stored, row));
+      RETURN_IF_ERROR(ReadRow(row_key, *stored, row));
       std::string unused;
       ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr_, row, unused));
+      if (is_sampling_) one_in = 1 + keys.size() / kKeysOfUnsampledRow;
       if (std::find(keys.begin(), keys.end(), at.key()) != keys.end()) continue;
       RETURN_IF_ERROR(Note(index, at.key(), "entry is not of its row's values"));
     }
@@ -148,6 +164,8 @@ class TableAudit {
   const TableWriter writer_;
   const RowReader reader_;
   ExprEnv expr_;
+  kv::Batch whole_;
+  bool is_sampling_ = false;
   const size_t faults_max_;
   std::vector<IndexFault> faults_;
 };
