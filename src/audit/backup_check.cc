@@ -21,11 +21,17 @@ Proof ProofOfTotals(const backup::Manifest& manifest, const backup::TableTotals&
 StatusOr<Checks::FoundBackup> Checks::FindNewestBackup(const backup::Place& given) {
   ASSIGN_OR_RETURN(const std::vector<std::string> recorded, backup::ReadRecordedBackups(context_, database()));
   FoundBackup newest;
+  bool has_latest = recorded.empty();
   const auto search = [&](const backup::Place& place) -> Status {
     ASSIGN_OR_RETURN(auto repository, backup::Repository::Open(context_, place));
     ASSIGN_OR_RETURN(std::vector<backup::Manifest> all, repository->ListBackups(context_));
     std::erase_if(all, [&](const backup::Manifest& one) { return std::ranges::count(recorded, one.id) == 0; });
-    if (!all.empty() && all.back().to > newest.manifest.to) newest = {std::move(repository), std::move(all.back())};
+    has_latest = has_latest || std::ranges::count(all, recorded.back(), &backup::Manifest::id) > 0;
+    // Frequent backups of a table must not keep those of the cluster from being checked.
+    const auto rank = [](const backup::Manifest& one) { return std::pair(backup::IsOfWholeCluster(one), one.to); };
+    const auto best = std::ranges::max_element(all, {}, rank);
+    if (best != all.end() && (!newest.repository || rank(*best) > rank(newest.manifest)))
+      newest = {std::move(repository), std::move(*best)};
     return OkStatus();
   };
   const auto report = [&](const std::string& url, const Status& status) {
@@ -42,6 +48,10 @@ StatusOr<Checks::FoundBackup> Checks::FindNewestBackup(const backup::Place& give
     const StatusOr<backup::Place> place = backup::ReadPlace(context_, location.url, location.passphrase_file);
     report(location.url, place.ok() ? search(*place) : place.status());
   }
+  if (!has_latest) {  // it may be in a location that needs secrets, or an operator has deleted it
+    (newest.repository || locations.empty() ? report_.notices : report_.obstacles)
+        .push_back({"cluster", "the latest backup, " + recorded.back() + ", is in none of the known locations"});
+  }
   return newest;
 }
 
@@ -50,6 +60,8 @@ StatusOr<Timestamp> Checks::CompareBackup(const backup::Place& place, Timestamp 
   const backup::Manifest& manifest = found.manifest;
   if (!found.repository) report_.notices.push_back({"cluster", "no backup was compared"});
   if (!found.repository || manifest.to < not_before) return Timestamp();
+  if (!backup::IsOfWholeCluster(manifest))
+    report_.notices.push_back({"cluster", "backup " + manifest.id + " has only " + backup::ExtentName(manifest)});
   StatusOr<Tables> tables = backup::ListTables(context_, database(), manifest.to);
   if (tables.status().code() == Code::kOutOfRange) {
     report_.notices.push_back({"cluster", "backup " + manifest.id + " is older than the retained history"});

@@ -5,6 +5,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/local_sql.h"
@@ -17,6 +18,9 @@ namespace {
 constexpr uint64_t kStepRowsMax = 512;
 constexpr Duration kQuickStep = 25ms;
 constexpr int kStepAttemptsMax = 4;
+
+// The ranges of such a table are empty, so only reading its objects proves anything.
+bool IsCold(const backup::StoredTable& table) { return table.storage.start >= kv::kColdKeysStart; }
 
 void Combine(Proof& sum, const Proof& part) {
   sum.proven_wall_ns = std::min(sum.proven_wall_ns, part.proven_wall_ns);
@@ -70,7 +74,7 @@ Status Checks::CompareReplicas(const kv::Span& span, const Tables& tables, int64
       reached = std::max(reached, checked.ok() ? checked->end : range.end);
       AddToReport("cluster", result);
       ++report_.ranges;
-      for (; table != tables.end() && table->storage.start < reached; ++table) {
+      for (; table != tables.end() && table->storage.start < reached && !IsCold(*table); ++table) {
         Combine(of_table, result);
         if (table->storage.end > reached) break;
         RETURN_IF_ERROR(Record(table->totals, &TableProofs::replicas, std::exchange(of_table, {INT64_MAX})));
@@ -146,6 +150,9 @@ Status Checks::AddToReceipt(Tables tables, Timestamp at) {
     const std::string name = FullName(table.totals);
     const Status added = backup::AddTotalsOfCluster(context_, database(), at, table, PaceOf("reading " + name));
     RETURN_IF_ERROR(context_.Check());
+    if (IsCold(table))
+      RETURN_IF_ERROR(
+          Record(table.totals, &TableProofs::replicas, added.ok() ? Proof{at.wall_ns} : ProofOfError(added)));
     if (added.ok()) state.tables.push_back(std::move(table.totals));
     else AddToReport(name, ProofOfError(added));
   }

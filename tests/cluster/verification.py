@@ -3,6 +3,7 @@
 wrong backup. A restored cluster is checked against a receipt."""
 
 import concurrent.futures
+import shutil
 
 from harness import copies, run as run_module, servers
 from harness.run import check
@@ -60,7 +61,10 @@ def sound_cluster(run, cluster, sql):
     verify(restored, "--against", receipt, faults=["uses: 0 rows, but 1", "folded: the table is in the receipt",
                                                    "notes: its values differ", "other values than the table had"])
     max((run.folder / "backups2").rglob("*"), key=lambda path: path.stat().st_size).unlink()
+    restored.dbctl("backup", "create", url + "2", "--table", "notes")
     verify(restored, faults=["cluster: backup"])
+    shutil.rmtree(run.folder / "backups2" / "backups")
+    check(copies.dbctl(restored, "verify")[0] == 4, "an emptied location is not reported")
     restored.down()
 
 

@@ -20,7 +20,8 @@ StatusOr<AppliedStateRecord> AppliedStateIn(const storage::Reader& snapshot, Ran
 
 }  // namespace
 
-Status Census::AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span, int64_t versions_max) {
+Status Census::AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span,
+                       int64_t versions_max) {
   constexpr int64_t kEntriesBetweenChecks = 4096;
   if (span.end <= span.start) return OkStatus();
   const storage::EngineBounds bounds = storage::BoundsOf(span.start, span.end);

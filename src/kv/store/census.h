@@ -21,7 +21,8 @@ class Census {
     locks_ += cf == storage::ColumnFamily::kLock ? 1 : 0;
   }
   // Stops early once versions() exceeds `versions_max`.
-  Status AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span, int64_t versions_max);
+  Status AddSpan(const runtime::Context& context, const storage::Reader& snapshot, const Span& span,
+                 int64_t versions_max);
   int64_t versions() const { return versions_; }
   // DataLoss if entries are missing. `snapshot` is the one that was walked. Estimated statistics prove nothing.
   Status Check(const storage::Reader& snapshot, RangeId range) const;
