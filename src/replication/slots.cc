@@ -60,7 +60,6 @@ StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::st
     if (stored.confirmed != slot.confirmed) return AbortedError(SlotSubject(slot.name) + " was dropped concurrently");
     stored = slot;
     stored.confirmed = uint64_t(database.Now().wall_ns) + 1;  // whatever is dropped after this is kept
-    stored.horizon = stored.confirmed;
     if (!slot.is_temporary) stored.held_until_ns = 0;
     return OkStatus();
   });
@@ -91,7 +90,7 @@ StatusOr<Slot> Slots::Advance(const runtime::Context& context, const Slot& wante
   return services::EditClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name), advance);
 }
 
-// A rollback of the stores needs a restart, so a position from after this node's start is one that the client has chosen.
+// A rollback needs a restart, so a position from after this node's start is one that the client has chosen.
 Status Slots::CheckStart(const runtime::Context& context, const Slot& wanted, pgoutput::Lsn start) const {
   ASSIGN_OR_RETURN(const Slot slot,
                    services::ReadClusterRecord<Slot>(context, sources_.database, SlotRecord(wanted.name)));

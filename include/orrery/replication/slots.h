@@ -21,7 +21,7 @@ struct Slot {
   int32_t holder = 0;  // a backend pid
   int64_t held_until_ns = 0;
   pgoutput::Lsn sent = 0;
-  // Invariant: no client has received a later position. Zero if an older release has written the record.
+  // Invariant: no client has received a later position. Zero if it is unused, or was used by an older release.
   pgoutput::Lsn horizon = 0;
 
   bool IsActive(Timestamp now) const { return now.wall_ns < held_until_ns; }
