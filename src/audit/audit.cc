@@ -99,9 +99,10 @@ class Slice {
     rested_at_ = Now();
     ASSIGN_OR_RETURN(const Timestamp compared, checks_.CompareBackup({}, due));
     position_.compared_backup.Forward(compared);
-    position_.seen_backup = ids.back();
-    RETURN_IF_ERROR(Save());
     const Report& report = checks_.report();
+    const bool was_unreachable = report.receipt.empty() && report.faults.empty() && !report.obstacles.empty();
+    if (!was_unreachable) position_.seen_backup = ids.back();
+    RETURN_IF_ERROR(Save());
     for (const auto* findings : {&report.faults, &report.obstacles})
       if (compared.IsZero() && !findings->empty()) return AbortedError(findings->front().text);
     return OkStatus();

@@ -56,7 +56,14 @@ StatusOr<Checks::FoundBackup> Checks::FindNewestBackup(const backup::Place& give
 }
 
 StatusOr<Timestamp> Checks::CompareBackup(const backup::Place& place, Timestamp not_before) {
+  const size_t earlier_faults = report_.faults.size();
   ASSIGN_OR_RETURN(const FoundBackup found, FindNewestBackup(place));
+  if (!found.repository && report_.faults.size() > earlier_faults) {  // a corrupt manifest concerns all tables
+    ASSIGN_OR_RETURN(const Timestamp now, AwaitPresent(context_, database(), sources_.data.clock_offset_max));
+    ASSIGN_OR_RETURN(const Tables all, backup::ListTables(context_, database(), now));
+    for (const backup::StoredTable& table : all)
+      RETURN_IF_ERROR(Record(table.totals, &TableProofs::backup, {.fault = report_.faults.back().text}));
+  }
   const backup::Manifest& manifest = found.manifest;
   if (!found.repository) report_.notices.push_back({"cluster", "no backup was compared"});
   if (!found.repository || manifest.to < not_before) return Timestamp();

@@ -18,6 +18,9 @@ namespace {
 constexpr uint64_t kStepRowsMax = 512;
 constexpr Duration kQuickStep = 25ms;
 constexpr int kStepAttemptsMax = 4;
+// DROP DATABASE polls for five seconds until no session is connected, and must meet such a pause.
+constexpr Duration kBetweenSessionPauses = 3s;
+constexpr Duration kSessionPause = 250ms;
 
 // The ranges of such a table are empty, so only reading its objects proves anything.
 bool IsCold(const backup::StoredTable& table) { return table.storage.start >= kv::kColdKeysStart; }
@@ -116,6 +119,11 @@ Status Checks::CompareRows(const backup::StoredTable& table, sql::AuditStep& ste
     const Status status = TakeStep(table.totals.database, next);
     const Duration took = clock.MonoNow() - began;
     RETURN_IF_ERROR(pace_({phase, next.bytes}));
+    in_sessions_ = clock.MonoNow() - began - took >= kSessionPause ? 0s : in_sessions_ + took;
+    if (in_sessions_ >= kBetweenSessionPauses) {
+      RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, kSessionPause));
+      in_sessions_ = 0s;
+    }
     // A step that overlaps a schema change may read an index or table before it was filled, so a fault must recur.
     if (!status.ok() || !next.fault.empty()) {
       step.is_done = ++failures == kStepAttemptsMax;

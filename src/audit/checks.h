@@ -1,5 +1,5 @@
-// Checks makes the comparisons of one audit, and records their results. An error of a method means that the audit cannot
-// go on; faults and obstacles go into the report. Not thread-safe.
+// Checks makes the comparisons of one audit, and records their results. An error of a method means that the audit
+// cannot go on; faults and obstacles go into the report. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -52,6 +52,7 @@ class Checks {
   const Sources& sources_;
   const Pace pace_;
   Report report_;
+  Duration in_sessions_{0};  // since the last pause
 };
 
 // "shop.public.orders", quoted as necessary.

@@ -30,6 +30,12 @@ void LogFailedNode(observability::Logger& log, NodeId node, const Status& cause)
   log.Info("a job continues without a node", {{"node", node.value()}, {"cause", cause}});
 }
 
+bool IsStrained(const observability::Health& health) {
+  return std::ranges::any_of(health.Conditions(), [](const observability::Health::Condition& condition) {
+    return condition.effect == observability::Health::Effect::kBlocks || condition.name.ends_with("memory");
+  });
+}
+
 // The node creates `sessions` after its backup services.
 StatusOr<std::string> QueryForRehearsal(const std::unique_ptr<sql::SessionFactory>& sessions,
                                         sql::NodeSession::SearchPath search_path, const runtime::Context& context,
@@ -134,11 +140,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
   work.query = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kCatalog);
   work.check = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kConfigured);
-  const auto is_strained = [this] {
-    return std::ranges::any_of(health_.Conditions(), [](const observability::Health::Condition& condition) {
-      return condition.effect == observability::Health::Effect::kBlocks || condition.name.ends_with("memory");
-    });
-  };
+  const auto is_strained = [this] { return IsStrained(health_); };
   const auto may_downgrade = [this] { return !version_.IsActive(kv::Feature::kOnlineChanges); };
   const jobs::SpanWorkersOptions span_work{
       .helpers =

@@ -63,6 +63,9 @@ def sound_cluster(run, cluster, sql):
     max((run.folder / "backups2").rglob("*"), key=lambda path: path.stat().st_size).unlink()
     restored.dbctl("backup", "create", url + "2", "--table", "notes")
     verify(restored, faults=["cluster: backup"])
+    min((run.folder / "backups2" / "backups").iterdir()).write_bytes(b"corrupt")
+    fault = verify(restored, faults=[url])["faults"][0]["text"]
+    check((fault,) in copies.Readers(restored).sql("SELECT fault FROM orrery.verification"), "it is not recorded")
     shutil.rmtree(run.folder / "backups2" / "backups")
     check(copies.dbctl(restored, "verify")[0] == 4, "an emptied location is not reported")
     restored.down()

@@ -27,7 +27,7 @@ constexpr Duration kPatience = 20s;
 constexpr int kLooksPerInterval = 100;
 constexpr Duration kLookMax = 60s;
 
-// A damaged replica reports this, so that the leader need not wait. No two agree, even for a leader of an older release.
+// A damaged replica reports this, so that the leader need not wait. No two agree, even for an older leader.
 uint64_t DigestOfDamage(uint64_t audit, ReplicaId replica) { return Hash64(ToString(replica), audit); }
 
 std::string ReplicaOn(NodeId node, RangeId range) {

@@ -1,5 +1,5 @@
-// The argument and the result of orrery.audit_step(), with which a node checks a table's indexes or foreign keys one page
-// at a time (docs/design/verification.md). Plain data.
+// The argument and the result of orrery.audit_step(), with which a node checks a table's indexes or foreign keys one
+// page at a time (docs/design/verification.md). Plain data.
 //
 // Invariant: a page and all that it is compared with are read in one snapshot. Pages need not share a snapshot, so an
 // audit holds neither a table lock nor history for longer than a step.
