@@ -48,7 +48,8 @@ std::vector<Ban> MakeBans() {
       ban("(", R"((::|\s)(socket|accept4|epoll_create1)\s*\()", "runtime Network",
           {"src/runtime/threads/", "tests/", "tools/"}),
       ban("grpc::", R"(\bgrpc::)", "runtime Transport", {"src/runtime/threads/"}),
-      ban("rocksdb::", R"(\brocksdb::)", "storage Engine", {"src/storage/engine/", "tests/unit/storage"}),
+      ban("rocksdb::", R"(\brocksdb::)", "storage Engine",
+          {"src/storage/engine/", "tests/unit/storage", "tests/cluster/programs/"}),
       ban("using namespace", R"(\busing namespace\b(?! std::(chrono_literals|string_view_literals|string_literals)))",
           "qualified names", {}),
   };
