@@ -128,8 +128,9 @@ std::optional<RowsAsked> AsRowsAsked(const ExprPtr& e) {
 bool AreConnected(const Relation& left, const Relation& right, const Conjuncts& on) {
   const ColumnSet left_columns = Outputs(left);
   const ColumnSet right_columns = Outputs(right);
-  return std::any_of(on.begin(), on.end(),
-                     [&](const ExprPtr& e) { return AsEquiPair(e, left_columns, right_columns).has_value(); });
+  return std::ranges::any_of(on, [&](const ExprPtr& e) {
+    return AsEquiPair(e, left_columns, right_columns) && !MayHaveUnlikeFields(*e->args[0], *e->args[1]);
+  });
 }
 
 // Adds the comparisons of `x IN (SELECT …)` to `on` and returns the relation that they are about, or null.
