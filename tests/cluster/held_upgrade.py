@@ -24,6 +24,12 @@ OF_NEWER_VERSIONS = [
     "CREATE VIEW any_restart AS SELECT any_value(node) FROM restarts",
     "CREATE TEXT SEARCH CONFIGURATION held_words (COPY = simple)",
     "CREATE EXTENSION tablefunc",
+    "GRANT SELECT (xmin) ON restarts TO PUBLIC",
+    "CREATE TABLE located (a int CHECK (tableoid <> 0))",
+    "CREATE INDEX ON restarts (node) WHERE record_eq(restarts, restarts)",
+    "CREATE TYPE pg_temp.held_mood AS ENUM ()",
+    "CREATE TABLE orders (c regcollation)",
+    "CREATE VIEW printed AS SELECT textin(int4out(node)) FROM restarts",
 ]
 
 
