@@ -42,20 +42,20 @@ StatusOr<ExprPtr> ColumnResolver::PlainColumn(const ParsedExpr& expr, const Scop
         return context_.Error("42702", "column reference \"" + name + "\" is ambiguous", expr.position);
       found = &column;
     }
-    if (!found) continue;
-    if (found->access == Reach::kBadLateral) return BadLateral(found->table, expr.position);
-    return ColumnExpr(*found, expr.position);
-  }
-  for (const Scope* level = &scope; level; level = level->parent) {
-    const ScopeTable* stored = nullptr;
+    if (found && found->access == Reach::kBadLateral) return BadLateral(found->table, expr.position);
+    if (found) return ColumnExpr(*found, expr.position);
+    const ScopeTable* stored = nullptr;  // its system column hides the columns of outer queries
     for (const ScopeTable& candidate : level->tables) {
-      if (candidate.access == Reach::kHidden) continue;
-      if (candidate.alias == name) return WholeRowOf(candidate, *level, expr.position);
-      if (!candidate.table || !IsSystemColumn(name)) continue;
+      if (candidate.access == Reach::kHidden || !candidate.table || !IsSystemColumn(name)) continue;
       if (stored) return context_.Error("42702", "column reference \"" + name + "\" is ambiguous", expr.position);
       stored = &candidate;
     }
     if (stored) return SystemColumn(*stored, *level, name, expr.position);
+  }
+  for (const Scope* level = &scope; level; level = level->parent) {
+    for (const ScopeTable& candidate : level->tables)
+      if (candidate.access != Reach::kHidden && candidate.alias == name)
+        return WholeRowOf(candidate, *level, expr.position);
   }
   return MissingColumn("", name, scope, expr.position);
 }
