@@ -81,7 +81,11 @@ Status ConvertByText(Oid result, const EvalContext& context, Args args, Datum* o
   if (result == oid::kCstring) return SetText(FormatText(context.argument_types[0], args[0], context.format), out);
   const auto typmod = int32_t(args.size() == 3 ? args[2].as_int() : -1);
   if (typmod != -1 && !IsStringType(result)) return UnsupportedError("a type modifier in a call of an input function");
-  ASSIGN_OR_RETURN(*out, ParseText({result, typmod}, args[0].as_bytes(), context.format));
+  Type type{result};
+  if (const int32_t length = LengthOfTypmod(typmod); length >= 0) {
+    ASSIGN_OR_RETURN(type.typmod, MakeTypmod(result, {&length, 1}));
+  }
+  ASSIGN_OR_RETURN(*out, ParseText(type, args[0].as_bytes(), context.format));
   return OkStatus();
 }
 
