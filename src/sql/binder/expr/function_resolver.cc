@@ -14,6 +14,7 @@
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/system_types.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/expr/constant_evaluation.h"
@@ -170,6 +171,9 @@ StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, co
     ParsedTypeName type_name;
     type_name.names = expr.names;
     ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(type_name));
+    const UserType* const defined = FindUserType(made);
+    // As in PostgreSQL, a temporary type cannot capture a call, which may be in another role's function.
+    if (!is_in_schema && defined != nullptr && defined->schema.starts_with("pg_temp")) return ExprPtr();
     type = FindType(made);
     if (type != nullptr && context_.mode().notes)
       return context_.At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
