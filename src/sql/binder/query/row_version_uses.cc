@@ -4,11 +4,15 @@
 #include <map>
 #include <span>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "absl/container/flat_hash_set.h"
 #include "orrery/base/stack_limit.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/record.h"
+#include "orrery/sql/types/system_types.h"
 
 namespace orrery::sql {
 namespace {
@@ -17,9 +21,24 @@ namespace {
 using Origins = unsigned;
 constexpr Origins kFromRowVersion = 1, kFromTransactionId = 2;
 
+// The parameters that stand for OLD.xmin and NEW.xmin in a trigger.
+StatusOr<std::vector<uint32_t>> VersionsOfTriggerRows(const BinderOptions& options) {
+  std::vector<uint32_t> slots;
+  if (options.variables == nullptr || options.routine_uses == nullptr) return slots;
+  for (const VariableUse& use : options.routine_uses->variables) {
+    if (use.field != "xmin" || use.type.oid != oid::kXid) continue;
+    for (const std::string row : {"old", "new"}) {
+      ASSIGN_OR_RETURN(const VariableSource::Match match, options.variables->Find({&row, 1}));
+      if (match.parts > 0 && match.use.variable == use.variable) slots.push_back(use.slot);
+    }
+  }
+  return slots;
+}
+
 class RowVersionFlow {
  public:
-  explicit RowVersionFlow(const BindContext& context) : context_(context) {
+  RowVersionFlow(const BindContext& context, std::vector<uint32_t> parameters)
+      : context_(context), parameters_(std::move(parameters)) {
     for (const ColumnId column : context.row_version_columns()) columns_[column] = kFromRowVersion;
   }
 
@@ -88,6 +107,8 @@ class RowVersionFlow {
   Origins Value(const ExprPtr& expr) {
     if (!expr || !MayDescend()) return 0;
     if (expr->kind == Expr::Kind::kColumn) return columns_[expr->column];
+    if (expr->kind == Expr::Kind::kParameter)
+      return std::ranges::count(parameters_, expr->index) > 0 ? kFromRowVersion : 0;
     Origins origins = Call(expr->function, expr->args, expr->position);
     if (expr->query) {
       Query(*expr->query);
@@ -97,11 +118,17 @@ class RowVersionFlow {
     const Operator* const op = expr->operators.empty() ? expr->op : expr->operators[0];
     const std::string_view name = op != nullptr ? op->name : "";
     const bool is_extreme = expr->kind == Expr::Kind::kGreatest || expr->kind == Expr::Kind::kLeast;
-    if (is_extreme || name == "<" || name == "<=" || name == ">" || name == ">=")
+    const bool has_range =
+        std::ranges::any_of(expr->args, [](const ExprPtr& arg) { return arg && IsRangeOrMultirange(arg->type.oid); });
+    if (is_extreme || has_range || name == "<" || name == "<=" || name == ">" || name == ">=")
       Refuse(origins, "ordering", expr->position);
     if (expr->type.oid == oid::kBool && (origins & kFromTransactionId) != 0)
       Refuse(origins, "comparing a transaction ID with", expr->position);
-    // Only numbers and their texts are followed. A row or a document that contains xmin also has other parts.
+    if (expr->function == &RecordField()) return 0;  // it may be another field
+    if (expr->function == &RecordConstructor() && expr->name.empty()) return origins;
+    if (expr->function != nullptr && expr->function->name == "to_jsonb" && expr->args[0]->type.oid != oid::kRecord)
+      return origins;
+    // Otherwise only numbers and their texts are followed. A whole row or a document also has other parts.
     const TypeInfo* const type = FindType(PlainType(expr->type.oid));
     const bool is_followed =
         type != nullptr && (std::string_view("NSA").find(type->category) != std::string_view::npos ||
@@ -119,13 +146,14 @@ class RowVersionFlow {
       columns_[to.columns[i].id] |= Value(exprs[i]);
   }
 
-  void Query(const Relation& query) {
+  // `distinct_on` are the columns by which the parent needs the rows sorted only to find duplicates.
+  void Query(const Relation& query, std::span<const ColumnId> distinct_on = {}) {
     using Kind = Relation::Kind;
     if (!visited_.insert(&query).second || !MayDescend()) return;
     for (size_t i = 0; query.kind == Kind::kWith && i < query.commons.size(); ++i)
       commons_[query.commons[i]] = query.inputs[i + 1].get();
     for (const RelationPtr& input : query.inputs) {
-      Query(*input);
+      Query(*input, query.on);
       if (query.kind == Kind::kSetOp) PassColumns(*input, query);
     }
     if (const Relation* const common = query.kind == Kind::kCommonScan ? commons_[query.commons[0]] : nullptr) {
@@ -138,7 +166,13 @@ class RowVersionFlow {
         columns_[query.columns[i].id] = returned[i];
     }
     VisitExprs(query, [this](const ExprPtr& expr) { Value(expr); });
-    Sort(query.sort_keys);
+    for (const SortKey& key : query.sort_keys) {
+      const Expr& value = key.expr->kind == Expr::Kind::kCast ? *key.expr->args[0] : *key.expr;
+      if (key.direction == SortDirection::kDescending || std::ranges::count(distinct_on, value.column) == 0)
+        Sort({&key, 1});
+    }
+    for (const SetCall& call : query.sets)
+      if (call.kind == SetFunction::kElements) columns_[call.outputs[0].id] = Value(call.args[0]);
     if (query.kind == Kind::kProject || query.kind == Kind::kAggregate) Compute(query.exprs, query);
     for (const std::vector<ExprPtr>& row : query.rows) Compute(row, query);
     for (const AggregateCall& call : query.aggregates) {
@@ -149,6 +183,7 @@ class RowVersionFlow {
   }
 
   const BindContext& context_;
+  const std::vector<uint32_t> parameters_;
   std::map<ColumnId, Origins> columns_;
   std::map<uint32_t, const Relation*> commons_;
   absl::flat_hash_set<const Relation*> visited_;
@@ -158,8 +193,9 @@ class RowVersionFlow {
 }  // namespace
 
 Status CheckRowVersionUses(const BindContext& context, const BoundNode& statement) {
-  if (context.row_version_columns().empty()) return OkStatus();
-  RowVersionFlow flow(context);
+  ASSIGN_OR_RETURN(std::vector<uint32_t> parameters, VersionsOfTriggerRows(context.options()));
+  if (context.row_version_columns().empty() && parameters.empty()) return OkStatus();
+  RowVersionFlow flow(context, std::move(parameters));
   flow.Statement(statement);
   return flow.status();
 }
