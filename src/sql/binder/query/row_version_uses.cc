@@ -49,7 +49,7 @@ class RowVersionFlow {
     std::vector<Origins> returned;
     const auto visit = [&](const auto& statement) {
       if constexpr (requires { statement.statement; }) Statement(statement.statement->node);
-      if constexpr (requires { statement.root; }) Query(*statement.root);
+      if constexpr (requires { statement.root; }) AllColumns(*statement.root);
       if constexpr (requires { statement.input; }) Query(*statement.input);
       if constexpr (requires { statement.set; }) Assignments(statement.set);
       if constexpr (requires { statement.returning; }) {
@@ -57,6 +57,7 @@ class RowVersionFlow {
       }
     };
     std::visit(visit, node);
+    if (const auto* const insert = std::get_if<BoundInsert>(&node)) AllColumns(*insert->input);
     if (const auto* const insert = std::get_if<BoundInsert>(&node); insert != nullptr && insert->on_conflict) {
       Assignments(insert->on_conflict->set);
       Value(insert->on_conflict->where);
@@ -83,6 +84,19 @@ class RowVersionFlow {
             .WithHint("Compare xmin only with an earlier xmin, for equality. To find changed rows, use a change feed.");
   }
 
+  // A refused expression in a select list is an error only once its column is read, so a view stays usable without it.
+  Origins Column(ColumnId column) {
+    if (const auto found = refused_.find(column); found != refused_.end() && status_.ok()) status_ = found->second;
+    return columns_[column];
+  }
+
+  Origins AllColumns(const Relation& query) {
+    Query(query);
+    Origins origins = 0;
+    for (const RelationColumn& column : query.columns) origins |= Column(column.id);
+    return origins;
+  }
+
   void Assignments(std::span<const BoundAssignment> set) {
     for (const BoundAssignment& assignment : set) Value(assignment.expr);
   }
@@ -106,14 +120,14 @@ class RowVersionFlow {
 
   Origins Value(const ExprPtr& expr) {
     if (!expr || !MayDescend()) return 0;
-    if (expr->kind == Expr::Kind::kColumn) return columns_[expr->column];
+    if (expr->kind == Expr::Kind::kColumn) return Column(expr->column);
     if (expr->kind == Expr::Kind::kParameter)
       return std::ranges::count(parameters_, expr->index) > 0 ? kFromRowVersion : 0;
     Origins origins = Call(expr->function, expr->args, expr->position);
     if (expr->query) {
       Query(*expr->query);
       if (expr->subquery_kind == Expr::SubqueryKind::kExists) return 0;
-      for (const RelationColumn& column : expr->query->columns) origins |= columns_[column.id];
+      origins |= AllColumns(*expr->query);
     }
     const Operator* const op = expr->operators.empty() ? expr->op : expr->operators[0];
     const std::string_view name = op != nullptr ? op->name : "";
@@ -138,12 +152,14 @@ class RowVersionFlow {
 
   void PassColumns(const Relation& from, const Relation& to) {
     for (size_t i = 0; i < std::min(from.columns.size(), to.columns.size()); ++i)
-      columns_[to.columns[i].id] |= columns_[from.columns[i].id];
+      columns_[to.columns[i].id] |= Column(from.columns[i].id);
   }
 
   void Compute(std::span<const ExprPtr> exprs, const Relation& to) {
-    for (size_t i = 0; i < std::min(exprs.size(), to.columns.size()); ++i)
+    for (size_t i = 0; i < std::min(exprs.size(), to.columns.size()) && status_.ok(); ++i) {
       columns_[to.columns[i].id] |= Value(exprs[i]);
+      if (!status_.ok()) refused_[to.columns[i].id] = std::exchange(status_, OkStatus());
+    }
   }
 
   // `distinct_on` are the columns by which the parent needs the rows sorted only to find duplicates.
@@ -165,7 +181,8 @@ class RowVersionFlow {
       for (size_t i = 0; i < std::min(returned.size(), query.columns.size()); ++i)
         columns_[query.columns[i].id] = returned[i];
     }
-    VisitExprs(query, [this](const ExprPtr& expr) { Value(expr); });
+    for (const ColumnId column : query.on) Column(column);
+    if (query.kind != Kind::kProject) VisitExprs(query, [this](const ExprPtr& expr) { Value(expr); });
     for (const SortKey& key : query.sort_keys) {
       const Expr& value = key.expr->kind == Expr::Kind::kCast ? *key.expr->args[0] : *key.expr;
       if (key.direction == SortDirection::kDescending || std::ranges::count(distinct_on, value.column) == 0)
@@ -185,6 +202,7 @@ class RowVersionFlow {
   const BindContext& context_;
   const std::vector<uint32_t> parameters_;
   std::map<ColumnId, Origins> columns_;
+  std::map<ColumnId, Status> refused_;
   std::map<uint32_t, const Relation*> commons_;
   absl::flat_hash_set<const Relation*> visited_;
   Status status_;
