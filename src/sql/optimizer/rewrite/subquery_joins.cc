@@ -6,6 +6,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/hashed_equality.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/properties.h"
@@ -290,13 +291,24 @@ std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, cons
   return std::nullopt;
 }
 
+// Empty if they are not known.
+static std::vector<Oid> FieldTypesOf(const Expr& row) {
+  std::vector<Oid> types;
+  if (row.kind == Expr::Kind::kCast) {
+    const UserType* const composite = FindUserType(BaseTypeOf(row.args[0]->type.oid));
+    for (size_t i = 0; composite != nullptr && i < composite->fields.size(); ++i)
+      if (!composite->fields[i].dropped) types.push_back(composite->fields[i].type.oid);
+  } else if (row.function == &RecordConstructor() || row.function == &WholeRow()) {
+    for (size_t i = row.function == &WholeRow() ? 1 : 0; i < row.args.size(); ++i)
+      types.push_back(row.args[i]->type.oid);
+  }
+  return types;
+}
+
 bool MayHaveUnlikeFields(const Expr& a, const Expr& b) {
   if (!MayBeUnlike(a.type.oid)) return false;
-  const bool is_row = a.function == &RecordConstructor() || a.function == &WholeRow();
-  if (a.kind != b.kind || a.function != b.function || (!is_row && a.kind != Expr::Kind::kCast)) return true;
-  return !std::ranges::equal(a.args, b.args, [](const ExprPtr& x, const ExprPtr& y) {
-    return x->type.oid == y->type.oid && !MayBeUnlike(x->type.oid);
-  });
+  const std::vector<Oid> types = FieldTypesOf(a);
+  return types.empty() || types != FieldTypesOf(b) || std::ranges::any_of(types, MayBeUnlike);
 }
 
 std::vector<SemiJoin> ExtractSemiJoins(const FunctionCatalog& functions, const Relation& left, Conjuncts& conjuncts) {
