@@ -111,7 +111,10 @@ StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql,
 }
 
 StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql, const TypeDescriptor& domain) {
-  if (domain.default_sql && &sql == &*domain.default_sql) return ExpressionById(sql, TableDescriptor());
+  if (domain.default_sql && &sql == &*domain.default_sql) {
+    const TableDescriptor table{.columns = {{.type = domain.base, .default_sql = sql}}};
+    return ExpressionById(*table.columns[0].default_sql, table);
+  }
   context_.mode().places = context_.mode().folds = false;
   ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(sql));
   ASSIGN_OR_RETURN(const ExprPtr bound,

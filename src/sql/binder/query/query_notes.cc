@@ -67,6 +67,17 @@ Status WrapInCast(ParsedExprPtr& expr, const Expr& bound) {
   return OkStatus();
 }
 
+// Writes out only the user-defined cast on the way from `bound` to `last`, without a modifier that would truncate.
+Status WrapInUserCast(ParsedExprPtr& expr, const Expr& bound, const Expr& last) {
+  for (const Expr* e = &last; e->kind == Expr::Kind::kCast && e->type.oid != bound.type.oid; e = e->args[0].get()) {
+    if (MarkOfCast(*e).empty()) continue;
+    Expr cast = *e;
+    cast.type = {e->cast->function->result};
+    return WrapInCast(expr, cast);
+  }
+  return OkStatus();
+}
+
 // A type that users make may get another name.
 void UseTypeId(Oid type, ParsedTypeName& name) {
   for (const ExtensionType& brought : ExtensionTypes())
@@ -573,7 +584,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     if (!IsCollatable(last->type.oid)) expr = ParsedExprPtr(std::move(expr->args[0]));
     return OkStatus();
   }
-  if (casts == Casts::kHidden) return OkStatus();
+  if (casts == Casts::kHidden) return WrapInUserCast(expr, *bound, *last);
   std::vector<const Expr*> added;  // from the last to the first
   for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
     if (e->type.oid != oid::kRecord) added.push_back(e);
