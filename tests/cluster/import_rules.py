@@ -88,6 +88,8 @@ LAYOUTS = [
     loads("id,starts\n1,4:35\n", "id bigint, starts time without time zone", "1|04:35:00", says="hours and minutes"),
     refused("Staff,,,\nas,of,,today\nby,,,team\nname,job,age,born\nAnn,cook,31,1990-01-02\nBo,vet,40,1981-03-04\n",
             "line 4", "--skip 1-3"),
+    refused('id\tt\n1\t"Odd\n\n2\tb\n3\tThe 7"\n4\tz\n', "line 2", "--quotes"),
+    refused("[]\n", "empty JSON array"),
     loads("n\n1 200 300\n", "n bigint", "1200300"),
     loads(SPARSE, *SPARSE_TABLE),
     loads(SPARSE, *SPARSE_TABLE, "--names no"),

@@ -126,7 +126,8 @@ bool MayBeSeveralRows(const Record& record, char delimiter) {
   size_t width = 0;
   for (const Field& field : record.fields) {
     ++width;
-    for (const char c : field.text) {
+    for (char previous = 0; const char c : field.text) {
+      if (c == '\r' || (std::exchange(previous, c) == '\n' && c == '\n')) continue;  // an empty line is no row
       if (c == delimiter) ++width;
       if (c == '\n' && std::exchange(width, 1) != record.fields.size()) return false;
     }
@@ -188,6 +189,7 @@ StatusOr<std::unique_ptr<DelimitedReader>> DelimitedReader::Open(const std::stri
     start.erase(0, end);
     reader->at_ = end;
   }
+  if (Trimmed(start) == "[]") return InvalidArgumentError("the file is an empty JSON array, and has no rows");
   ASSIGN_OR_RETURN(reader->dialect_, FindDialect(start, rules));
   rules.delimiter = reader->dialect_.delimiter;
   rules.trims_blanks = reader->dialect_.trims_blanks;
