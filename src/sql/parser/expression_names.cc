@@ -11,6 +11,10 @@ std::string NameOfExpression(const ParsedExpr& expr, int& strength, const Subque
     case Kind::kFunction:
       if (const XmlSyntax* const xml = FindXmlSyntax(expr.names.back()); xml && expr.names[0] == "pg_catalog")
         return std::string(xml->column);
+      // XMLSERIALIZE to a type with a length adds calls that were not written.
+      if (expr.args.size() == 3 && expr.args[0]->kind == Kind::kFunction && expr.args[0]->position < 0 &&
+          expr.args[0]->names.back() == "textout")
+        return "xmlserialize";
       [[fallthrough]];
     case Kind::kColumn: return expr.names.back();
     case Kind::kField: return expr.text;
