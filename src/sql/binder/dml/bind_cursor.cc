@@ -1,6 +1,7 @@
 // UPDATE and DELETE … WHERE CURRENT OF: the changed row is the one with the key that the cursor's row came from. The
 // cursor's query gives these keys behind its columns; the statement has them as parameters behind the client's.
 #include <algorithm>
+#include <utility>
 
 #include "orrery/sql/parser/cursor_words.h"
 #include "sql/binder/bind_context.h"
@@ -21,6 +22,8 @@ StatusOr<ExprPtr> DmlBinder::ConditionOfChange(const ParsedExpr& where, const Sc
   if (target_.through() || table.is_view())
     return context_.Error("0A000", "WHERE CURRENT OF on a view is not implemented");
   if (table.family) return UnsupportedError("WHERE CURRENT OF on a table with partitions or children");
+  ParsedExpr comparison;
+  comparison.is_stored = true;  // keys are compared with the built-in operator
   std::vector<ExprPtr> parts;
   for (const Table::KeyPart& part : table.key()) {
     const ColumnDescriptor& column = table.columns()[part.ordinal];
@@ -28,8 +31,11 @@ StatusOr<ExprPtr> DmlBinder::ConditionOfChange(const ParsedExpr& where, const Sc
     key->index = uint32_t(context_.parameters().size());
     context_.parameters().push_back(key->type.oid);
     const ExprPtr stored = MakeColumn(row[part.ordinal], column.full_type(), column.name);
-    ASSIGN_OR_RETURN(ExprPtr equal, functions_.ApplyOperator("=", stored, std::move(key), where.position));
-    parts.push_back(std::move(equal));
+    const ParsedExpr* const outer = std::exchange(context_.nesting().expr, &comparison);
+    const StatusOr<ExprPtr> equal = functions_.ApplyOperator("=", stored, std::move(key), where.position);
+    context_.nesting().expr = outer;
+    RETURN_IF_ERROR(equal.status());
+    parts.push_back(*equal);
   }
   return MakeAnd(std::move(parts));
 }

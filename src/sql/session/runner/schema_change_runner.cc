@@ -516,7 +516,7 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
 }
 
 Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, sql::Parse(validation.sql));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, sql::Parse(validation.sql, {.is_stored = true}));
   if (parsed.size() != 1) return InternalError("a validation is one query");
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(BoundStatement bound, binder.Bind(state_.context, parsed[0]));

@@ -142,7 +142,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view t
     }
     return CompileParsed(cached->parsed, text, declared);
   }
-  auto parse = sql::Parse(text);
+  // The server's own statements must not call operators and functions from the caller's search path.
+  auto parse = sql::Parse(text, {.is_stored = state_.frames.top().is_server()});
   if (!parse.ok()) return WithoutPasswords(parse.status(), text);
   std::vector<ParsedStatement>& parsed = *parse;
   if (parsed.size() > 1) {
@@ -375,6 +376,7 @@ PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> dec
   IgnoreError(names_.Refresh(), "no plan is found then, and compilation reports it");
   PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
   if (const uint32_t extensions = catalog_.ExtensionBits(); extensions != 0) key.settings += std::to_string(extensions);
+  if (state_.frames.top().is_server()) key.settings += '\0' + std::string("server");  // see CompileText
   return key;
 }
 
