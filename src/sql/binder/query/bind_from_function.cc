@@ -1,6 +1,8 @@
 // Functions in FROM: set-returning ones and any other, ROWS FROM, column definition lists.
 #include <algorithm>
+#include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/stored_names.h"
@@ -40,6 +42,8 @@ StatusOr<TablePtr> QueryBinder::PopulatedTable(const ParsedExpr& call) {
 
 // The functions that one call in FROM stands for: unnest of several arrays is one for each.
 StatusOr<std::vector<ExprPtr>> QueryBinder::FunctionCalls(const ParsedExpr& call, const Scope& scope) {
+  const ParsedExpr* const outer = std::exchange(context_.nesting().expr, &call);
+  const absl::Cleanup restore = [&] { context_.nesting().expr = outer; };
   std::vector<ExprPtr> out;
   if (call.kind == ParsedExpr::Kind::kFunction && !call.over) {
     ASSIGN_OR_RETURN(ExpressionBinder::BoundCall routine, expressions_.ResolveCall(call, scope));
