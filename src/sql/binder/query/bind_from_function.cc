@@ -1,8 +1,9 @@
 // Functions in FROM: set-returning ones and any other, ROWS FROM, column definition lists.
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/stored_names.h"
