@@ -70,6 +70,18 @@ class InlinedDepth {
   std::unordered_map<const Relation*, size_t> below_;  // by the scan that a query replaces
 };
 
+bool Scans(const Relation& relation, uint32_t common) {
+  return (relation.kind == Relation::Kind::kCommonScan && relation.commons[0] == common) ||
+         std::ranges::any_of(relation.inputs, [&](const RelationPtr& input) { return Scans(*input, common); });
+}
+
+// Such a query is not inlined: the executor recognizes a recursive term by a scan outside its subqueries.
+bool ReadsWorkingTable(const CteFrame& frame) {
+  for (const CteFrame* outer = frame.outer; outer != nullptr; outer = outer->outer)
+    if (outer->is_itself && Scans(*frame.output.root, outer->number)) return true;
+  return false;
+}
+
 }  // namespace
 
 std::vector<ExprPtr> OuterColumns(const Relation& relation) {
@@ -175,7 +187,8 @@ StatusOr<RelationPtr> QueryBinder::FromCte(CteFrame& frame, const ParsedFrom& it
   const std::string& name = frame.cte->name;
   if (frame.cte->change && frame.output.result.empty())
     return context_.Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
-  const bool in_place = frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive;
+  const bool in_place =
+      frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive && !ReadsWorkingTable(frame);
   if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root)) {
     // Put in place for every reader, each with columns of its own.
     Output output = frame.output;
@@ -217,7 +230,7 @@ RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
     const RelationPtr& query = frame->output.root;
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
         frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
-        HasSideEffects(*query)) {
+        HasSideEffects(*query) || ReadsWorkingTable(*frame)) {
       with->commons.push_back(frame->number);
       with->inputs.push_back(query);
       continue;
