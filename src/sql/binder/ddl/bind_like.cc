@@ -7,6 +7,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/ddl_binder.h"
+#include "sql/binder/ddl/storage_parameters.h"
 
 namespace orrery::sql {
 
@@ -70,6 +71,8 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
   TableDescriptor& table = command.descriptor;
   for (const ColumnDescriptor& column : from->columns()) {
     if (column.hidden) continue;
+    if (IsSystemColumn(column.name))  // a view can have such a column
+      return context_.Error("42701", "column name \"" + column.name + "\" conflicts with a system column name");
     ColumnDescriptor copy;
     copy.name = column.name;
     copy.type = column.type;
