@@ -40,7 +40,13 @@ TEST(SequenceHolder, ServesNothingAfterItWasReplaced) {
   WithHolders([](TwoHolders& n) {
     EXPECT_EQ(n.Draw(n.one, {1, kOne}).run.first, 1);
     EXPECT_EQ(n.Draw(n.two, {1, kTwo}).holder, kOne);
-    EXPECT_EQ(n.Draw(n.two, {1, kTwo, kOne}).run.first, 34);
+    int64_t value = 0;
+    for (int attempt = 0; attempt < 20 && value == 0; ++attempt) {  // no single caller waits long enough
+      ASSERT_TRUE(n.context.runtime().scheduler().SleepFor(n.context, 50ms).ok());
+      const auto drawn = n.two.NextAsHolder(n.context.WithTimeout(50ms), n.sequence, {1, kTwo, kOne});
+      if (drawn.ok()) value = drawn->run.first;
+    }
+    EXPECT_EQ(value, 34);
     EXPECT_EQ(n.Draw(n.one, {1, kOne}).holder, kTwo);
   });
 }

@@ -23,6 +23,9 @@ constexpr Duration kLongBlock = 2s;
 // All releases must agree on the lease. The wait also covers the drift of monotonic clocks.
 constexpr Duration kHolderLease = 400ms;
 constexpr Duration kHolderLeaseWait = 500ms;
+// Replacing a holder leaves a gap, so a connection that has broken gets this long to recover.
+constexpr Duration kHolderPatience = 200ms;
+constexpr Duration kSuspicionLifetime = 10s;
 // A gateway that sends so many consecutive requests becomes the holder, which costs two writes.
 constexpr uint64_t kHandoverRequests = 256;
 
@@ -99,6 +102,17 @@ struct SequenceCounters::Counter {
     NoteGiven();
     return run;
   }
+  // These two count from the first caller that met the condition, because each caller's timeout may be shorter.
+  Status AwaitContest(const runtime::Context& context, const SequenceRecord& record, Duration wait) {
+    if (!record.is_contested) return OkStatus();
+    const MonoTime now = context.runtime().clock().MonoNow();
+    if (std::exchange(contested, record) != record) contested_since = now;
+    return context.runtime().scheduler().SleepFor(context, std::max(Duration(0), wait - (now - contested_since)));
+  }
+  bool GivesUpOn(NodeId holder, MonoTime now) {
+    if (std::exchange(suspect, holder) != holder || now - suspect_since > kSuspicionLifetime) suspect_since = now;
+    return now - suspect_since >= kHolderPatience;
+  }
   void NoteGiven() {
     given.last = int64_t(uint64_t(rest.first) - uint64_t(rest.increment));
     given.is_called = true;
@@ -116,6 +130,10 @@ struct SequenceCounters::Counter {
   uint64_t block_size = 0;
   MonoTime block_time;
   MonoTime lease_end;
+  SequenceRecord contested;
+  MonoTime contested_since;
+  NodeId suspect;
+  MonoTime suspect_since;
   NodeId last_gateway;
   uint64_t gateway_requests = 0;  // consecutive ones
 };
@@ -224,7 +242,9 @@ StatusOr<NodeId> SequenceCounters::Hold(const runtime::Context& context, Counter
     counter.lease_end = before_read + kHolderLease;
   } else if (holder == self_ || (!holder && demand.gateway == self_)) {
     RETURN_IF_ERROR(Reserve(context, counter, sequence, record));
-  } else if (holder && holder == demand.unreachable) {
+  } else if (holder && holder == demand.unreachable && counter.GivesUpOn(holder, before_read)) {
+    // Two nodes that cannot reach each other would otherwise interrupt each other's wait for ever.
+    RETURN_IF_ERROR(counter.AwaitContest(context, *record, 2 * kHolderLeaseWait));
     RETURN_IF_ERROR(Depose(context, counter.storage, *record));
   } else {
     return holder;
@@ -234,8 +254,6 @@ StatusOr<NodeId> SequenceCounters::Hold(const runtime::Context& context, Counter
 
 Status SequenceCounters::Depose(const runtime::Context& context, DescriptorId storage, SequenceRecord record) {
   ORRERY_PROBE(runtime_, "sequence: an unreachable holder is replaced");
-  // Two nodes that cannot reach each other would otherwise interrupt each other's wait for ever.
-  if (record.is_contested) RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, 2 * kHolderLeaseWait));
   const SequenceRecord expected = record;
   record.holder = self_;
   record.is_contested = true;
@@ -251,7 +269,7 @@ Status SequenceCounters::Reserve(const runtime::Context& context, Counter& count
   ChooseSize(counter, sequence);
   ASSIGN_OR_RETURN(const SequenceBlock block, NextBlock(sequence, before, counter.block_size));
   counter.Discard();
-  if (found.is_contested) RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, kHolderLeaseWait));
+  RETURN_IF_ERROR(counter.AwaitContest(context, found, kHolderLeaseWait));
   const SequenceRecord after{found.epoch, block.last, true, self_, false, found.revision + 1};
   const MonoTime before_write = runtime_.clock().MonoNow();
   ASSIGN_OR_RETURN(const bool is_written, Replace(context, counter.storage, record, after));

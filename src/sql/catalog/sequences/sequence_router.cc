@@ -11,8 +11,6 @@ namespace orrery::sql {
 namespace {
 
 constexpr Duration kHolderTimeout = 3s;  // of one call, during which the holder may have to wait and write
-// Replacing a holder leaves a gap, so a connection that has broken gets this long to recover.
-constexpr Duration kHolderPatience = 200ms;
 constexpr Duration kHolderRetryPause = 20ms;
 
 }  // namespace
@@ -145,14 +143,11 @@ StatusOr<SequenceRun> SequenceRouter::Fetch(const runtime::Context& context, Nod
                                             uint64_t count) {
   SequenceCounters::Demand demand{.count = count, .gateway = self_};
   SequenceCounters::Drawn drawn{.run = {}, .holder = presumed};
-  NodeId failing;
-  MonoTime failing_since;
   while (drawn.run.count == 0) {
     if (!drawn.holder || drawn.holder == self_) {
       ASSIGN_OR_RETURN(drawn, counters_.NextAsHolder(context, sequence, demand));
       continue;
     }
-    const MonoTime sent = runtime_.clock().MonoNow();
     const StatusOr<Response> response =
         Call(context, drawn.holder, Request::For(Request::Kind::kDraw, sequence, count));
     if (response.ok()) {
@@ -161,8 +156,7 @@ StatusOr<SequenceRun> SequenceRouter::Fetch(const runtime::Context& context, Nod
     }
     if (response.status().sqlstate() == "2200H") return response.status();
     RETURN_IF_ERROR(runtime_.scheduler().SleepFor(context, kHolderRetryPause));
-    if (std::exchange(failing, drawn.holder) != drawn.holder) failing_since = sent;
-    if (runtime_.clock().MonoNow() - failing_since >= kHolderPatience) demand.unreachable = failing;
+    demand.unreachable = drawn.holder;
     drawn.holder = self_;  // the record may name another node by now
   }
   if (drawn.holder != presumed) NoteHolder(sequence.descriptor.storage, drawn.holder);
