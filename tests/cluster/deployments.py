@@ -129,7 +129,8 @@ def rolling_update(run):
         if pod is pods[-1]:
             shutil.rmtree(pod.store)
         pod.launch()
-        run.wait_until(lambda p=pod: fetch(p, probe), 120, f"{pod.name} is ready")
+        took = run.wait_until(lambda p=pod: fetch(p, probe), 120, f"{pod.name} is ready")
+        run.say(f"{pod.name} is ready after {took:.1f} s")
         counts = [node["ranges"] for node in json.loads(fetch(pod, "/api/nodes"))["nodes"] if node["ready"]]
         check(counts == counts[:1] * len(pods), f"{pod.name} is ready while the nodes have {counts} replicas")
     for pod in pods:

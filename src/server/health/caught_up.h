@@ -32,7 +32,7 @@ inline size_t CountRangesBehind(const StatusResponse& status, const kv::NodeDesc
   for (const auto& [id, range] : newest) {
     const auto is_behind = [&, id = id, range = range](const kv::ReplicaDescriptor& replica) {
       if (replica.node != self.node) return !members.contains(replica.node);
-      return replica.type != kv::ReplicaType::kVoter || !applied_here.contains(id) ||
+      return !replica.is_settled() || !applied_here.contains(id) ||
              applied_here[id] + kLagEntriesMax < range->applied.value();
     };
     if (std::ranges::any_of(range->descriptor.replicas, is_behind)) ++behind;
