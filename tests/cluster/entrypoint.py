@@ -14,6 +14,7 @@ NOBODY = pwd.getpwnam("nobody")
 ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
 SNAPSHOT = ["UPDATE pg_database SET datistemplate = FALSE WHERE datname = 'saved'", "DROP DATABASE IF EXISTS saved",
             "CREATE DATABASE saved WITH TEMPLATE shop OWNER postgres", "ALTER DATABASE saved WITH is_template = TRUE",
+            "UPDATE pg_database SET datallowconn = 't' WHERE datname = 'saved'",
             "DROP DATABASE shop WITH (FORCE)", "CREATE DATABASE shop WITH TEMPLATE saved OWNER postgres"]
 
 

@@ -27,9 +27,9 @@ ParsedNode AlterDatabaseOr(ParsedNode statement) {
     const bool is_template = set.column == "datistemplate";
     if ((!is_template && set.column != "datallowconn") || !set.expr || !set.steps.empty()) return statement;
     if (set.expr->kind != Kind::kBoolean && set.expr->kind != Kind::kString) return statement;
-    const std::string truth = set.expr->integer != 0 ? "true" : "false";
-    alter.options.push_back({is_template ? "is_template" : "allow_connections",
-                             set.expr->kind == Kind::kString ? set.expr->text : truth, true});
+    std::string value = set.expr->kind == Kind::kString ? set.expr->text : set.expr->integer != 0 ? "t" : "f";
+    if (value == "t" || value == "f") value = value == "t" ? "true" : "false";
+    alter.options.push_back({is_template ? "is_template" : "allow_connections", value, true});
   }
   return std::make_shared<const NameStatement>(NameStatement{.command = "UPDATE", .action = std::move(alter)});
 }

@@ -1,13 +1,13 @@
 // Calls libpg_query. Its state is thread-local and its longjmp stays inside: between enter and exit no C++
 // object with a destructor is in a frame of the library.
-#include "orrery/sql/parser/as_of.h"
-#include "orrery/sql/parser/parsed_names.h"
-#include "sql/parser/explained_ddl.h"
-#include "sql/parser/postgres_tree.h"
-
 #include <algorithm>
 #include <optional>
 
+#include "orrery/sql/parser/as_of.h"
+#include "orrery/sql/parser/parsed_names.h"
+#include "sql/parser/database_flags.h"
+#include "sql/parser/explained_ddl.h"
+#include "sql/parser/postgres_tree.h"
 #include "sql/parser/range_statements.h"
 
 extern "C" {
@@ -171,6 +171,8 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
     parsed.source = source;
     SetSpan(statement, parsed);
     parsed.node = tree.Statement(statement->stmt);
+    if (!limits.in_routine && explained.empty() && tree.status().ok())
+      parsed.node = AlterDatabaseOr(std::move(parsed.node));
     parsed.parameter_count = limits.in_routine ? 0 : tree.parameter_count();  // there, $1 is a variable
     const auto explain = std::ranges::lower_bound(explained, parsed.begin);
     if (explain != explained.end() && *explain < parsed.begin + parsed.size && tree.status().ok()) {

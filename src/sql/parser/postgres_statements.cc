@@ -1,7 +1,6 @@
 // Schema changes and utility statements of PostgreSQL's raw parse tree.
 #include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/cursor_words.h"
-#include "sql/parser/database_flags.h"
 #include "sql/parser/postgres_tree.h"
 
 namespace orrery::sql {
@@ -108,7 +107,7 @@ ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
   switch (nodeTag(node)) {
     case T_SelectStmt: return Query(node);
     case T_InsertStmt: return queries_.Insert(As<::InsertStmt>(node));
-    case T_UpdateStmt: return AlterDatabaseOr(queries_.Update(As<::UpdateStmt>(node)));
+    case T_UpdateStmt: return queries_.Update(As<::UpdateStmt>(node));
     case T_DeleteStmt: return queries_.Delete(As<::DeleteStmt>(node));
     case T_MergeStmt: return queries_.Merge(As<::MergeStmt>(node));
     case T_CreateStmt: return CreateTable(As<::CreateStmt>(node));
