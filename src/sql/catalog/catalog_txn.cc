@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "orrery/base/assert.h"
+#include "orrery/sql/catalog/id_counter.h"
 #include "sql/catalog/ddl/ddl_dispatch.h"
 #include "sql/catalog/ddl/extension_ddl.h"
 #include "sql/catalog/restore/restore_catalog.h"
@@ -29,6 +30,7 @@ Status CatalogTxnImpl::RunDdl(const runtime::Context& context, const DdlCommand&
 Status CatalogTxnImpl::Restore(const runtime::Context& context, const RestoreCommand& command, RestoreResult& result) {
   ASSIGN_OR_RETURN(const AccessPtr access, FindAccess(context));
   if (access->cluster().is_standby) return {Code::kFailedPrecondition, "25006", "cannot restore into a standby"};
+  RETURN_IF_ERROR(AdvanceIdCounter(context, scope_.catalog().db()));
   DdlResult ignored;
   return RestoreCatalog(MakeDdlContext(context, ignored), command, result);
 }

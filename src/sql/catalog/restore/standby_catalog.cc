@@ -13,6 +13,7 @@
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/sql/catalog/catalog_keys.h"
+#include "orrery/sql/catalog/id_counter.h"
 #include "sql/catalog/access/catalog_store.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
@@ -50,6 +51,7 @@ Status RunStandbyStep(const runtime::Context& context, Catalog& catalog, const S
 }
 
 Status MarkStandby(const DdlContext& ddl, bool is_standby) {
+  if (!is_standby) RETURN_IF_ERROR(AdvanceIdCounter(ddl.context, ddl.scope.catalog().db()));
   return AccessWriter(ddl).ChangeCluster([&](ClusterDescriptor& cluster) { cluster.is_standby = is_standby; });
 }
 

@@ -20,6 +20,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/ddl/routine_commands.h"
+#include "orrery/sql/catalog/id_counter.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/catalog/virtual_table.h"
@@ -458,6 +459,7 @@ Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& stat
   ASSIGN_OR_RETURN(AccessPtr access, catalog.FindAccess(state_.context));
   RETURN_IF_ERROR(catalog.RunDdl(state_.context, statement, result));
   if (!statement->is_subscription) return OkStatus();
+  RETURN_IF_ERROR(AdvanceIdCounter(state_.context, state_.shared.services.database));  // it may be a cutover
   if (statement->action != ReplicationStatement::Action::kDrop) {
     ASSIGN_OR_RETURN(access, catalog.FindAccess(state_.context));
   }

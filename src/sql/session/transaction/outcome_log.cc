@@ -33,7 +33,6 @@ constexpr uint64_t kRecordedFlag = 1 << 14;  // clear if the ID was assigned dur
 constexpr uint64_t kGatewayMask = kRecordedFlag - 1;
 
 constexpr uint64_t kOutcomeIndex = 5;
-constexpr uint64_t kSlotIndex = 6;
 constexpr uint64_t kHorizonId = 0;
 constexpr std::string_view kCommittedRecord = "c";
 constexpr std::string_view kAbortedRecord = "a";
@@ -42,9 +41,6 @@ constexpr Duration kOutcomeSweepInterval = 1h;
 constexpr Duration kGatewayTimeout = 2s;
 constexpr Duration kSnapshotLockTimeout = 200ms;
 constexpr Duration kFutureMargin = 10s;  // the gateway's clock may be ahead
-
-// Programs cast IDs to xid, whose lowest values are special.
-constexpr uint32_t kFirstNormalXid = 3;
 
 // The next counted ID at some time.
 struct CounterMark {
@@ -83,15 +79,6 @@ std::string OutcomeKey(uint64_t id) {
   return key;
 }
 
-std::string IdSlotKey(NodeId node, uint64_t slot) {
-  std::string key(kv::kTableDataStart);
-  AppendIndexPrefix(key, kSessionTableId.value(), kSlotIndex);
-  ordered::AppendUint(key, node.value());
-  ordered::AppendUint(key, slot);
-  return key;
-}
-
-std::string IdCounterKey() { return IdSlotKey(NodeId(0), 0); }
 kv::Span AllIdSlots() { return {IdCounterKey(), IdSlotKey(NodeId(UINT32_MAX), 0)}; }
 
 std::string IdSlotValue(uint64_t id) {
@@ -116,7 +103,7 @@ StatusOr<IdSlots> ReadIdSlots(const runtime::Context& context, kv::Txn& txn, con
   batch.Scan(span);
   RETURN_IF_ERROR(txn.Run(context, batch));
   std::string prefix(kv::kTableDataStart);
-  AppendIndexPrefix(prefix, kSessionTableId.value(), kSlotIndex);
+  AppendIndexPrefix(prefix, kSessionTableId.value(), kIdSlotIndex);
   IdSlots slots;
   for (auto row = std::get<kv::ScanResponse>(batch.responses[0]).rows.Begin(); row.Next();) {
     std::string_view key = row.key().substr(prefix.size());
@@ -129,17 +116,6 @@ StatusOr<IdSlots> ReadIdSlots(const runtime::Context& context, kv::Txn& txn, con
     else return DataLossError("a slot has no transaction ID");
   }
   return slots;
-}
-
-StatusOr<std::optional<IdCounter>> ReadIdCounter(const runtime::Context& context, kv::Txn& txn,
-                                                 kv::LockStrength lock = kv::LockStrength::kNone) {
-  kv::Batch batch;
-  batch.Get(IdCounterKey(), lock);
-  RETURN_IF_ERROR(txn.Run(context, batch));
-  std::optional<IdCounter> counter;
-  if (const auto& bytes = std::get<kv::GetResponse>(batch.responses[0]).value)
-    RETURN_IF_ERROR(wire::Decode(*bytes, counter.emplace()));
-  return counter;
 }
 
 // In a separate transaction, because these keys change too often for a writer to depend on them.
@@ -309,8 +285,7 @@ StatusOr<IdCounter> OutcomeLog::OpenCounter(const runtime::Context& context) {
     const Timestamp deadline{services_.database.Now().wall_ns + kFutureMargin.count(), 0};
     txn.LimitCommit(deadline);
     counter.last_timed = slots.gateways.empty() ? 0 : slots.gateways.rbegin()->first;
-    counter.first = counter.next =
-        IdAfter(std::max(counter.last_timed, (TickAt(deadline) + 1) << kTickShift) | UINT32_MAX);
+    counter.first = counter.next = std::max(IdAfter(counter.last_timed), FirstIdAt(services_.database.Now()));
     kv::Batch batch;
     batch.Put(IdCounterKey(), wire::Encode(counter));
     return txn.Run(context, batch);

@@ -20,6 +20,7 @@
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/sql/catalog/id_counter.h"
 #include "orrery/sql/types/transaction_ids.h"
 
 namespace orrery::sql {
@@ -27,19 +28,6 @@ namespace orrery::sql {
 class OutcomeLog;
 struct SqlServices;
 struct IdOrigin;
-
-// docs/formats/catalog.md.
-struct IdCounter {
-  uint64_t first = 0;       // above all timed IDs, and the bounds of their snapshots
-  uint64_t last_timed = 0;  // the highest one that was in a slot
-  uint64_t next = 0;
-  template <class V>
-  void Visit(V& v) {
-    v(1, first);
-    v(2, last_timed);
-    v(3, next);
-  }
-};
 
 // The transaction counts as in progress for the lifetime of this object, which the log must outlive.
 class AssignedId {
