@@ -23,7 +23,7 @@ from pair import EXPLAINABLE, Pair, Statement
 
 # The first group matches what must stay: names, and the positions and modifiers that only look like literals.
 TOKENS = re.compile(r"""("[^"]*"|(?:\w+|[a-z]\w* |INTERVAL |DATE )'(?:[^']|'')*'|(?:ORDER|GROUP) BY [\dA-Z ,]*"""
-                    r"|CASE \d[\d.e]*"  # PostgreSQL takes such a parameter for text, whatever it is compared with
+                    r"|(?:CASE|DISTINCT) \d[\d.e]*"  # PostgreSQL takes such a parameter for text, whatever it meets later
                     r"|(?:char|varchar|numeric|bit|varbit|time\w*|interval)\([-\d, ]+\)|[A-Za-z_]\w*)"
                     r"|'((?:[^']|'')*)'|(\d[\d.e]*)")
 SCHEMA = """CREATE SCHEMA {s}; CREATE DOMAIN {s}.code AS varchar(3); CREATE TYPE {s}.mood AS ENUM ('low', 'high');
@@ -59,10 +59,12 @@ CHANGES = [
     "ALTER TABLE items ADD extra {type}", "ALTER TABLE items DROP extra", "ALTER TYPE mood ADD VALUE 'calm'",
     "ALTER TABLE items ALTER v TYPE {type} USING NULL", "ALTER DOMAIN code ADD CHECK (VALUE <> 'a') NOT VALID",
     "DROP FUNCTION f; CREATE FUNCTION f(int) RETURNS {type} RETURN $1 + 1", "CREATE INDEX ON items (n)",
-    "CREATE OR REPLACE VIEW names AS SELECT c, n FROM items", "DISCARD PLANS",
+    "CREATE OR REPLACE VIEW names AS SELECT c, n FROM {s}.items", "DISCARD PLANS",
     # PostgreSQL does not always notice that a new table hides the one that a prepared statement uses.
     "CREATE TEMP TABLE items (LIKE {s}.items); DISCARD PLANS", "DROP TABLE pg_temp.items CASCADE",
 ]
+# Where a statement of PREPARED has both errors, PostgreSQL finds the second, that of a parameter, first.
+TWO_ERRORS = {(ours, theirs) for ours in ("0A000", "42804", "22P02", "22003") for theirs in ("23514", "22001")}
 SYNC = client.packet("S")
 
 
@@ -130,8 +132,8 @@ class Driver:
         kind = difference(prepared.statement.whole, ours, theirs, prepared.statement.ordered)
         if ours.end or theirs.end:
             self.pair.recover()
-        if (ours.error.get("R"), theirs.error.get("C")) == ("RevalidateCachedQuery", "23514"):
-            return False  # both errors apply, and PostgreSQL checks the domains of parameters first
+        if (ours.error.get("C"), theirs.error.get("C")) in TWO_ERRORS and prepared.name != "p":
+            return False
         if kind in ("", "message", "detail", "hint", "position"):
             return not ours.error and sorted(ours.rows) == sorted(theirs.rows)
         self.has_diverged = True
