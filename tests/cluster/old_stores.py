@@ -8,6 +8,7 @@ queries, each followed by its rows and an empty line. `version18` has large valu
 `placement` has the rules of version 19, and `encrypted` is the same store after its conversion.
 `cold` has a publication, a slot, a subscription, and a cold table whose objects are below the working directory.
 `4a05eb87` has several databases in one catalog and a held cluster version, and `divided` is its upgrade.
+`counters` has sequences and transaction IDs of versions 25 and 26; the holder of one sequence was killed.
 """
 
 import os
