@@ -3,6 +3,7 @@
 
 import os
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import processes, run as run_module, servers, suite
 from harness.run import PATIENCE, check
@@ -54,6 +55,31 @@ def restored_ids(run, cluster, session):
     check(session.value("SELECT txid_current() > id FROM outbox") == "t", "IDs stay below the restored ones")
 
 
+def paused_gateway(run, cluster, session):
+    """The calls of a paused node resume after ALTER SEQUENCE has moved the counter."""
+    session.query("CREATE SEQUENCE moved")
+    values, stops = [session.value("SELECT nextval('moved')")], []
+
+    def draw(node):
+        with cluster.session(node, 120) as own:
+            while not stops:
+                values.append(own.value("SELECT nextval('moved')"))
+
+    with ThreadPoolExecutor(17) as pool:
+        clients = [pool.submit(draw, node) for node in [3] + [1] * 16]
+        try:
+            run.wait_until(lambda: len(values) > 2000, 60, "the clients draw")
+            cluster.signal(1, signal.SIGSTOP)
+            session.query("ALTER SEQUENCE moved MAXVALUE 1000000000")
+            values += [row[0] for row in session.rows("SELECT nextval('moved') FROM generate_series(1, 100)")]
+        finally:
+            stops.append(True)
+            cluster.signal(1, signal.SIGCONT)
+    errors = [client.exception() for client in clients if client.exception()]
+    check(all(getattr(error, "sqlstate", "") in ("40001", "57P03") for error in errors), f"clients failed: {errors}")
+    check(len(values) == len(set(values)), "nextval has repeated a value")
+
+
 def planted_holder(run):
     os.environ["DBSERVER_TEST_PLANT"] = "sequence-past-lease"
     report = suite.dbctl(run, suite.FAILED, "faults", "run", "--nodes=3", "--workloads=sequence", "--faults=pause",
@@ -72,6 +98,7 @@ def test(run):
         lost_holders(cluster)
         advice(session)
         restored_ids(run, cluster, session)
+        paused_gateway(run, cluster, session)
     cluster.down()
 
 

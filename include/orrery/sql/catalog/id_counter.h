@@ -34,8 +34,8 @@ inline constexpr uint32_t kFirstNormalXid = 3;
 // Where a counter begins: above all IDs that come from the clock. The result grows far faster than any counter.
 uint64_t FirstIdAt(Timestamp now);
 
-// Moves an existing counter above those that other clusters have begun by now. Their rows may contain their IDs, so this
-// precedes a restore or a promotion.
+// Moves an existing counter above those that other clusters have begun by now. Their rows may contain their IDs, so
+// this precedes a restore or a promotion.
 Status AdvanceIdCounter(const runtime::Context& context, kv::Database& database);
 
 }  // namespace orrery::sql

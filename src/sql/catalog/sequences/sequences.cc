@@ -98,15 +98,22 @@ StatusOr<SequenceRun> CatalogTxnImpl::NextValues(const runtime::Context& context
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own && !own->is_sequence()) return NotASequence(*own);
   if (own) return scope_.catalog().sequences().Next(context, *own, own, count);
-  TableUser user(scope_.catalog().leases().users(), pins_.user().owner());
-  TableLeasePtr lease;
-  RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    ASSIGN_OR_RETURN(lease, scope_.catalog().leases().AcquireById(limited, user, id, kLeaseMargin));
-    return OkStatus();
-  }));
-  if (!lease || !schemas_.IsOfDatabase(lease->table->descriptor)) return NoSuchRelation(id);
-  if (!lease->table->is_sequence()) return NotASequence(*lease->table);
-  return scope_.catalog().sequences().Next(context, *lease->table, lease, count);
+  LeaseManager& leases = scope_.catalog().leases();
+  while (true) {
+    const Timestamp expiration_before = leases.expiration();
+    TableUser user(leases.users(), pins_.user().owner());
+    TableLeasePtr lease;
+    RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+      ASSIGN_OR_RETURN(lease, leases.AcquireById(limited, user, id, kLeaseMargin));
+      return OkStatus();
+    }));
+    if (!lease || !schemas_.IsOfDatabase(lease->table->descriptor)) return NoSuchRelation(id);
+    if (!lease->table->is_sequence()) return NotASequence(*lease->table);
+    ASSIGN_OR_RETURN(const SequenceRun run, scope_.catalog().sequences().Next(context, *lease->table, lease, count));
+    // If the lease has lapsed meanwhile, ALTER SEQUENCE may have moved the counter, whose copy repeats these values.
+    const Timestamp needed{scope_.catalog().db().Now().wall_ns + kLeaseMargin.count() / 2, 0};
+    if (needed < expiration_before || (needed < leases.expiration() && !lease->ended)) return run;
+  }
 }
 
 void CatalogTxnImpl::ReturnValues(const runtime::Context& context, const SequenceRun& unused) {
