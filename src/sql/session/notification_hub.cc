@@ -62,8 +62,10 @@ Status NotificationHub::Write(const runtime::Context& context, kv::Txn& txn,
   return ToSqlError(txn.Run(context, batch));
 }
 
-void NotificationHub::Announce(Timestamp committed) {
+void NotificationHub::Announce(Timestamp committed, const std::set<Channel>& channels) {
   runtime::MutexLock lock(mutex_);
+  for (const Channel& channel : channels)
+    if (listeners_.contains(channel)) undelivered_[channel].Forward(committed);
   to_tell_.Forward(committed);
   announced_.Forward(committed);
   changed_.NotifyAll();
@@ -75,9 +77,10 @@ void NotificationHub::OnAnnounced(Timestamp committed) {
   if (!listeners_.empty()) changed_.NotifyAll();
 }
 
-Timestamp NotificationHub::Undelivered() {
+Timestamp NotificationHub::Undelivered(const Channel& channel) {
   runtime::MutexLock lock(mutex_);
-  return announced_ > read_to_ ? announced_ : Timestamp();
+  const auto found = undelivered_.find(channel);
+  return found != undelivered_.end() ? found->second : Timestamp();
 }
 
 Status NotificationHub::Listen(const runtime::Context& context, const std::shared_ptr<CancelSlot>& session,
@@ -172,6 +175,7 @@ void NotificationHub::HandOut(const Found& found, Timestamp start) {
     }
   }
   read_to_.Forward(found.read_to);
+  std::erase_if(undelivered_, [&](const auto& entry) { return entry.second <= found.read_to; });
   for (const std::shared_ptr<CancelSlot>& session : told) session->Wake();
 }
 

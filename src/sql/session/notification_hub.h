@@ -49,11 +49,11 @@ class NotificationHub {
   // As the transaction's last writes: it commits within seconds or not at all.
   Status Write(const runtime::Context& context, kv::Txn& txn, const std::vector<NotificationRecord>& records);
   // It has committed: everybody who listens is to hear of it.
-  void Announce(Timestamp committed);
+  void Announce(Timestamp committed, const std::set<Channel>& channels);
   // Another node has said so. Does not wait.
   void OnAnnounced(Timestamp committed);
-  // The latest commit that was announced but has not been read yet, or zero.
-  Timestamp Undelivered();
+  // The latest commit of this node on the channel that has not been read yet, or zero.
+  Timestamp Undelivered(const Channel& channel);
 
   // The session is given what is said there: all that commits once this has returned.
   Status Listen(const runtime::Context& context, const std::shared_ptr<CancelSlot>& session, const Channel& channel);
@@ -79,6 +79,7 @@ class NotificationHub {
   runtime::Mutex mutex_{"notifications"};
   runtime::CondVar changed_;
   std::map<Channel, std::set<std::shared_ptr<CancelSlot>>> listeners_ ABSL_GUARDED_BY(mutex_);
+  std::map<Channel, Timestamp> undelivered_ ABSL_GUARDED_BY(mutex_);
   bool is_reading_ ABSL_GUARDED_BY(mutex_) = false;
   Timestamp read_to_ ABSL_GUARDED_BY(mutex_);                 // all that was committed by then has been handed out
   std::set<std::string> handed_out_ ABSL_GUARDED_BY(mutex_);  // keys that the next read may meet again

@@ -118,14 +118,19 @@ void SessionNotifications::End(std::optional<Timestamp> committed) {
     if (!wanted.contains(channel)) Leave(channel);
   channels_ = wanted;
   joined_.clear();
-  if (committed && !messages_.empty()) state_.shared.notifications.Announce(*committed);
+  if (committed && !messages_.empty()) {
+    std::set<NotificationHub::Channel> notified;
+    for (const Message* message : messages_) notified.emplace(names_.database(), message->first);
+    state_.shared.notifications.Announce(*committed, notified);
+  }
   RollBackTo({});
 }
 
 void SessionNotifications::AwaitAnnounced(const runtime::Context& context) {
   if (channels_.empty()) return;
   NotificationHub& hub = state_.shared.notifications;
-  const Timestamp committed = hub.Undelivered();
+  Timestamp committed;
+  for (const std::string& channel : channels_) committed.Forward(hub.Undelivered({names_.database(), channel}));
   if (!committed.IsZero())
     IgnoreError(hub.CatchUp(context.Detached().WithTimeout(kOwnTimeout), committed),
                 "the hub's own task delivers them later");

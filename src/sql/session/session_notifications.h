@@ -43,7 +43,7 @@ class SessionNotifications {
   Status WriteMessages(const runtime::Context& context, kv::Txn& txn);
   // `committed`: when; nothing: it was rolled back.
   void End(std::optional<Timestamp> committed);
-  // Waits briefly until a listening session has received all that this node knows to be committed.
+  // Waits briefly until a listening session has received all that this node has committed on its channels.
   void AwaitAnnounced(const runtime::Context& context);
   // The session is over.
   void Close();
