@@ -111,8 +111,12 @@ Status CheckUnusedTarget(Migration& migration) {
 Status WarnAboutExposures(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string is_same_product, migration.source.Value("SELECT version() LIKE '%OrreryDB%'"));
   if (is_same_product == "t") return OkStatus();
-  ASSIGN_OR_RETURN(const auto exposures, migration.source.Query(kExposuresQuery, 2));
-  for (const auto& exposure : exposures) WarnAbout(migration, exposure[0], exposure[1]);
+  const auto exposures = migration.source.Query(kExposuresQuery, 2);
+  if (!exposures.ok()) {
+    WarnAbout(migration, "differences were not checked", std::string(exposures.status().message()));
+    return OkStatus();
+  }
+  for (const auto& exposure : *exposures) WarnAbout(migration, exposure[0], exposure[1]);
   return OkStatus();
 }
 

@@ -20,11 +20,12 @@ patterns (difference, present, absent) AS (VALUES
   ('xmin, xmax and ctid are not transaction IDs or positions', '\m(xmin|xmax|ctid)\M', '^$'),
   ('a snapshot lists only the transactions that have requested an ID', '\m(pg|txid)_current_snapshot\M', '^$'),
   ('a change in WITH can run ahead of the query that reads it', '\mas\s*\(\s*(insert|update|delete)\M', '^$'),
-  ('a waiting UPDATE or DELETE also acts on a row that is deleted and inserted again',
-   '\mdelete\s+from\s+([\w.]+)\s.*\minsert\s+into\s+\1\M', '^$'),
   ('to_char() always uses the C locale', '\mto_char\s*\([^;'']*''[^'']*(TM|9[GD][09]|L9)', '^$')),
 exposed (difference, name) AS (
   SELECT difference, name FROM code JOIN patterns ON body ~* present AND body !~* absent
+  UNION SELECT 'a waiting UPDATE or DELETE also acts on a row that is deleted and inserted again', name
+  FROM (SELECT name, regexp_matches(lower(body), '\mdelete\s+from\s+([\w.]+)', 'g') FROM code
+        INTERSECT SELECT name, regexp_matches(lower(body), '\minsert\s+into\s+([\w.]+)', 'g') FROM code) renewed
   UNION SELECT 'CLUSTER does not change the order of rows', name
   FROM own JOIN pg_index ON indrelid = own.oid WHERE indisclustered AND NOT indisprimary
   UNION SELECT 'keys from the clock are ordered only as well as the clocks of the nodes agree', name
