@@ -23,7 +23,7 @@ from pair import EXPLAINABLE, Pair, Statement
 
 # The first group matches what must stay: names, and the positions and modifiers that only look like literals.
 TOKENS = re.compile(r"""("[^"]*"|(?:\w+|[a-z]\w* |INTERVAL |DATE )'(?:[^']|'')*'|(?:ORDER|GROUP) BY [\dA-Z ,]*"""
-                    r"|(?:CASE|DISTINCT) \d[\d.e]*"  # PostgreSQL takes such a parameter for text, whatever it meets later
+                    r"|(?:CASE|DISTINCT) \d[\d.e]*"  # PostgreSQL takes such a parameter for text
                     r"|(?:char|varchar|numeric|bit|varbit|time\w*|interval)\([-\d, ]+\)|[A-Za-z_]\w*)"
                     r"|'((?:[^']|'')*)'|(\d[\d.e]*)")
 SCHEMA = """CREATE SCHEMA {s}; CREATE DOMAIN {s}.code AS varchar(3); CREATE TYPE {s}.mood AS ENUM ('low', 'high');
