@@ -39,7 +39,7 @@ def test(run):
         succeeds(nodes.psql("SET timezone = 'US/Eastern'; SELECT timestamptz '2027-01-01 12:00Z'"), "07:00:00-05")
         succeeds(nodes.psql("""SELECT ('ä' < 'B' COLLATE "de-x-icu")::text"""), "true")
         pgbench.initialise(run, nodes.port, 1, 120)
-        succeeds(attempt(["pgbench", "-h127.0.0.1", "-Upostgres", f"-p{nodes.port + 1}", "-t20"]), "20/20")
+        succeeds(attempt(["pgbench", "-h127.0.0.1", "-Upostgres", f"-p{nodes.port + 1}", "-t20", "postgres"]), "20/20")
         location = f"file:///tmp/backup{run.seed}"
         for words in (["backup", "create", location],
                       ["restore", "--from", location, "--table=pgbench_history", "--as-table=copy"]):
