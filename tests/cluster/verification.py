@@ -83,6 +83,22 @@ def diverged_replicas(run, cluster):
         run.wait_until(lambda: not cluster.unwhole() and copies.dbctl(cluster, "verify")[0] == 0, 90, "it is replaced")
 
 
+def split_after_loss(run, cluster, sql):
+    """The leaseholder counts one half from its own data, so the statistics of the other half exceed every replica."""
+    sql("CREATE TABLE halves (id int PRIMARY KEY, v text); INSERT INTO halves VALUES (1, 'left'), (9, 'right half')")
+    number = sql("SHOW RANGES FROM TABLE halves")[0][0]
+    verify(cluster)
+    copies.stop(cluster, 3)
+    copies.edit_store(cluster, 3, "lose", "right half")
+    copies.start(cluster, 3)
+    cluster.wait_whole(60)
+    cluster.dbctl("range", "move", number, "--to", "3,1,2")
+    sql("ALTER TABLE halves SPLIT AT VALUES (5)")
+    verify(cluster, faults=["on node 3"])
+    run.wait_until(lambda: not cluster.unwhole() and copies.dbctl(cluster, "verify")[0] == 0, 90, "it is replaced")
+    check(sql("SELECT v FROM halves WHERE id = 9") == [("right half",)], "the row is lost")
+
+
 def test(run):
     cluster = servers.Cluster(run)
     cluster.up()
@@ -94,6 +110,7 @@ def test(run):
     cluster.wait_whole(60)
     sound_cluster(run, cluster, sql)
     diverged_replicas(run, cluster)
+    split_after_loss(run, cluster, sql)
 
     sql(FOLD.format("RETURN CASE n WHEN 800 THEN 0 ELSE n END;"), "SET session_replication_role = replica",
         "INSERT INTO children VALUES (0, 5000); INSERT INTO uses VALUES (7)")

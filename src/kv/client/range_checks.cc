@@ -32,7 +32,9 @@ Status CheckCountsIn(const runtime::Context& context, Database& database, const 
     RETURN_IF_ERROR(checked.status());
     if (!checked->fault.empty()) {
       return Status(Code::kDataLoss, "XX001", checked->fault)
-          .WithHint("No sound replica is available. Start the nodes that are down, or restore a backup.");
+          .WithHint(
+              "No sound replica is available. Start the nodes that are down, restore a backup into a new cluster, "
+              "or accept the loss with dbserver recover.");
     }
     rest = PartsWithin(spans, {checked->end, range.end});
   }

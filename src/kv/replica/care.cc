@@ -99,6 +99,16 @@ Status Replica::Care::TellDiffering(const runtime::Context& context, std::vector
   return ProposeAudit(context, {.id = 0, .differing = std::move(differing)});
 }
 
+Status Replica::Care::CorrectStatistics(const runtime::Context& context) {
+  const ActiveRequest active(replica_);
+  RETURN_IF_ERROR(replica_.AwaitLease(context));
+  auto proposal = std::make_shared<Proposal>();
+  proposal->command.lease_sequence = replica_.lease().sequence;
+  proposal->command.estimated = 1;
+  RETURN_IF_ERROR(replica_.ProposeAndWait(context, proposal));
+  return replica_.Recount(context);
+}
+
 // By a message, if by nothing else: a leader that wants it speaks to all.
 void Replica::Care::SetDigest(uint64_t audit, uint64_t digest) {
   const DigestReport report{audit, digest};

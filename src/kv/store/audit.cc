@@ -5,11 +5,13 @@
 //     ─► digests come with raft's messages ─► a minority that differs is named by a second command, and replaced (B58)
 //
 // A replica that cannot read its data, or has fewer entries than its writes have counted, finds that out on the way.
+// The count can be wrong too: a split takes it from the leaseholder's data. So the leaseholder judges a shortfall.
 #include <algorithm>
 
 #include "kv/store/census.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/store/range_checks.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -30,8 +32,41 @@ constexpr Duration kLookMax = 60s;
 // A damaged replica reports this, so that the leader need not wait. No two agree, even for an older leader.
 uint64_t DigestOfDamage(uint64_t audit, ReplicaId replica) { return Hash64(ToString(replica), audit); }
 
+// A replica with fewer entries than were counted reports the upper half of its digest, and this as the lower half.
+constexpr uint32_t kShortfallMark = 0x73686f72;
+
+uint64_t MarkShortfall(uint64_t digest) { return digest >> 32 << 32 | kShortfallMark; }
+bool IsShortfall(uint64_t digest) { return uint32_t(digest) == kShortfallMark; }
+
 std::string ReplicaOn(NodeId node, RangeId range) {
   return "the replica of range " + ToString(range) + " on node " + ToString(node);
+}
+
+// Removes the digests that report a shortfall, starts the repair, and returns the fault.
+StatusOr<std::string> JudgeShortfalls(const runtime::Context& context, Replica& replica, const RangeDescriptor& range,
+                                      std::map<ReplicaId, uint64_t>& digests) {
+  Replica::Care care(replica);
+  const auto voters = size_t(std::ranges::count_if(range.replicas, &ReplicaDescriptor::is_settled));
+  const auto is_first = [&](const auto& digest) { return digest.second == digests.begin()->second; };
+  if (digests.size() > std::max<size_t>(1, voters / 2) && digests.contains(replica.id()) &&
+      std::ranges::all_of(digests, is_first)) {
+    RETURN_IF_ERROR(care.CorrectStatistics(context));
+    return "the replicas of range " + ToString(range.range) + " agree, but had fewer rows than their statistics";
+  }
+  std::string fault;
+  std::vector<ReplicaId> followers;
+  bool is_own = false;
+  for (const ReplicaDescriptor& member : range.replicas) {
+    const auto digest = digests.find(member.replica);
+    if (digest == digests.end() || !IsShortfall(digest->second)) continue;
+    fault += (fault.empty() ? "" : "; ") + ReplicaOn(member.node, range.range) + " lacks rows";
+    if (member.replica == replica.id()) is_own = true;
+    else followers.push_back(member.replica);
+    digests.erase(digest);
+  }
+  if (!followers.empty() && !digests.empty()) RETURN_IF_ERROR(care.TellDiffering(context, followers));
+  if (is_own) care.NoteDamage(DataLossError("rows are missing"));
+  return fault;
 }
 
 StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& snapshot, RangeId range) {
@@ -128,6 +163,9 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& con
       result.obstacle = ReplicaOn(member.node, replica->range()) + " has not responded";
     }
   }
+  if (std::ranges::any_of(digests, [](const auto& digest) { return IsShortfall(digest.second); })) {
+    ASSIGN_OR_RETURN(result.fault, JudgeShortfalls(context, *replica, *before, digests));
+  }
   if (std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; })) {
     if (result.fault.empty() && result.obstacle.empty()) result.proven_wall_ns = began_wall_ns;
     return result;
@@ -146,6 +184,18 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& con
   return result;
 }
 
+bool ConsistencyQueue::IsClearedByAudit(const runtime::Context& context, Replica& replica) {
+  if (!store().HasFeature(Feature::kAudits) || MustBeReplaced(replica.fitness().own())) return false;
+  if (std::ranges::count_if(replica.descriptor()->replicas, &ReplicaDescriptor::is_settled) < 2) return false;
+  const auto snapshot = deps().engine.NewSnapshot();
+  const StatusOr<RangeDescriptor> range = InstalledDescriptor(*snapshot, replica.range());
+  if (!range.ok() || !Census().AddSpan(context, *snapshot, {range->start, range->end}, INT64_MAX).ok()) return false;
+  IgnoreError(AuditUnlessProven(context, replica.shared_from_this(), INT64_MAX).status(), "the next census decides");
+  const auto later = deps().engine.NewSnapshot();
+  const StatusOr<RangeDescriptor> now = InstalledDescriptor(*later, replica.range());
+  return now.ok() && CheckCountsAround(context, *later, *now, {{now->start, now->end}}).ok();
+}
+
 StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& context, Replica& replica,
                                                      const std::vector<Span>& spans) {
   const auto snapshot = deps().engine.NewSnapshot();
@@ -154,6 +204,8 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& con
   const Status counted = CheckCountsAround(context, *snapshot, range, spans);
   if (counted.ok()) return RangeCheckResponse{.end = range.end};
   if (counted.code() != Code::kDataLoss) return counted;
+  if (IsClearedByAudit(context, replica)) return RangeCheckResponse{.end = range.end};
+  RETURN_IF_ERROR(context.Check());
   // The copy goes on if a sound replica takes the lease.
   if (Status moved = Replica::Care(replica).FailOver(context, counted); moved.code() != Code::kDataLoss) return moved;
   const std::string subject = ReplicaOn(options().node, range.range);
@@ -247,7 +299,9 @@ StatusOr<uint64_t> ConsistencyQueue::DigestSlowly(const runtime::Context& contex
     }
     RETURN_IF_ERROR(it->status());
   }
-  RETURN_IF_ERROR(census.Check(*job.data, range.range));
+  const Status counted = census.Check(*job.data, range.range);
+  if (counted.code() == Code::kDataLoss && range.replicas.size() > 1) return MarkShortfall(digest);
+  RETURN_IF_ERROR(counted);
   return digest;
 }
 

@@ -89,6 +89,8 @@ class ConsistencyQueue : public StorePart {
   void RunDigests(const runtime::Context& context, runtime::Channel<AuditJob>& jobs);
   void Forget(RangeId range);
   StatusOr<RangeCheckResponse> Check(const runtime::Context& context, const RangeCheckRequest& request);
+  // After a failed census. True if the other replicas have shown that only the statistics were wrong.
+  bool IsClearedByAudit(const runtime::Context& context, Replica& replica);
   uint64_t audit_count() const { return audits_; }
 
  private:

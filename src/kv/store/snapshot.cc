@@ -67,6 +67,7 @@ class ChunkReader {
     RETURN_IF_ERROR(census_.Check(rows_, range_));
     return !chunk.empty();
   }
+  bool has_read_all() const { return part_ == parts_.size(); }
 
  private:
   struct Part {
@@ -244,7 +245,8 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
     // The first chunk is empty, so that a refusal costs little.
     const StatusOr<bool> read = chunk.sequence == 0 ? StatusOr<bool>(true) : reader.Next(data);
     if (!read.ok()) {
-      Replica::Care(*job.replica).NoteDamage(read.status());
+      if (!reader.has_read_all() || !store().consistency().IsClearedByAudit(context, *job.replica))
+        Replica::Care(*job.replica).NoteDamage(read.status());
       return read.status();
     }
     const bool more = *read;
