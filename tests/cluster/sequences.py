@@ -53,6 +53,7 @@ def restored_ids(run, cluster, session):
     younger.down()
     cluster.dbctl("restore", "--from", f"file://{run.folder}/backup", "--table", "outbox")
     check(session.value("SELECT txid_current() > id FROM outbox") == "t", "IDs stay below the restored ones")
+    check(session.value("SELECT txid_status(id) IS NULL FROM outbox") == "t", "a foreign ID has a status")
 
 
 def paused_gateway(run, cluster, session):

@@ -14,11 +14,13 @@ struct IdCounter {
   uint64_t first = 0;       // above all timed IDs, and the bounds of their snapshots
   uint64_t last_timed = 0;  // the highest one that was in a slot
   uint64_t next = 0;
+  uint64_t resumed = 0;  // where it last jumped to; lower IDs may be those of another cluster
   template <class V>
   void Visit(V& v) {
     v(1, first);
     v(2, last_timed);
     v(3, next);
+    v(4, resumed);
   }
 };
 

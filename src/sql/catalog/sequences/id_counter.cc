@@ -35,7 +35,7 @@ Status AdvanceIdCounter(const runtime::Context& context, kv::Database& database)
   return database.RunTxn(context, "ID counter", [&](kv::Txn& txn) -> Status {
     ASSIGN_OR_RETURN(std::optional<IdCounter> counter, ReadIdCounter(context, txn, kv::LockStrength::kExclusive));
     if (!counter) return OkStatus();
-    counter->next = std::max(counter->next, FirstIdAt(database.Now()));
+    counter->resumed = counter->next = std::max(counter->next, FirstIdAt(database.Now()));
     kv::Batch batch;
     batch.Put(IdCounterKey(), wire::Encode(*counter));
     return txn.Run(context, batch);

@@ -22,6 +22,7 @@ struct IdOrigin {
   uint64_t id = 0;
   NodeId gateway;  // none if the transaction is known to have ended
   bool is_counted = false;
+  bool may_be_foreign = false;  // if so, the lack of a record proves nothing
 };
 
 namespace {
@@ -89,9 +90,10 @@ std::string IdSlotValue(uint64_t id) {
 
 struct IdSlots {
   IdOrigin OriginOf(uint64_t id) const {
-    if (!counter || id < counter->first) return {id, NodeId(id & kGatewayMask), false};
-    const auto found = gateways.find(id);
-    return {id, found == gateways.end() ? NodeId() : found->second, true};
+    if (!counter || id < counter->first)
+      return {id, NodeId(id & kGatewayMask), false, counter && id > counter->last_timed};
+    if (const auto found = gateways.find(id); found != gateways.end()) return {id, found->second, true};
+    return {id, NodeId(), true, id < counter->resumed};
   }
 
   std::optional<IdCounter> counter;
@@ -467,7 +469,7 @@ StatusOr<TransactionOutcome> OutcomeLog::Decide(const runtime::Context& context,
     if (record) return OkStatus();
     ASSIGN_OR_RETURN(const OutcomeHorizon horizon, ReadHorizon(context, txn));
     const bool is_expired = origin.is_counted ? id < horizon.counted : id >> kTickShift <= horizon.tick;
-    if (horizon.tick == 0 || is_expired) outcome = TransactionOutcome::kForgotten;
+    if (horizon.tick == 0 || is_expired || origin.may_be_foreign) outcome = TransactionOutcome::kForgotten;
     if (horizon.tick != 0 && IsRunning(context, origin)) outcome = TransactionOutcome::kInProgress;
     if (outcome != TransactionOutcome::kAborted) return OkStatus();
     return WriteOutcomeRecord(context, txn, id, kAbortedRecord, lock_timeout);
