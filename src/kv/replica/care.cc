@@ -60,12 +60,20 @@ constexpr Duration kDigestPoll = 50ms;
 // For so long a digest goes with each message: the leader is asked for nothing.
 constexpr Duration kDigestTold = 30s;
 
+Command CommandOf(AuditCommand audit) {
+  Command command;
+  command.audit = std::move(audit);
+  return command;
+}
+
 }  // namespace
 
-Status Replica::Care::ProposeAudit(const runtime::Context& context, AuditCommand audit) {
+Status Replica::Care::Propose(const runtime::Context& context, Command command) {
+  const ActiveRequest active(replica_);
+  RETURN_IF_ERROR(replica_.AwaitLease(context));
   auto proposal = std::make_shared<Proposal>();
+  proposal->command = std::move(command);
   proposal->command.lease_sequence = replica_.lease().sequence;
-  proposal->command.audit = std::move(audit);
   return replica_.ProposeAndWait(context, proposal);
 }
 
@@ -76,7 +84,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
   const auto asked = replica_.descriptor();  // who comes later begins behind the command
   Digests& digests = replica_.fitness_.digests();
   digests.Await(audit);
-  Status status = ProposeAudit(context, {.id = audit, .differing = {}});
+  Status status = Propose(context, CommandOf({.id = audit, .differing = {}}));
   while (status.ok() && replica_.host_.mono_clock().MonoNow() < until) {
     const auto now = replica_.descriptor();
     const auto heard = digests.heard();
@@ -94,19 +102,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
 }
 
 Status Replica::Care::TellDiffering(const runtime::Context& context, std::vector<ReplicaId> differing) {
-  const ActiveRequest active(replica_);
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
-  return ProposeAudit(context, {.id = 0, .differing = std::move(differing)});
-}
-
-Status Replica::Care::CorrectStatistics(const runtime::Context& context) {
-  const ActiveRequest active(replica_);
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
-  auto proposal = std::make_shared<Proposal>();
-  proposal->command.lease_sequence = replica_.lease().sequence;
-  proposal->command.estimated = 1;
-  RETURN_IF_ERROR(replica_.ProposeAndWait(context, proposal));
-  return replica_.Recount(context);
+  return Propose(context, CommandOf({.id = 0, .differing = std::move(differing)}));
 }
 
 // By a message, if by nothing else: a leader that wants it speaks to all.

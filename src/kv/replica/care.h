@@ -21,7 +21,7 @@ class Replica::Care {
   // missing.
   StatusOr<std::map<ReplicaId, uint64_t>> CompareData(const runtime::Context& context, uint64_t audit, MonoTime until);
   Status TellDiffering(const runtime::Context& context, std::vector<ReplicaId> differing);
-  Status CorrectStatistics(const runtime::Context& context);
+  Status Propose(const runtime::Context& context, Command command);  // one that writes no rows
   void SetDigest(uint64_t audit, uint64_t digest);
 
   // ---- Inside a cycle, or before the first one.
@@ -39,7 +39,6 @@ class Replica::Care {
  private:
   bool LeaveLead(MonoTime now);
   void TellLossTo(const ReplicaDescriptor& peer, RaftTerm term, CycleOutput& out);
-  Status ProposeAudit(const runtime::Context& context, AuditCommand audit);
 
   Replica& replica_;
 };

@@ -50,7 +50,10 @@ StatusOr<std::string> JudgeShortfalls(const runtime::Context& context, Replica& 
   const auto is_first = [&](const auto& digest) { return digest.second == digests.begin()->second; };
   if (digests.size() > std::max<size_t>(1, voters / 2) && digests.contains(replica.id()) &&
       std::ranges::all_of(digests, is_first)) {
-    RETURN_IF_ERROR(care.CorrectStatistics(context));
+    Command estimate;
+    estimate.estimated = 1;
+    RETURN_IF_ERROR(care.Propose(context, std::move(estimate)));
+    RETURN_IF_ERROR(replica.Recount(context));
     return "the replicas of range " + ToString(range.range) + " agree, but had fewer rows than their statistics";
   }
   std::string fault;
