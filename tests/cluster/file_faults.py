@@ -11,7 +11,8 @@ from harness import copies, ranges, run as run_module, servers
 from harness.run import check
 
 ROWS = 12_000
-STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "log": "engine/*.log", "manifest": "engine/MANIFEST*",
+STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "log": "engine/*.log",
+               "manifest": "engine/MANIFEST*",
                "current": "engine/CURRENT", "options": "engine/OPTIONS*", "identity": "engine/IDENTITY",
                "witness": "witness", "events": "events*", "columns": "columns/*"}
 OUTSIDE_FILES = {"backup manifest": "backups/backups/*", "backup object": "backups/data/**/*"}
@@ -22,7 +23,8 @@ def files_of(root, kind):
     pattern = OUTSIDE_FILES.get(kind) or "node1/store/" + STORE_FILES[kind]
     found = sorted(path for path in root.glob(pattern) if path.is_file() and path.stat().st_size > 0)
     if kind in ("table", "records"):
-        found = [path for path in found if bool(re.search(rb"name(state|raft|lock)", path.read_bytes())) != (kind == "table")]
+        found = [path for path in found
+                 if bool(re.search(rb"name(state|raft|lock)", path.read_bytes())) != (kind == "table")]
     return found
 
 
@@ -44,7 +46,7 @@ def damage(run, path, fault, older):
 
 
 class Scene:
-    """A stopped cluster whose first node has hundreds of table files, column files, and rows that are only in its log."""
+    """A stopped cluster whose first node has hundreds of table files, column files, and rows only in its log."""
 
     def __init__(self, run, nodes):
         self.run, self.cluster = run, servers.Cluster(run, nodes, f"of{nodes}")

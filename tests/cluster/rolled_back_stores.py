@@ -70,7 +70,8 @@ def test(run):
     with node:
         node.sql("INSERT INTO t VALUES (4)")
         await_feeds({1, 2, 4}, 2)
-        run.wait_until(lambda: "slot s is lost" in node.cluster.conditions(1).get("lost_changes", ""), 60, "a lost slot")
+        run.wait_until(lambda: "slot s is lost" in node.cluster.conditions(1).get("lost_changes", ""), 60,
+                       "a lost slot")
         check(subscriber.value("SELECT max(id) FROM t") == "3", "the subscriber has mixed two histories")
     postgres.down()
 

@@ -35,7 +35,8 @@ def test(run):
     for name in "columns", *readers.COPIES:
         expect_failure(run, name, getattr(readers, name), "skipped rows")
     check(not list(cluster.store(1).glob("columns/*")), "a column file was built")
-    expect_failure(run, "increment", lambda: copies.dbctl(cluster, "backup", "create", older, "--incremental"), "skipped")
+    expect_failure(run, "increment", lambda: copies.dbctl(cluster, "backup", "create", older, "--incremental"),
+                   "skipped")
     expect_failure(run, "restore", lambda: readers.restore(whole), "")
     check("damaged_replicas" in cluster.conditions(1), "no condition is raised")
 

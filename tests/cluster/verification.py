@@ -16,7 +16,8 @@ SCHEMA = (
     "CREATE TABLE parents (id int PRIMARY KEY, v text UNIQUE); CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY "
     "RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT",
     "CREATE TABLE children (id int PRIMARY KEY, p int REFERENCES parents ON UPDATE CASCADE, tags int[], large text);"
-    "CREATE INDEX ON children USING gin (tags); CREATE INDEX ON children (p); CREATE TABLE uses (p int REFERENCES parts)",
+    "CREATE INDEX ON children USING gin (tags); CREATE INDEX ON children (p);"
+    "CREATE TABLE uses (p int REFERENCES parts)",
     "INSERT INTO parents SELECT g, 'parent ' || g || '.' FROM generate_series(1, 2000) g; INSERT INTO parts VALUES (1);"
     "INSERT INTO children SELECT g, g, ARRAY[g, g % 7] FROM generate_series(1, 2000) g; INSERT INTO uses VALUES (1)",
     "UPDATE children SET large = (SELECT string_agg(md5(g::text), '') FROM generate_series(1, 9000) g) WHERE id = 1",
@@ -72,7 +73,8 @@ def sound_cluster(run, cluster, sql):
 
 
 def diverged_replicas(run, cluster):
-    for action, text, fault in ("alter", "second note", "differs from the others"), ("lose", "third note", "lacks rows"):
+    for action, text, fault in [("alter", "second note", "differs from the others"),
+                                ("lose", "third note", "lacks rows")]:
         cluster.wait_whole(60)
         copies.stop(cluster, 3)
         check(copies.dbctl(cluster, "verify")[0] == 4, "an audit without a replica counts as complete")
