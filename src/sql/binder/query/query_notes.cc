@@ -342,7 +342,9 @@ Status QueryNotes::Assigned(ParsedExprPtr& value) const {
     return OkStatus();
   }
   const bool is_string = value->kind == ExprKind::kString;
+  const Note* const note = Find(*value);
   RETURN_IF_ERROR(Expression(value, Casts::kHidden));
+  if (note != nullptr) RETURN_IF_ERROR(WrapInUserCast(value, *note->bound, *note->last));
   const bool has_length = is_string && value->kind == ExprKind::kCast && !value->type.modifiers.empty();
   if (has_length) value->type.modifiers.clear();
   return OkStatus();
@@ -584,7 +586,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     if (!IsCollatable(last->type.oid)) expr = ParsedExprPtr(std::move(expr->args[0]));
     return OkStatus();
   }
-  if (casts == Casts::kHidden) return WrapInUserCast(expr, *bound, *last);
+  if (casts == Casts::kHidden) return OkStatus();
   std::vector<const Expr*> added;  // from the last to the first
   for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
     if (e->type.oid != oid::kRecord) added.push_back(e);
