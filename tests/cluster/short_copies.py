@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """B67: every copy fails if its iterator ends early without an error, or if the store has silently lost a row."""
 
-from harness import copies, ranges, run as run_module, servers
+from harness import copies, run as run_module, servers
 from harness.run import check
 
 ROWS = 20_000
@@ -50,33 +50,55 @@ def test(run):
     cluster.nodes[1].command = cluster.nodes[1].command[:cluster.nodes[1].command.index("--join")]
     copies.start(cluster)
     check(readers.backup() == (rows, total), "the remaining rows cannot be saved")  # the older version is left
+    copies.stop(cluster)
+    notice_great_loss(run)
+    for fault in "short walks", "lost row":
+        refuse_new_replicas(run, fault)
+
+
+def notice_great_loss(run):
+    """In a new cluster, because a recovered one takes no census until it has counted its ranges again."""
+    cluster = servers.Cluster(run, 1, "great_loss")
+    cluster.up()
+    readers = copies.Readers(cluster)
+    copies.create_table(readers, 100)
     readers.sql("INSERT INTO t SELECT -g, 0, 'most rows' FROM generate_series(1, 200000) g")
-    run.wait_until(lambda: ranges.metric(cluster, 1, "orrery_kv_recounts_total") > 0, 60, "the range is counted")
     copies.stop(cluster)
     copies.edit_store(cluster, 1, "lose", "most rows")
     copies.start(cluster)
     expect_failure(run, "a backup after a great loss", readers.backup, "rows are missing")
     copies.stop(cluster)
-    for fault in "short walks", "lost row":
-        refuse_new_replicas(run, fault)
 
 
 def refuse_new_replicas(run, fault):
-    cluster = servers.Cluster(run, 1, fault.replace(" ", "_"))
+    """The leaseholder is short when it is asked for a snapshot."""
+    cluster = servers.Cluster(run, 4, fault.replace(" ", "_"))
     cluster.up()
-    readers = copies.Readers(cluster)
-    copies.create_table(readers, 100)
+    readers = copies.Readers(cluster, 2)
+    rows, total = copies.create_table(readers, 100)
     readers.sql(f"INSERT INTO t VALUES (0, 0, '{END}')")
-    number = int(readers.sql("SHOW RANGES FROM TABLE t")[0][0])
-    copies.stop(cluster)
+    number = readers.sql("SHOW RANGES FROM TABLE t")[0][0]
+
+    def move(nodes):
+        try:
+            return copies.dbctl(cluster, "range", "move", number, "--to", nodes, at=2)[0] == 0
+        except copies.Refused:
+            return False
+
+    run.wait_until(lambda: move("1,2,3"), 60, "the range is on node 1")
+    copies.stop(cluster, 1)
     if fault == "lost row":
         copies.edit_store(cluster, 1, "lose", END)
-    copies.start(cluster, options=["--test-short-walks=2"])
-    cluster.node_count = 3
-    cluster.up()
-    run.wait_until(lambda: ranges.metric(cluster, 1, "orrery_kv_damaged_replicas") > 0, 60, "the snapshot fails")
-    applied = cluster.ranges()[number].applied
-    check(not applied.get(2) and not applied.get(3), f"{fault}: the range was copied: {applied}")
+    copies.start(cluster, 1, options=["--test-short-walks=2"] if fault == "short walks" else [])
+
+    def is_condemned():
+        if move("1,2,3"):
+            move("1,2,4")
+        return "a replica is damaged" in (cluster.folder / "node1" / "log").read_text()
+
+    run.wait_until(is_condemned, 90, "the snapshot fails")
+    run.wait_until(lambda: move("4,2,3"), 90, "a sound replica sends it")
+    check(readers.backward() == (rows + 1, total), f"{fault}: the new replica is short")
     run.say(f"{fault}: the snapshot fails")
     cluster.kill_all()
 
