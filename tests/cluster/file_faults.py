@@ -95,6 +95,19 @@ class Scene:
                 failed.append(name)
         return failed
 
+    def start_damaged(self):
+        """A single node that has lost its Raft state stays up without becoming ready, and says why."""
+        cluster = self.cluster
+        for number in cluster.nodes:
+            if not cluster.alive(number):
+                cluster.start(number)
+
+        def is_settled(number):
+            if not cluster.alive(number) or cluster.readiness(number)[0]:
+                return True
+            return len(cluster.nodes) == 1 and "has lost synced data" in (cluster.folder / "node1/log").read_text()
+        self.run.wait_until(lambda: all(map(is_settled, cluster.nodes)), 30, "a start")
+
     def is_healed(self):
         if not self.cluster.alive(1):
             self.cluster.start(1)  # as its service manager would
@@ -111,7 +124,7 @@ class Scene:
             check(copies.start(cluster), "a sound store is refused")
         damage(run, run.random.choice(files_of(cluster.folder, kind)), fault, files_of(self.older, kind))
         if when != "running":
-            copies.start(cluster)
+            self.start_damaged()
         try:
             self.lead_on_first_node()
         except copies.Refused:
@@ -122,7 +135,7 @@ class Scene:
         failed = self.read(names)
         if when == "running":
             copies.stop(cluster, 1)
-            copies.start(cluster, 1)
+            self.start_damaged()
         failed += self.read(self.readers.SCANS)
         if len(cluster.nodes) > 1:
             run.wait_until(self.is_healed, 120, "the cluster heals", 0.5)
