@@ -123,7 +123,7 @@ TEST_F(LateRequestsTest, ACopyAboveTheCommitIsRemoved) {
     CLUSTER_CHECK(*cluster_->Get(*context_, kKey) == "first");
     return cluster_->Put(*context_, kKey, "later");
   };
-  EXPECT_EQ(Run(PlantedBug::kAcceptsLateWrites, body).ToString(), OkStatus().ToString());
+  EXPECT_EQ(Run(PlantedBug::kCommitsLateWrites, body).ToString(), OkStatus().ToString());
 }
 
 TEST_F(LateRequestsTest, NoWriteCountsOnceTheRecordIsErased) {
