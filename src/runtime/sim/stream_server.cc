@@ -32,9 +32,11 @@ void SimStreamServer::Add(std::unique_ptr<ByteStream> stream, std::unique_ptr<St
   served->stream->SetOnReadable([this, weak = std::weak_ptr<Served>(served)] {
     if (const auto alive = weak.lock()) Wake(alive);
   });
+  served->running = true;  // SetWaker may yield, and the stream must not be served and closed meanwhile
   served->handler->SetWaker(std::make_shared<Waker>(*this, served));
+  served->running = false;
   if (first_timeout_ > Duration(0)) SetTimer(served, first_timeout_);
-  if (served->stream->Readable() || context_.cancelled()) Wake(served);
+  if (served->stream->Readable() || served->woken || context_.cancelled()) Wake(served);
 }
 
 void SimStreamServer::Waker::Wake() {
