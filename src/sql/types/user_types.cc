@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "orrery/base/task_state.h"
@@ -103,7 +104,7 @@ class Registry {
       auto after = before != nullptr ? std::make_unique<Bucket>(*before) : std::make_unique<Bucket>();
       if (!change(*after)) return;
       if (!head.compare_exchange_strong(before, after.get(), std::memory_order_acq_rel)) continue;
-      after.release();
+      std::ignore = after.release();  // `head` owns it
       replaced_.Exchange(std::unique_ptr<const Bucket>(before));
       return;
     }
