@@ -503,7 +503,7 @@ class FakeDatabase : public Database {
     uint64_t id = 1;
     const auto add = [&](const std::string& end) {
       RangeDescriptor d{.range = RangeId(id), .start = start, .end = end};
-      d.replicas.push_back({NodeId(1), StoreId(1), ReplicaId(1)});
+      d.replicas.push_back({NodeId(1), StoreId(), ReplicaId(1)});
       d.next_replica = ReplicaId(2);
       d.generation = RangeGeneration(1);
       if (Span{d.start, d.end}.Overlaps(span)) out.push_back(std::move(d));

@@ -26,6 +26,8 @@ std::vector<Span> PartsWithin(const std::vector<Span>& spans, const Span& bounds
 // The range may have been split since it was listed.
 Status CheckCountsIn(const runtime::Context& context, Database& database, const RangeDescriptor& range,
                      const std::vector<Span>& spans) {
+  // A database in memory has no store whose entries could be counted.
+  if (std::ranges::none_of(range.replicas, [](const auto& replica) { return bool(replica.store); })) return OkStatus();
   for (std::vector<Span> rest = PartsWithin(spans, {range.start, range.end}); !rest.empty();) {
     const StatusOr<RangeCheckResponse> checked = CheckRange(context, database, range, {.spans = rest});
     if (checked.status().code() == Code::kUnimplemented) return OkStatus();  // copies go on during an upgrade
