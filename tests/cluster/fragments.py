@@ -70,7 +70,13 @@ def reduced_join(session, rows):
     check(session.value(sql) == "10", "other rows with a reduced join table")
 
 
-def caches(cluster, session, rows):
+def caches(run, cluster, session, rows):
+    # A reader misses a chunk at the moment at which a new file replaces it, and then orders the file again.
+    def has_all_files():
+        return all(ranges.metric(cluster, number, "orrery_column_files_pending") == 0 for number in cluster.nodes)
+
+    run.wait_until(lambda: has_all_files() and total(fragments(session, SUMS), "Cache Misses") == 0 and has_all_files(),
+                   120, "the chunks are cached and their files are built")
     session.query("UPDATE facts SET amount = 1.25 WHERE id = 5")
     work = fragments(session, SUMS)
     check(total(work, "Cache Hits") > 0 == total(work, "Cache Misses"), f"a write keeps the chunks: {work}")
@@ -171,7 +177,7 @@ def test(run):
         load(run, cluster, session, rows)
         distribution(run, session, rows)
         reduced_join(session, rows)
-        caches(cluster, session, rows)
+        caches(run, cluster, session, rows)
         large_buckets(cluster, session)
         bucket_loss(run, cluster, session, shuffles(run, session, rows))
         errors_and_policies(session, rows)
