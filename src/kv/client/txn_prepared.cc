@@ -118,10 +118,14 @@ Status TxnCoordinator::RollBackPrepared(const runtime::Context& context) {
   end.requests.emplace_back(EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = locks_.Normalised()});
   const BatchResponse response = env_.sender.Route(context, end, DistSender::Pieces::kOne);
   if (response.error) return ToStatus(*response.error);
+  const EndTxnResponse* const ended = EndOf(response);
+  if (ended == nullptr) return DataLossError("malformed result of a rollback");
   CleanUp work{txn(), TxnStatus::kAborted, locks_.Normalised()};
   work.is_ended = true;
   locks_.Clear();
   state_ = State::kFinished;
+  // T13: any session may end it, and the intents of one that another session has committed must stay.
+  if (!ended->commit_ts.IsZero()) return NotFoundError("the prepared transaction has been committed");
   env_.background.Enqueue(std::move(work));
   return OkStatus();
 }

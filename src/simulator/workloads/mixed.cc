@@ -11,6 +11,7 @@
 namespace orrery::cli {
 namespace {
 
+constexpr std::string_view kOneOutcomeRule = "T13 a transaction has one outcome";
 constexpr std::string_view kUsualErrorsRule =
     "T40 a node in the majority gives no error that PostgreSQL would not give";
 constexpr std::string_view kInternalErrorRule = "T17 no statement ends with an internal error";
@@ -277,9 +278,23 @@ class MixedWorkload final : public Workload {
     if (status.ok()) report_.Count("transactions prepared");
     if (status.ok()) status = ThinkOrPause(env, is_contested ? 60 : 15);
     if (status.ok() && is_contested) Judge(env, ContestParent(env, slot), Conflicts::kNone);
-    if (status.ok()) status = client.Run(verb + " PREPARED '" + name + "'");
+    if (status.ok() && verb == "COMMIT" && env.rng.Percent(25)) status = CommitBesideRollback(env, client, name);
+    else if (status.ok()) status = client.Run(verb + " PREPARED '" + name + "'");
     attended_.erase(name);
     return status;
+  }
+
+  // An administrator rolls the transaction back while its manager commits it.
+  Status CommitBesideRollback(ClientEnv& env, SqlClient& client, const std::string& name) {
+    SqlClient rival(env);
+    RETURN_IF_ERROR(rival.Run("RESET ALL"));  // opens its session
+    runtime::TaskGroup rollback(env.context, "rollback");
+    rollback.Spawn({.name = "rollback"},
+                   [&](const runtime::Context&) { return rival.Run("ROLLBACK PREPARED '" + name + "'"); });
+    Status committed = client.Run("COMMIT PREPARED '" + name + "'");
+    if (rollback.Join().ok() && committed.ok() && !env.life->fenced)
+      report_.Violate(kOneOutcomeRule, "both COMMIT PREPARED and ROLLBACK PREPARED succeeded for " + name);
+    return committed;
   }
 
   Status ContestParent(ClientEnv& env, const std::string& slot) {

@@ -172,7 +172,7 @@ Status TwoPhaseCommit::End(const ParsedTransaction& node, ResultSink& sink) {
     RETURN_IF_ERROR(catalog->TakeChanges(found.record.changes));
   }
   const Status ended = commits ? found.txn->Commit(state_.context) : found.txn->Rollback(state_.context);
-  if (kv::GetError<kv::TxnRetryError>(ended)) return missing;  // rolled back concurrently
+  if (kv::GetError<kv::TxnRetryError>(ended) || ended.code() == Code::kNotFound) return missing;  // ended concurrently
   if (catalog && ended.ok() && commits) catalog->OnCommitted(state_.context);
   else if (catalog) catalog->OnRolledBack(ended.ok() ? CatalogTxn::End::kRolledBack : CatalogTxn::End::kUnknown);
   RETURN_IF_ERROR(ToSqlError(ended));
