@@ -26,7 +26,10 @@ DEPENDENT = "the failed session depends on the other's change, and has left no t
 DEADLOCK = "PostgreSQL has a deadlock too, and the failed session has left no trace"
 NULL_CONSTANT = "the rows differ only by nulls in the first column"
 UNUSED_NUMBERS = "a statement on several rows has failed, and only the last value differs"
-CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, NOT_SCANNED, SUBQUERY_REMOVED, NULL_CONSTANT, UNUSED_NUMBERS)
+FINAL_ROWS = "the final rows are those of a serial order of what has not failed"
+SEEN_VERSIONS = "each row is that of an earlier or a later start, and nothing else differs"
+CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, FINAL_ROWS, SEEN_VERSIONS, NOT_SCANNED, SUBQUERY_REMOVED,
+              NULL_CONSTANT, UNUSED_NUMBERS)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")
@@ -42,6 +45,8 @@ class Entry:
         self._condition = values.get("only if", "")
         if self._condition not in ("", *CONDITIONS):
             raise ValueError(f"line {line}: the conditions are: {'; '.join(CONDITIONS)}")
+        if values.get("kind") == "rivals" and not self._condition:
+            raise ValueError(f"line {line}: without a condition, the entry would excuse the rest of the schedule too")
         others = ("why", "only if", *_EXAMPLE_NAMES)
         self._patterns = {name: re.compile(value, re.S) for name, value in values.items() if name not in others}
         if not self.why or not self._patterns or set(self._patterns) - set(_NAMES):

@@ -40,6 +40,7 @@ WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks
 SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
 CHANGE = re.compile(r"(INSERT 0|UPDATE|DELETE|MERGE) [1-9]|23503 update or delete")  # which is found after the writes
+ROW = re.compile(r"[(\[].*?[)\]]")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 
 
@@ -311,10 +312,19 @@ class Judge(NamedTuple):
 
     def _holds(self, ours: list[str], theirs: list[str], condition: str) -> bool:
         order = list(range(len(self.steps)))
-        if condition == known.LATE:
+        if any(text.startswith("XX") for text in ours):
+            return False
+        if condition == known.FINAL_ROWS:
+            return self._has_serial_rows(ours)
+        if condition in (known.LATE, known.SEEN_VERSIONS):
             waiter = next(k for k in order if self.steps[k].waits)
             order[waiter:waiter + 2] = waiter + 1, waiter
-            return not unknown_difference(self.listed, self.steps, ours, self._theirs_in(order))
+            late = self._theirs_in(order)
+            if condition == known.LATE:
+                return not unknown_difference(self.listed, self.steps, ours, late,
+                                              lambda inner: inner == known.FINAL_ROWS and self._has_serial_rows(ours))
+            return (all(row in theirs[waiter] or row in late[waiter] for row in ROW.findall(ours[waiter]))
+                    and _all_alike([*ours[:waiter], theirs[waiter], *ours[waiter + 1:]], theirs))
         if condition == known.DEADLOCK and not any(text.startswith("40P01") for text in theirs):
             return False
         states = ("40001",) if condition == known.SERIAL else ("40001", "40P01", "57014")
@@ -322,6 +332,13 @@ class Judge(NamedTuple):
         if refused:
             return self._may_refuse(ours, refused[0]) and (condition != known.DEPENDENT or self._depends(refused[0]))
         return condition == known.SERIAL and any(_all_alike(ours, serial) for serial in self._serially(order))
+
+    def _has_serial_rows(self, ours: list[str]) -> bool:
+        """An error after a savepoint undoes one statement, and any other its whole transaction."""
+        failed = {step.session for k, step in enumerate(self.steps)
+                  if ours[k][:1].isdigit() and self.steps[k - 1].text != "SAVEPOINT s"}
+        chosen = [k for k, step in enumerate(self.steps) if step.session not in failed]
+        return any(serial[len(chosen):] == ours[len(self.steps):] for serial in self._serially(chosen))
 
     def _serially(self, chosen: list[int]) -> Iterator[list[str]]:
         return (self._theirs_in(sorted(chosen, key=lambda k: self.steps[k].session == last)) for last in "ba")

@@ -98,6 +98,11 @@ class PlantedFaults(unittest.TestCase):
         self.assertFalse(self.accepts("SERIALIZABLE", lost, refused, late))
         self.assertTrue(self.accepts("SERIALIZABLE", late, refused, late))
 
+    def test_rows_after_an_excused_step(self) -> None:
+        deadlock, late = ["40P01", "[of a]"], ["UPDATE 1", "[2]"]
+        self.assertTrue(self.accepts("READ COMMITTED", late, deadlock, late))
+        self.assertFalse(self.accepts("READ COMMITTED", ["UPDATE 1", "[1]"], deadlock, late))
+
     def test_a_needless_serialization_failure(self) -> None:
         refused, early, late = ["40001", "[of a]"], ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
         for level in "REPEATABLE READ", "SERIALIZABLE":
