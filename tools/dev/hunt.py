@@ -23,6 +23,8 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RUN_SECONDS_MAX = 1800
+# Beside a build, a server at the lowest priority gets about a hundredth of a CPU. That is not a hang.
+STATEMENT_SECONDS_MAX = 240
 PROGRESS_SECONDS = 30
 # Linux may schedule each session as a group, so that niceness alone would not yield to a build in another terminal.
 AT_LOW_PRIORITY = ("sh", "-c", 'nice 2>/dev/null >/proc/self/autogroup; exec "$@"', "sh")
@@ -44,7 +46,8 @@ class Search:
         if self.is_simulation:
             return [str(programs / "dbserver"), *self.words, f"--seed={seed}"]
         return ["env", f"ORRERY_BIN={programs}", "PYTHONDONTWRITEBYTECODE=1", f"DBSERVER_TEST_KNOBS={seed}",
-                "DBSERVER_FATAL_ASSERTIONS=1", *self.words, "--seed", str(seed)]
+                "DBSERVER_FATAL_ASSERTIONS=1", *self.words, "--timeout", str(STATEMENT_SECONDS_MAX),
+                "--seed", str(seed)]
 
 
 def list_searches(build: pathlib.Path, only: str) -> list[Search]:
