@@ -53,7 +53,8 @@ def sound_cluster(run, cluster, sql):
     restored = servers.Cluster(run, 1, "restored")
     restored.up()
     restored.dbctl("restore", "--from", url, timeout=120)
-    verify(restored, "--against", receipt)
+    notices = verify(restored, "--against", receipt)["notices"]
+    check(any("lack the later changes" in notice["text"] for notice in notices), f"no word of the DELETE: {notices}")
     restored.dbctl("backup", "create", url + "2")
     copies.Readers(restored).sql("DELETE FROM uses; DROP TABLE folded")
     copies.stop(restored)

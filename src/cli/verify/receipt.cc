@@ -108,6 +108,10 @@ std::string CompareWithReceipt(audit::Report& report, const std::vector<audit::S
     return std::pair(-CountCommonTables(state, present), DifferencesFrom(state, present).size());
   });
   std::ranges::move(DifferencesFrom(closest, present), std::back_inserter(report.faults));
+  if (!closest.backup.empty() && !DifferencesFrom(expected.front(), present).empty()) {
+    report.notices.push_back({"cluster", "the tables were compared with backup " + closest.backup +
+                                             "; they lack the later changes that the receipt records"});
+  }
   return MomentText(closest.at.wall_ns);
 }
 
