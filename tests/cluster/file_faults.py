@@ -8,7 +8,7 @@ import re
 import shutil
 
 from harness import copies, ranges, run as run_module, servers
-from harness.run import check
+from harness.run import Failure, check
 
 ROWS = 12_000
 STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "log": "engine/*.log",
@@ -60,9 +60,12 @@ class Scene:
         cluster.wait_whole(60)
         cluster.dbctl("backup", "create", self.url)
         self.build_columns()
+        logs = {path.relative_to(cluster.folder): path.read_bytes() for path in files_of(cluster.folder, "log")}
         copies.stop(cluster)
         copies.edit_store(cluster, 1, "divide", "5000")
         shutil.copytree(cluster.folder, self.older)
+        for name, content in logs.items():  # a store that was closed has only empty logs
+            (self.older / name).write_bytes(content)
         shutil.rmtree(cluster.store(1) / "columns")
         copies.start(cluster)
         self.readers.sql(*(f"INSERT INTO t VALUES ({n}, {n}, 'in the log')" for n in range(1000, ROWS + 1, 1000)))
@@ -151,11 +154,19 @@ def test(run):
     cells = [cell for cell in cells if re.search(run.options.only, " ".join(map(str, cell)))]
     if run.options.rounds:
         cells = run.random.choices(cells, [5 if cell[1] == "table" else 1 for cell in cells], k=run.options.rounds)
+    failed = []
     for nodes, group in itertools.groupby(sorted(cells), key=lambda cell: cell[0]):
         scene = Scene(run, nodes)
         for cell in group:
             run.say(" ".join(map(str, cell)))
-            scene.try_cell(*cell[1:])
+            try:
+                scene.try_cell(*cell[1:])
+            except Failure as failure:
+                run.say(f"  FAILED: {failure}")
+                failed.append(cell)
+                scene.cluster.kill_all()
+                shutil.copytree(scene.cluster.folder, run.folder / f"failed{len(failed)}")
+    check(not failed, f"these cells have failed: {failed}")
 
 
 run_module.main(test, "file_faults", 3000,
