@@ -118,6 +118,7 @@ sql::QueryEngine* NodeImpl::BuildQueryEngine(runtime::TaskGroup& group) {
   query_engine_ = std::make_shared<sql::QueryEngine>(
       sql::QueryEngineOptions{.node = self_.node,
                               .runtime = runtime_,
+                              .database = client_->database(),
                               .sender = client_->sender(),
                               .version = version_,
                               .functions = *functions_,

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """B67: every copy fails if its iterator ends early without an error, or if the store has silently lost a row."""
 
-from harness import copies, run as run_module, servers
+from harness import copies, ranges, run as run_module, servers
 from harness.run import check
 
 ROWS = 20_000
@@ -43,6 +43,9 @@ def test(run):
     copies.stop(cluster)
     copies.edit_store(cluster, 1, "lose", END)
     copies.start(cluster)
+    readers.columns()
+    run.wait_until(lambda: ranges.metric(cluster, 1, "orrery_column_files_pending") == 0, 60, "the orders are done")
+    check(not list(cluster.store(1).glob("columns/*")), "a column file was built from a short replica")
     for name in readers.COPIES[1:]:
         expect_failure(run, name, getattr(readers, name), "rows are missing")
     copies.stop(cluster)
@@ -54,6 +57,7 @@ def test(run):
     notice_great_loss(run)
     for fault in "short walks", "lost row":
         refuse_new_replicas(run, fault)
+    void_column_files(run)
 
 
 def notice_great_loss(run):
@@ -68,6 +72,31 @@ def notice_great_loss(run):
     copies.start(cluster)
     expect_failure(run, "a backup after a great loss", readers.backup, "rows are missing")
     copies.stop(cluster)
+
+
+def void_column_files(run):
+    """A changed value passes the census, so all nodes get a wrong file. It must not outlive its source."""
+    cluster = servers.Cluster(run, 3, "columns")
+    cluster.up()
+    readers = copies.Readers(cluster)
+    copies.create_table(readers, ROWS)
+    readers.sql(f"INSERT INTO t VALUES (0, 0, '{END}')", "ANALYZE t")
+    cluster.wait_whole(60)
+    run.wait_until(lambda: copies.dbctl(cluster, "verify")[0] == 0, 90, "all replicas have the row")
+    copies.stop(cluster, 1)
+    copies.edit_store(cluster, 1, "alter", END)
+    copies.start(cluster, 1)
+
+    def count_on(nodes):
+        cluster.wait_whole(60)
+        cluster.dbctl("range", "move", readers.sql("SHOW RANGES FROM TABLE t")[0][0], "--to", nodes)
+        return readers.sums(source=f"t WHERE v = '{END}'")[0]
+
+    run.wait_until(lambda: count_on("1,2,3") == 0 and list(cluster.store(2).glob("columns/*")), 90, "a file is sent")
+    run.wait_until(lambda: not cluster.unwhole() and copies.dbctl(cluster, "verify")[0] == 0, 90, "it is replaced")
+    for nodes in "2,1,3", "1,2,3":
+        check(count_on(nodes) == 1, f"node {nodes[0]} still uses the wrong file")
+    cluster.kill_all()
 
 
 def refuse_new_replicas(run, fault):

@@ -73,7 +73,7 @@ class WatchedImage final : public SpanImage {
 
   const Span& span() const override { return span_; }
   State state() const override {
-    if (is_outlived_ && !is_proven_) return State::kObsolete;
+    if (has_lost_source_ || (is_outlived_ && !is_proven_)) return State::kObsolete;
     const storage::SpanWatches::Load load = watches_.LoadOf(watch_);
     if (load == storage::SpanWatches::Load::kEnded) return State::kEnded;
     const bool is_worn = load == storage::SpanWatches::Load::kHeavy || is_outlived_ || keys_read_ > keys_ / 2 + 16;
@@ -122,6 +122,8 @@ class WatchedImage final : public SpanImage {
   // differences are read. An erased span has lost the snapshot's first or last row.
   StatusOr<bool> CatchUp(const SpanSnapshot& snapshot) {
     if (watch_.upper != storage::KeyPrefix(span_.end)) return AbortedError("another image of the span has begun");
+    if (snapshot.sources.empty()) return false;  // an older version, which did not check its scans, has written it
+    sources_ = snapshot.sources;
     snapshot_ts_ = newest_ = snapshot.ts;
     storage::MvccReadOptions committed;
     committed.lock_policy = storage::LockPolicy::kInconsistent;
@@ -137,7 +139,7 @@ class WatchedImage final : public SpanImage {
   }
 
   StatusOr<std::optional<KvBlock>> Differences(const ScanBase& base, const ImageRead& read) const {
-    if (!KnowsHistory(base.span, read.gc_threshold)) return std::optional<KvBlock>();
+    if (!HasSourcesIn(read.range) || !KnowsHistory(base.span, read.gc_threshold)) return std::optional<KvBlock>();
     const bool is_recent = read.ts >= std::max(newest_, base.applied.newest);
     auto written = watches_.WrittenAfter(watch_, is_recent ? base.applied.sequence : 0,
                                          storage::KeyPrefix(base.span.start), storage::KeyPrefix(base.span.end));
@@ -169,6 +171,12 @@ class WatchedImage final : public SpanImage {
     for (locks->SeekToFirst(); locks->Valid() && state() != State::kEnded; locks->Next())
       watches_.Record(watch_, KeyPrefixes{std::string(locks->key().substr(0, storage::KeyPrefixBytes(locks->key())))});
     return locks->status();
+  }
+
+  bool HasSourcesIn(const RangeDescriptor& range) const {
+    if (std::ranges::any_of(sources_, [&](ReplicaId source) { return range.FindReplica(source) == nullptr; }))
+      has_lost_source_ = true;
+    return !has_lost_source_;
   }
 
   // Once the catch-up is known to have missed nothing, the watch suffices.
@@ -225,6 +233,8 @@ class WatchedImage final : public SpanImage {
   Span span_;
   size_t keys_;
   storage::SpanWatches::Handle watch_;
+  std::vector<ReplicaId> sources_;  // of the snapshot
+  mutable std::atomic<bool> has_lost_source_{false};
   Timestamp newest_;
   Timestamp snapshot_ts_;                         // zero: the rows were copied while the watch was active
   mutable std::atomic<bool> is_proven_{false};    // nothing above the snapshot was collected before the catch-up

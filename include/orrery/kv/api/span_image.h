@@ -8,7 +8,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "orrery/base/ids.h"
 #include "orrery/base/kv_block.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/timestamp.h"
@@ -23,7 +25,7 @@ class SpanImage {
     kCurrent,
     kWorn,      // it still serves, but it is time for a new copy
     kEnded,     // changes are no longer tracked; a SpanSnapshot can be opened again
-    kObsolete,  // the history since its SpanSnapshot has been collected
+    kObsolete,  // the history since its SpanSnapshot has been collected, or one of its sources has been removed
   };
   virtual ~SpanImage() = default;
   virtual const Span& span() const = 0;
@@ -63,13 +65,14 @@ inline std::optional<ImageMark> MarkAfter(const KvBlock& differences) {
 }
 
 // Describes the result of a scan outside any transaction. Nothing can commit below such a read, so it is valid on every
-// replica and at any later time.
+// replica and at any later time, unless its source was damaged. A damaged replica is replaced under a new ID (B58).
 struct SpanSnapshot {
   Span span;
   Timestamp ts;
   uint64_t rows = 0;  // at least one
   std::string first_key;
   std::string last_key;
+  std::vector<ReplicaId> sources = {};  // those that may have served the scan; it is void once one has left the range
   template <class V>
   void Visit(V& v) {
     v(1, span);
@@ -77,6 +80,7 @@ struct SpanSnapshot {
     v(3, rows);
     v(4, first_key);
     v(5, last_key);
+    v(6, sources);
   }
 };
 

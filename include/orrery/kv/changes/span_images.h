@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "orrery/kv/api/descriptor.h"
 #include "orrery/kv/api/span_image.h"
 #include "orrery/storage/mvcc.h"
 
@@ -17,7 +18,8 @@ struct ImageRead {
   const storage::Reader& reader;
   Timestamp ts;
   storage::MvccReadOptions options;
-  Timestamp gc_threshold;  // of the range
+  const RangeDescriptor& range;
+  Timestamp gc_threshold;
 };
 // Evaluates a scan against an image of such a source, under the scan's latches. Errors are those of MvccScan. None if
 // the image cannot serve this reader.

@@ -11,6 +11,7 @@
 
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/span_image.h"
+#include "orrery/kv/client/database.h"
 #include "orrery/kv/client/dist_sender.h"
 #include "orrery/observability/metrics.h"
 #include "orrery/sql/exec/executor.h"
@@ -21,6 +22,7 @@ namespace orrery::sql {
 struct QueryEngineOptions {
   NodeId node;
   runtime::Runtime& runtime;
+  kv::Database& database;
   kv::DistSender& sender;
   const kv::ClusterVersion& version;
   const FunctionCatalog& functions;

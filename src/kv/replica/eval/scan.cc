@@ -29,7 +29,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ScanRequest& request) {
     return Response(std::move(response));
   }
   if (request.base != nullptr && request.base->span == request.span) {
-    const ImageRead read{e.reader, e.read_ts, e.ReadOptions(), e.view.gc_threshold};
+    const ImageRead read{e.reader, e.read_ts, e.ReadOptions(), *e.view.range, e.view.gc_threshold};
     ASSIGN_OR_RETURN(auto differences, ReadDifferences(*request.base, read));
     if (differences) return Response(ScanResponse{std::move(*differences), std::nullopt});
   }

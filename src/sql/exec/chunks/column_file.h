@@ -72,6 +72,7 @@ class ColumnFileWriter {
  public:
   // Precondition: there are rows.
   ColumnFileWriter(const kv::Span& span, Timestamp ts, const KvBlock& rows, uint64_t hash);
+  void AddSource(ReplicaId replica) { header_.snapshot.sources.push_back(replica); }
   void AddColumn(std::string identity, const Vector& packed);
   std::string Finish() const;
 

@@ -9,6 +9,7 @@
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/disposable_files.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/collation.h"
@@ -85,8 +86,12 @@ void ColumnFiles::Maintain(const runtime::Context& context) {
     if (const std::optional<FileOrder> order = NextOrder(context)) {
       YieldToQueries(context);
       // After a failure, the next report orders the file again.
-      IgnoreError(ContainStatus([&] { return Build(context.WithTimeout(kFileBuildTimeout), *order); }),
-                  "the rows are read without a file");
+      const runtime::Context limited = context.WithTimeout(kFileBuildTimeout);
+      const auto build = [&] {
+        RETURN_IF_ERROR(CheckSource(limited, *order));
+        return Build(limited, *order);
+      };
+      IgnoreError(ContainStatus(build), "the rows are read without a file");
     }
     if (node_.runtime.clock().MonoNow() < next_sweep || context.cancelled()) continue;
     Sweep();
@@ -180,6 +185,19 @@ void ColumnFiles::YieldToQueries(const runtime::Context& context) {
   }
 }
 
+// A census walks the whole range (B67), so one serves for all the files that a report orders.
+Status ColumnFiles::CheckSource(const runtime::Context& context, const FileOrder& order) {
+  constexpr Duration kCensusLife = 10min;
+  const MonoTime now = node_.runtime.clock().MonoNow();
+  std::erase_if(counted_, [&](const auto& census) { return now - census.second > kCensusLife; });
+  ASSIGN_OR_RETURN(const kv::RangeLocation location, node_.sender.Locate(context, order.span.start));
+  const kv::RangeDescriptor& range = *location.descriptor;
+  if (counted_.contains(range.range)) return OkStatus();
+  RETURN_IF_ERROR(kv::CheckCounts(context, node_.database, {{range.start, range.end}}));
+  counted_[range.range] = now;
+  return OkStatus();
+}
+
 Status ColumnFiles::Build(const runtime::Context& context, const FileOrder& order) {
   for (const ChunkPtr& chunk : cache_.List(order.span.start, 1))
     if (chunk->file && chunk->span.start <= order.span.start && chunk->file->path() != order.replaced)
@@ -189,7 +207,7 @@ Status ColumnFiles::Build(const runtime::Context& context, const FileOrder& orde
     kv::Span span{key, std::min(order.span.end, range.descriptor->end)};
     // The lease may have moved since the order. The file is valid on every replica.
     if (range.descriptor->FindNode(node_.node) != nullptr && !IsFull()) {
-      ASSIGN_OR_RETURN(const std::string contents, BuildOne(context, order, span));
+      ASSIGN_OR_RETURN(const std::string contents, BuildOne(context, order, *range.descriptor, span));
       if (!contents.empty()) Distribute(context, *range.descriptor, contents);
     }
     key = span.end;
@@ -198,7 +216,8 @@ Status ColumnFiles::Build(const runtime::Context& context, const FileOrder& orde
 }
 
 // Shortens the span to that of the file. Returns the file's contents, or nothing if there are no rows.
-StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, const FileOrder& order, kv::Span& span) {
+StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, const FileOrder& order,
+                                            const kv::RangeDescriptor& range, kv::Span& span) {
   ASSIGN_OR_RETURN(const kv::ScanResponse page, ScanForFile(context, node_.sender, order, {.span = span}));
   if (page.resume) span.end = page.resume->start;
   if (span.end <= span.start) return InternalError("a scan made no progress");
@@ -207,12 +226,17 @@ StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, con
     return std::string();
   }
   ColumnFileWriter writer(span, order.ts, page.rows, HashRows(page.rows, hash_seed_));
+  // Unless this node has the lease, any replica may have served the scan.
+  const auto location = node_.sender.cache().Find(span.start);
+  const bool is_leaseholder = location && location->leaseholder == node_.node;
+  for (const kv::ReplicaDescriptor& replica : range.replicas)
+    if (!is_leaseholder || replica.node == node_.node) writer.AddSource(replica.replica);
   AddFileColumns(page.rows, order, OrdinalsForFile(order), writer);
   std::string contents = writer.Finish();
   ASSIGN_OR_RETURN(const ColumnFilePtr file, Write(contents));
   built_.Add();
   Chunk chunk = Chunk::OfFile(file);
-  if (const auto range = node_.sender.cache().Find(span.start); !range || range->leaseholder != node_.node) {
+  if (!is_leaseholder) {
     cache_.Put(std::make_shared<const Chunk>(std::move(chunk)));
     return contents;
   }

@@ -52,7 +52,9 @@ class ColumnFiles {
   void Load(const runtime::Context& context);
   std::optional<FileOrder> NextOrder(const runtime::Context& context);
   void YieldToQueries(const runtime::Context& context);
-  StatusOr<std::string> BuildOne(const runtime::Context& context, const FileOrder& order, kv::Span& span);
+  Status CheckSource(const runtime::Context& context, const FileOrder& order);
+  StatusOr<std::string> BuildOne(const runtime::Context& context, const FileOrder& order,
+                                 const kv::RangeDescriptor& range, kv::Span& span);
   void Distribute(const runtime::Context& context, const kv::RangeDescriptor& range, const std::string& contents);
   Duration SendTimeout(NodeId node);
   bool IsFull();
@@ -71,8 +73,9 @@ class ColumnFiles {
   observability::Counter& built_;
   observability::Counter& discarded_;
   std::atomic<bool> is_loaded_{false};
-  std::string swept_to_;  // only Maintain uses these two
+  std::string swept_to_;  // only Maintain uses these three
   uint64_t pieces_seen_ = 0;
+  std::map<RangeId, MonoTime> counted_;  // when each range recently passed a census
 
   runtime::Mutex mutex_{"column files"};
   runtime::CondVar changed_;
