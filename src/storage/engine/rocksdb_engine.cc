@@ -653,6 +653,9 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   Status OpenError(const rocksdb::Status& s, const StoreOptions& options) const {
     const std::string what = "opening store " + path_;
+    // RocksDB tries its options on the file CURRENT, and blames them for any error.
+    if (s.ToString().starts_with("Invalid argument: Found options incompatible with filesystem: Corruption"))
+      return FromRocks(rocksdb::Status::Corruption(s.getState()), what);
     if (s.IsInvalidArgument() && options.open_mode == StoreOptions::OpenMode::kMustExist) {
       return NotFoundError(what + ": " + s.ToString());
     }
