@@ -102,7 +102,8 @@ BatchResponse DistSender::RoutePage(const runtime::Context& context, BatchReques
       // A part may carry other sequence numbers than the whole did: a write that may have happened
       // would not be recognised as a replay.
       if (effort.maybe_executed && HasNumberedWrites(request)) {
-        return ErrorResponse(AmbiguousError("a write was under way when its range was split"));
+        return ErrorResponse(
+            Status(Code::kAmbiguous, kSplitUnderWriteState, "a write was under way when its range was split"));
       }
       return RouteInPieces(context, request, effort);
     }

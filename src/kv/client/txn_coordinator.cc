@@ -404,7 +404,8 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
     } else if (!commits && status.code() == Code::kAmbiguous) {
       const DistSenderOptions& routing = env_.options.routing;
       const MonoTime now = context.runtime().clock().MonoNow();
-      if (!first_loss) first_loss = now;
+      // A range that splits is available, and the write may have waited for a lock all this time.
+      if (!first_loss || status.sqlstate() == kSplitUnderWriteState) first_loss = now;
       if (now - *first_loss >= routing.give_up_after || Planted(PlantedBug::kGivesUpOnLoss)) break;
       const Duration pause = std::min(++losses * routing.backoff_min, routing.backoff_max);
       if (!context.runtime().scheduler().SleepFor(context, pause).ok()) break;

@@ -22,6 +22,7 @@ class LostResponsesTest : public KvClientTest {
       if (!has_last_key || losses_ + 1 == kKeys.size()) return MiniCluster::Fate::kDeliver;
       is_repetition_ = !is_repetition_;
       if (is_repetition_) return MiniCluster::Fate::kLoseAnswer;
+      runtime_.Advance(wait_);
       cluster_.Split(K({kKeys[++losses_]}), NodeId(1));
       return MiniCluster::Fate::kDeliver;
     };
@@ -31,6 +32,7 @@ class LostResponsesTest : public KvClientTest {
     return txn->Commit(context_);
   }
 
+  Duration wait_{0};  // before each split
   size_t losses_ = 0;
   bool is_repetition_ = false;  // of the next request
 };
@@ -39,6 +41,12 @@ TEST_F(LostResponsesTest, DoNotFailTheTransaction) {
   EXPECT_EQ(WriteWhileSplitting().ToString(), OkStatus().ToString());
   EXPECT_EQ(losses_, kKeys.size() - 1);
   for (const char key : kKeys) EXPECT_EQ(Get(*db_->Begin({}), {key}), "new") << key;
+}
+
+TEST_F(LostResponsesTest, MayBeSpreadOverALongLockWait) {
+  wait_ = 25s;
+  EXPECT_EQ(WriteWhileSplitting().ToString(), OkStatus().ToString());
+  EXPECT_EQ(losses_, kKeys.size() - 1);
 }
 
 TEST_F(LostResponsesTest, FailItWithThePlantedBug) {
