@@ -25,7 +25,8 @@ namespace orrery::sql {
 namespace {
 
 constexpr size_t kLocksMax = 10'000;  // of one session, different ones
-constexpr Duration kGiveBackTimeout = 2s;
+// An idle session would keep a lock that it failed to release, so a release outlasts a failover or a repeated call.
+constexpr Duration kGiveBackTimeout = 30s;
 constexpr int kAttemptsMax = 16;  // after errors that are nobody's
 
 Status TooManyLocks() {
@@ -137,8 +138,7 @@ void SessionLocks::Close() { Drop(); }
 
 // Rolls the transaction back: all that it has locked is free.
 void SessionLocks::Drop() {
-  if (txn_)
-    IgnoreError(txn_->Rollback(state_.context.WithTimeout(5 * kGiveBackTimeout)), "an abandoned transaction expires");
+  if (txn_) IgnoreError(txn_->Rollback(state_.context.WithTimeout(10s)), "an abandoned transaction expires");
   txn_.reset();
   unclean_.reset();
   held_.clear();
