@@ -14,7 +14,8 @@ std::string_view ReasonText(RetryReason reason) {
       return "could not serialize access due to read/write dependencies among transactions";
     case RetryReason::kAbortedByPusher: return "transaction was aborted by a conflicting transaction";
     case RetryReason::kAbortedRecordGone: return "transaction was aborted: its record is gone";
-    case RetryReason::kDeadlineExceeded: return "transaction ran past the end of its table definitions' leases";
+    case RetryReason::kDeadlineExceeded:
+      return "transaction ran past the end of its table definitions' leases, or the time limit of NOTIFY";
     case RetryReason::kDeadlock: return "deadlock detected";
   }
   return "restart transaction";

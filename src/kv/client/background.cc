@@ -9,9 +9,7 @@
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kCleanUpTimeout = 10s;
-constexpr int kBorrowers = 2;          // tasks: one leaseholder that does not answer holds up one of them
-constexpr Duration kSpanTimeout = 2s;  // more for each span: a load's block is tens of thousands of locks
+constexpr int kBorrowers = 2;  // tasks: one leaseholder that does not answer holds up one of them
 
 }  // namespace
 
@@ -174,8 +172,9 @@ void Background::Enqueue(const runtime::Context& context, CleanUp work) {
   if (TryEnqueue(work)) return;
   std::vector<CleanUp> one;
   one.push_back(std::move(work));
-  if (one[0].is_staged) one = CommitStaged(context.Detached().WithTimeout(kCleanUpTimeout), std::move(one));
-  Clean(context.Detached().WithTimeout(kCleanUpTimeout), std::move(one));
+  if (one[0].is_staged)
+    one = CommitStaged(context.Detached().WithTimeout(KnobTime("client.cleanup_timeout")), std::move(one));
+  Clean(context.Detached().WithTimeout(KnobTime("client.cleanup_timeout")), std::move(one));
 }
 
 void Background::Enqueue(CleanUp work) { (void)TryEnqueue(work); }
@@ -271,14 +270,14 @@ Background::Ended Background::EndAborted(const runtime::Context& context, const 
 
 void Background::Clean(const runtime::Context& context, std::vector<CleanUp> work) {
   BatchRequest resolve;
-  Duration timeout = kCleanUpTimeout;
+  Duration timeout = KnobTime("client.cleanup_timeout");
   for (CleanUp& done : work) {
     if (done.status == TxnStatus::kAborted && !done.is_ended) {
       // The record first: an abandoned intent is only ever removed on the record's word (T16, T22).
-      if (EndAborted(context.WithTimeout(kCleanUpTimeout), done) != Ended::kYes) continue;
+      if (EndAborted(context.WithTimeout(KnobTime("client.cleanup_timeout")), done) != Ended::kYes) continue;
     }
     for (Span& span : done.locks) {
-      if (!span.is_point()) timeout += kSpanTimeout;
+      if (!span.is_point()) timeout += KnobTime("client.cleanup_timeout_per_span");
       ResolveIntentRequest r{.span = std::move(span), .txn = done.txn.meta, .status = done.status,
                              .ignored = done.txn.ignored};
       resolve.requests.emplace_back(std::move(r));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/sync.h"
@@ -11,26 +12,23 @@
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kClaimsTimeout = 4s;
 // Two gossip intervals. A lost leaseholder has been silent for this long by the time its successor is elected.
 constexpr Duration kGatewaySilenceMax = 1s;
-constexpr Duration kClaimsPoll = 20ms;
-// A call may be stuck on a broken link while another would succeed. The limit grows, because the gateway may be slow.
-constexpr Duration kFirstAttemptTimeout = 500ms;
 
 // Repeats the call until the context ends, or the node has turned out to be down.
 StatusOr<ClaimsResponse> RequestClaims(const runtime::Context& context, const PeerSilence& peer,
                                        const ClaimsRequest& request) {
   constexpr int kRefusalsMax = 3;
   int refusals = 0;
-  for (Duration timeout = kFirstAttemptTimeout;; timeout += kFirstAttemptTimeout) {
+  for (Duration timeout = KnobTime("client.claims_attempt_timeout");;
+       timeout += KnobTime("client.claims_attempt_timeout")) {
     ClaimsResponse response;
     const Status status = runtime::CallMessage(context.runtime().transport(), context.WithTimeout(timeout), peer.node,
                                                kClaimsMethod, request, response);
     if (status.ok()) return response;
     const bool is_lost = status.code() == Code::kAmbiguous || status.code() == Code::kDeadlineExceeded;
     if ((!is_lost && ++refusals == kRefusalsMax) || peer.silence >= kGatewaySilenceMax) return status;
-    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kClaimsPoll));
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, KnobTime("client.claims_poll")));
   }
 }
 
@@ -43,7 +41,7 @@ ClaimsByNode SurveyClaims(const runtime::Context& context, const PeerList& peers
   std::set<NodeId> pending;
   const std::vector<PeerSilence> asked = peers();
   for (const PeerSilence& peer : asked) pending.insert(peer.node);
-  runtime::TaskGroup calls(context.WithTimeout(kClaimsTimeout), "lock recovery");
+  runtime::TaskGroup calls(context.WithTimeout(KnobTime("client.claims_timeout")), "lock recovery");
   for (const PeerSilence& peer : asked) {
     calls.Spawn({}, [&](const runtime::Context& task) {
       StatusOr<ClaimsResponse> response = RequestClaims(task, peer, request);
@@ -57,7 +55,9 @@ ClaimsByNode SurveyClaims(const runtime::Context& context, const PeerList& peers
   for (bool waits = true; waits && context.Check().ok();) {
     const std::vector<PeerSilence> now = peers();
     const runtime::MutexLock lock(mutex);
-    (void)runtime::WaitUntil(context.WithTimeout(kClaimsPoll), mutex, changed, [&] { return pending.empty(); }).ok();
+    (void)runtime::WaitUntil(context.WithTimeout(KnobTime("client.claims_poll")), mutex, changed, [&] {
+      return pending.empty();
+    }).ok();
     waits = std::ranges::any_of(
         now, [&](const PeerSilence& peer) { return pending.contains(peer.node) && peer.silence < kGatewaySilenceMax; });
   }

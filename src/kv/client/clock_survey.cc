@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/runtime/runtime.h"
@@ -9,11 +10,6 @@
 #include "orrery/runtime/transport.h"
 
 namespace orrery::kv {
-namespace {
-
-constexpr Duration kAloneCheckInterval = 10ms;  // far less than a new node needs to obtain a lease
-
-}  // namespace
 
 struct ClockSurvey::Reading {
   Timestamp now;
@@ -31,7 +27,7 @@ bool ClockSurvey::IsAlone() {
   if (now >= is_alone_until_ns_) {
     const std::optional<RangeDescriptor> first = deps_.first_range();
     is_alone_ = first && first->replicas.size() == 1 && first->replicas[0].node == self_ && deps_.peers().empty();
-    is_alone_until_ns_ = now + kAloneCheckInterval.count();
+    is_alone_until_ns_ = now + KnobTime("client.single_node_check_interval").count();
   }
   return is_alone_;
 }

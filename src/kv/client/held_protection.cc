@@ -2,13 +2,11 @@
 
 #include <utility>
 
+#include "orrery/base/knobs.h"
+
 namespace orrery::kv {
 
 using runtime::Context;
-
-namespace {
-constexpr Duration kEndProtectionTimeout = 5s;
-}  // namespace
 
 HeldProtection::HeldProtection(const Context& context, Database& database, std::string owner, Timestamp since,
                                Duration length)
@@ -41,7 +39,9 @@ HeldProtection::~HeldProtection() {
   renewer_->Join();
   if (is_left_) return;
   // If nobody can be told, it lapses.
-  (void)EndProtection(scope_.context.Detached().WithTimeout(kEndProtectionTimeout), database_, owner_).ok();
+  (void)EndProtection(scope_.context.Detached().WithTimeout(KnobTime("client.end_protection_timeout")), database_,
+                      owner_)
+      .ok();
 }
 
 Status HeldProtection::Check(const Context& context) {

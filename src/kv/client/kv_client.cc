@@ -8,13 +8,12 @@
 #include "kv/client/past_txn.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr int kTxnAttemptsMax = 100;
 
 class KvClientImpl : public KvClient, public Database {
  public:
@@ -102,7 +101,7 @@ class KvClientImpl : public KvClient, public Database {
       Status status = body(*txn);
       if (status.ok()) status = txn->Commit(context);
       if (status.ok()) return status;
-      if (!GetError<TxnRetryError>(status) || attempt >= kTxnAttemptsMax) {
+      if (!GetError<TxnRetryError>(status) || attempt >= Knob<int>("client.transaction_attempts_max")) {
         (void)txn->Rollback(context).ok();
         return status;
       }
@@ -175,7 +174,7 @@ class KvClientImpl : public KvClient, public Database {
       const BatchResponse response = sender_.Route(context, batch, DistSender::Pieces::kMany);
       if (!response.error) return OkStatus();
       Status status = ToStatus(*response.error);
-      if (!GetError<TxnRetryError>(status) || attempt >= kTxnAttemptsMax) return status;
+      if (!GetError<TxnRetryError>(status) || attempt >= Knob<int>("client.transaction_attempts_max")) return status;
       RETURN_IF_ERROR(context.Check());
     }
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/run_before.h"
 #include "orrery/runtime/runtime.h"
@@ -15,7 +16,6 @@
 namespace orrery::kv {
 namespace {
 
-constexpr int kAttemptsMax = 100;
 // Blocks that wait to be written. What a load keeps in memory is these, the writers' and the one in the making.
 constexpr size_t kWaitingMax = 1;
 
@@ -38,7 +38,7 @@ Status RunAloneBefore(const runtime::Context& context, Database& db, std::string
     if (limit) txn->LimitCommit(limit());
     Status status = txn->RunAndCommit(context, batch);
     if (status.ok()) return status;
-    if (!GetError<TxnRetryError>(status) || attempt >= kAttemptsMax) {
+    if (!GetError<TxnRetryError>(status) || attempt >= Knob<int>("client.load_attempts_max")) {
       (void)txn->Rollback(context).ok();
       return status;
     }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -12,7 +13,6 @@ namespace orrery::kv {
 namespace {
 
 constexpr size_t kCountedTogetherMax = 8;
-constexpr Duration kCheckPatience = 60s;  // as long as a read waits for a leaseholder
 
 // `spans` ascend.
 std::vector<Span> PartsWithin(const std::vector<Span>& spans, const Span& bounds) {
@@ -52,7 +52,7 @@ StatusOr<RangeCheckResponse> CheckRange(const runtime::Context& context, Databas
   runtime::Backoff backoff({.first = 2ms, .max = 250ms});
   // A silent node and a large range look alike, so the timeout grows.
   Duration timeout = request.kind == RangeCheckRequest::Kind::kCounts ? 4s : 60s;
-  MonoTime give_up = runtime.clock().MonoNow() + kCheckPatience;
+  MonoTime give_up = runtime.clock().MonoNow() + KnobTime("client.range_check_timeout");
   NodeId suggested;
   for (size_t turn = 0;;) {
     const NodeId node = suggested ? suggested : known.replicas.at(turn++ % known.replicas.size()).node;

@@ -3,21 +3,11 @@
 #include <algorithm>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/client/dist_sender.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
-namespace {
-
-// A node that hands its lease over still answers what it was asked before.
-constexpr int kLooksMax = 2;
-// A node that is alive gets more time. Under load a large write takes longer than the lease takes to move, and its
-// repetition would be slower still.
-constexpr int kLooksOfLiveNodeMax = 24;
-constexpr Duration kHeardOf = 1s;
-constexpr Duration kSilenceOfUnsafeMax = 2500ms;
-
-}  // namespace
 
 RemoteCalls::Call::Call(RemoteCalls& calls, const runtime::Context& context, NodeId node, RangeId range, Repeat repeat)
     : calls_(calls), cancellable_(context.WithCancel()), node_(node), range_(range), repeat_(repeat), looks_(-1) {
@@ -76,8 +66,10 @@ void RemoteCalls::Review(const std::function<Duration(NodeId)>& silence) {
       const auto it = silent_for.find(call->node_);
       const Duration silent = it == silent_for.end() ? Duration(0) : it->second;
       const bool is_safe = call->repeat_ == Repeat::kSafe;
-      const bool gone = silent > (is_safe ? kSilenceMax : kSilenceOfUnsafeMax);
-      const int looks_max = silent > kHeardOf ? kLooksMax : kLooksOfLiveNodeMax;
+      const bool gone = silent > (is_safe ? kSilenceMax : KnobTime("client.unrepeatable_call_silence_max"));
+      const int looks_max = silent > KnobTime("client.live_node_silence_max")
+                                ? Knob<int>("client.call_reviews_max")
+                                : Knob<int>("client.live_call_reviews_max");
       const bool elsewhere = call->looks_ >= 0 && ++call->looks_ > looks_max;
       if (gone || elsewhere) ended.push_back(call->cancellable_);
     }

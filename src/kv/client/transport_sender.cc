@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "kv/client/routing.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/client/dist_sender.h"
 #include "orrery/runtime/activity.h"
 
@@ -11,7 +12,6 @@ namespace {
 // readers, which with clocks far apart can lie beyond the bound for a moment: that moment is waited for. So is, for a
 // request, the gossip by which clocks go along that have stayed behind the cluster's time.
 constexpr Duration kGossipWait = 2s;
-constexpr Duration kLook = 20ms;
 
 enum class Patience : uint8_t { kForOffsets, kForGossip };
 
@@ -22,7 +22,7 @@ Status Follow(const runtime::Context& context, HybridClock& clock, Timestamp rem
   if (!is_near && patience == Patience::kForOffsets) return status;
   auto& runtime = context.runtime();
   for (const MonoTime end = runtime.clock().MonoNow() + kGossipWait; !status.ok() && runtime.clock().MonoNow() < end;) {
-    RETURN_IF_ERROR(runtime.scheduler().SleepFor(context, kLook));
+    RETURN_IF_ERROR(runtime.scheduler().SleepFor(context, KnobTime("client.clock_wait_poll")));
     status = clock.Update(remote);
   }
   return status;

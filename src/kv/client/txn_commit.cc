@@ -5,15 +5,10 @@
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr Duration kAmbiguityTimeout = 15s;  // several elections; a range without a majority fails sooner
-// A block of rows is much to write: on a busy node that may take longer than anybody waits for an answer, and all of a
-// load hangs on it.
-constexpr Duration kAmbiguityTimeoutOfLoad = 60s;
-constexpr int kCommitAttemptsMax = 16;
 
 // The keys that the batch writes, sorted: all of them, however many (an InsertMany's as its span), so that the range
 // can see that the batch is the whole transaction.
@@ -247,7 +242,7 @@ bool TxnCoordinator::WithdrawCommit(const runtime::Context& context) {
   request.header.txn = txn();
   request.requests.emplace_back(HeartbeatTxnRequest{.withdraws = last_sequence_});
   const BatchResponse response =
-      env_.sender.Route(context.WithTimeout(kAmbiguityTimeout), request, DistSender::Pieces::kOne);
+      env_.sender.Route(context.WithTimeout(KnobTime("client.outcome_timeout")), request, DistSender::Pieces::kOne);
   if (response.error || !response.txn || response.txn->status != TxnStatus::kPending) return false;
   ORRERY_PROBE(context.runtime(), "client: a commit is withdrawn and repeated");
   TakeTxn(response);
@@ -285,19 +280,22 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
     if (!response.error) return FinishCommit(context, response);
     const Status error = ToStatus(*response.error);
     // The commit of a prepared transaction is never withdrawn. Its repetition gets the first result (T19).
-    if (is_prepared_ && error.code() == Code::kAmbiguous && attempt < kCommitAttemptsMax && context.Check().ok()) {
+    if (is_prepared_ && error.code() == Code::kAmbiguous && attempt < Knob<int>("client.commit_attempts_max") &&
+        context.Check().ok()) {
       may_have_committed = true;
       continue;
     }
     if (may_have_committed || !ProvesNoCommit(error)) {
-      if (attempt >= kCommitAttemptsMax || !WithdrawCommit(context)) return ResolveAmbiguity(context, error);
+      if (attempt >= Knob<int>("client.commit_attempts_max") || !WithdrawCommit(context))
+        return ResolveAmbiguity(context, error);
       NumberRequests();
       continue;
     }
     const auto* retry = GetError<TxnRetryError>(error);
     if (retry && retry->aborted()) state_ = State::kAborted;
     if (!retry) state_ = State::kFailed;
-    const bool refreshable = retry && retry->reason == RetryReason::kSerializable && attempt < kCommitAttemptsMax;
+    const bool refreshable =
+        retry && retry->reason == RetryReason::kSerializable && attempt < Knob<int>("client.commit_attempts_max");
     if (!refreshable) return error;
     txn().meta.write_ts.Forward(retry->retry_ts);
   }
@@ -333,8 +331,8 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
   }
   // A client hears how it ended even if he has given up; who loads rows has no use for them then.
   const bool is_patient = patience == Patience::kOfLoad && context.Check().ok();
-  const auto outcome = FindOutcome(is_patient ? context.WithTimeout(kAmbiguityTimeoutOfLoad)
-                                              : context.Detached().WithTimeout(kAmbiguityTimeout));
+  const auto outcome = FindOutcome(is_patient ? context.WithTimeout(KnobTime("client.load_outcome_timeout"))
+                                              : context.Detached().WithTimeout(KnobTime("client.outcome_timeout")));
   if (!outcome.ok()) {
     state_ = State::kFinished;
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));

@@ -11,8 +11,6 @@
 namespace orrery::kv {
 namespace {
 
-constexpr int kOutcomeLooksMax = 4;
-
 // The node dies at this moment, as far as the transaction is concerned (N23): its locks are left to others.
 bool Dies(const runtime::Context& context, std::string_view when) {
   auto& probes = context.runtime().probes();
@@ -146,7 +144,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, Batch& 
 // else makes sure by trying to abort, which either proves that it never commits or finds that it has.
 StatusOr<Timestamp> TxnCoordinator::FindOutcome(const runtime::Context& context) {
   Status why;
-  for (int look = 0; look < kOutcomeLooksMax; ++look) {
+  for (int look = 0; look < Knob<int>("client.outcome_attempts_max"); ++look) {
     BatchRequest query;
     query.requests.emplace_back(PushTxnRequest{.pushee = txn().meta, .type = PushType::kQuery});
     const BatchResponse seen = env_.sender.Route(context, query, DistSender::Pieces::kOne);

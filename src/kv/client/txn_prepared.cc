@@ -1,15 +1,12 @@
 // Two-phase commit: a transaction that waits for its end without a client, a session or a node of its own
 // (docs/design/transactions.md, "Two-phase commit").
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/prepared.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr Duration kPrepareTimeout = 5s;  // of the last step, whose outcome has to be known
-constexpr int kPrepareLooksMax = 8;
-constexpr int kPrepareAttemptsMax = 16;
 
 // The record as it is; nothing if its range cannot be reached.
 std::optional<TxnRecord> FindRecord(const runtime::Context& context, DistSender& sender, TxnMeta txn) {
@@ -45,9 +42,10 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
     PreparedState state{.txn = txn(), .locks = locks_.Normalised()};
     state.txn.observed.clear();
     RETURN_IF_ERROR(note(wire::Encode(state)));
-    Status status = MakePrepared(context.Detached().WithTimeout(kPrepareTimeout));
+    Status status = MakePrepared(context.Detached().WithTimeout(env_.options.routing.give_up_after));
     const auto* const retry = GetError<TxnRetryError>(status);
-    const bool was_moved = retry && retry->reason == RetryReason::kSerializable && attempt < kPrepareAttemptsMax;
+    const bool was_moved =
+        retry && retry->reason == RetryReason::kSerializable && attempt < Knob<int>("client.prepare_attempts_max");
     if (!was_moved) return status;
     txn().meta.write_ts.Forward(retry->retry_ts);
   }
@@ -60,7 +58,7 @@ Status TxnCoordinator::MakePrepared(const runtime::Context& context) {
   mark.header.txn->meta.priority = kPreparedPriority;
   mark.requests.emplace_back(HeartbeatTxnRequest{});
   Status why;
-  for (int look = 0; look < kPrepareLooksMax && context.Check().ok(); ++look) {
+  for (int look = 0; look < Knob<int>("client.prepare_checks_max") && context.Check().ok(); ++look) {
     const BatchResponse response = env_.sender.Route(context, mark, DistSender::Pieces::kOne);
     if (response.error) why = ToStatus(*response.error);
     const std::optional<TxnRecord> record = FindRecord(context, env_.sender, txn().meta);

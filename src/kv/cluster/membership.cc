@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/locality.h"
 
 namespace orrery::kv {
@@ -15,7 +16,6 @@ constexpr double kOffsetShareMax = 0.8;
 // Clocks that are all set at once seem to differ as long as messages are under way; so do those that are set one after
 // the other. Nothing hurries: timestamps do not leap with the wall clock.
 constexpr Duration kClockFaultPatience = 2s;
-constexpr Duration kSqlNodeForgottenAfter = 30s;
 
 bool AreFit(Duration offset, Duration offset_max) {
   return double(std::abs(offset.count())) <= kOffsetShareMax * double(offset_max.count());
@@ -58,7 +58,8 @@ void Membership::ForgetDrainedLocked(MonoTime now) {
   std::erase_if(peers_, [&](const auto& entry) {
     const Peer& peer = entry.second;
     return peer.descriptor.role == NodeRole::kSql && peer.load.range_count == 0 &&
-           now - std::max(peer.heard.value_or(peer.known_since), peer.known_since) > kSqlNodeForgottenAfter;
+           now - std::max(peer.heard.value_or(peer.known_since), peer.known_since) >
+               KnobTime("cluster.sql_node_forgotten_after");
   });
 }
 

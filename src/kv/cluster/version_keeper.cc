@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/counter.h"
 
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kInterval = 5s;
 constexpr std::string_view kVersionHold = "version_hold";  // a record of the cluster span
 
 // Of the live nodes alone: cheap, and mostly the end of it.
@@ -62,7 +62,8 @@ void VersionKeeper::Start(const runtime::Context& context) {
     }
     // Who knows of nobody else need not wait to hear what the others are.
     if (membership_.Nodes().size() == 1) (void)Look(c).ok();
-    while (runtime_.scheduler().SleepFor(c, kInterval).ok()) (void)Look(c).ok();  // again at the next look
+    while (runtime_.scheduler().SleepFor(c, KnobTime("cluster.version_check_interval")).ok())
+      (void)Look(c).ok();  // again at the next look
     return OkStatus();
   });
 }

@@ -13,6 +13,7 @@
 #include "kv/placement/allocation.h"
 #include "kv/placement/load_history.h"
 #include "kv/placement/range_mover.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
@@ -21,13 +22,7 @@ using runtime::Context;
 using runtime::MutexLock;
 
 constexpr size_t kMoversMax = 8;  // for moves that copy data, and as many for the others
-constexpr Duration kRestAfterMove = 2s;
-constexpr Duration kRestAfterFailure = 10s;
-constexpr Duration kDoubtAfterFailure = 30s;  // of a node that did not take a replica
-constexpr int kRoundsAfterJoin = 8;           // without copies: nodes, and their clients, tend to arrive together
-constexpr int kRoundsBetweenSurveysMax = 60;
 constexpr size_t kSurveyedRangesPerRound = 2000;
-constexpr int kUserAttemptsMax = 5;
 
 AllocatorRange PlacementOf(const RangeSummary& range) {
   return ToAllocatorRange({range.descriptor},
@@ -68,7 +63,8 @@ class BalancerImpl final : public Balancer {
     for (int attempt = 1;; ++attempt) {
       const Status status = AdministerOnce(context, request, response);
       if (status.ok()) return response;
-      if (status.code() != Code::kAborted || attempt == kUserAttemptsMax) return status;
+      if (status.code() != Code::kAborted || attempt == Knob<int>("placement.requested_move_attempts_max"))
+        return status;
       RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, attempt * 100ms));
     }
   }
@@ -115,7 +111,7 @@ class BalancerImpl final : public Balancer {
     if (counts != surveyed_counts_) survey_pause_ = 1;
     if (rounds_since_survey_ < std::max(survey_pause_, int(ranges / kSurveyedRangesPerRound))) return false;
     surveyed_counts_ = std::move(counts);
-    survey_pause_ = std::min(2 * survey_pause_, kRoundsBetweenSurveysMax);
+    survey_pause_ = std::min(2 * survey_pause_, Knob<int>("placement.rounds_between_surveys_max"));
     rounds_since_survey_ = 0;
     return true;
   }
@@ -138,7 +134,7 @@ class BalancerImpl final : public Balancer {
     const bool is_complete = std::ssize(reports) >= reachable;
     state.has_all_ranges = is_survey;
     if (std::exchange(node_count_, state.nodes.size()) < state.nodes.size()) rounds_since_join_ = 0;
-    if (rounds_since_join_ < kRoundsAfterJoin) {
+    if (rounds_since_join_ < Knob<int>("placement.rounds_after_join")) {
       ++rounds_since_join_;
       state.copies_max = 0;
       survey_pause_ = 1;
@@ -210,12 +206,13 @@ class BalancerImpl final : public Balancer {
     const MutexLock lock(mutex_);
     ended_.NotifyAll();
     if (status.ok()) {
-      HoldRanges(move, is_requested ? Hold{now + options_.cool_down} : Hold{now + kRestAfterMove, move.to});
+      HoldRanges(move, is_requested ? Hold{now + options_.cool_down}
+                                    : Hold{now + KnobTime("placement.pause_after_move"), move.to});
       return status;
     }
-    HoldRanges(move, {now + kRestAfterFailure});
+    HoldRanges(move, {now + KnobTime("placement.pause_after_failure")});
     for (const NodeId node : move.to) {
-      if (!HasVoter(move.from, node)) doubted_until_[node] = now + kDoubtAfterFailure;
+      if (!HasVoter(move.from, node)) doubted_until_[node] = now + KnobTime("placement.failed_target_pause");
     }
     return status;
   }

@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/knobs.h"
+
 namespace orrery::kv {
 namespace {
 
 constexpr double kRecentSeconds = 2;
 constexpr double kLastingSeconds = 60;
 constexpr double kSustainedSeconds = 6;
-constexpr Duration kPausedAfter = 3s;
-constexpr Duration kForgottenAfter = 20s;
 constexpr double kEvidenceMin = 40;  // requests
 constexpr double kSharedCommitsMin = 10;
 constexpr double kHotRateMin = 3;
@@ -115,7 +115,7 @@ void LoadHistory::Advance(MonoTime now, Entry& entry) const {
   const bool has_shifted = entry.recent.counts.TotalRequests() >= kEvidenceMin &&
                            entry.lasting.seconds > kRecentSeconds &&
                            HasShifted(entry.recent.Rates(), entry.lasting.Rates(), entry.recent.counts.TotalRequests());
-  const bool is_forgotten = now - entry.requested > kForgottenAfter;
+  const bool is_forgotten = now - entry.requested > KnobTime("placement.load_forgotten_after");
   if (has_shifted || is_forgotten) {
     entry.recent = entry.lasting = {};
     entry.samples.clear();
@@ -135,7 +135,8 @@ AllocatorRange LoadHistory::Summarize(MonoTime now, Entry& entry) const {
   const double rate = range.rates.TotalRequests();
   const bool is_known = rate * seconds >= kEvidenceMin;
   if (is_known && rate >= kUsedRateMin) entry.used_until = now + cool_down_;
-  const bool is_hot = is_known && rate >= kHotRateMin && now - entry.requested < kPausedAfter;
+  const bool is_hot =
+      is_known && rate >= kHotRateMin && now - entry.requested < KnobTime("placement.load_paused_after");
   if (is_hot || !range.rates.partners.empty()) entry.warm_until = now + cool_down_;
   if (now < entry.used_until || rate >= kUsedRateMin) range.temperature = Temperature::kCold;
   if (now < entry.warm_until || rate >= kHotRateMin) range.temperature = Temperature::kWarm;
@@ -166,13 +167,14 @@ std::vector<AllocatorRange> LoadHistory::Update(MonoTime now, std::map<NodeId, R
   CountCommits(reports);
   for (auto& [id, entry] : entries_) {
     Advance(now, entry);
-    if (!reported.contains(id) && now - entry.requested >= kPausedAfter) continue;
+    if (!reported.contains(id) && now - entry.requested >= KnobTime("placement.load_paused_after")) continue;
     ranges.push_back(Summarize(now, entry));
     if (!reported.contains(id)) ranges.back().held = true;  // its lease may be on its way
   }
   std::erase_if(entries_, [&](const auto& item) {
     const Entry& entry = item.second;
-    return now > std::max({entry.requested + kForgottenAfter, entry.warm_until, entry.used_until});
+    return now >
+           std::max({entry.requested + KnobTime("placement.load_forgotten_after"), entry.warm_until, entry.used_until});
   });
   updated_ = now;
   std::ranges::stable_sort(ranges, {}, &AllocatorRange::start);

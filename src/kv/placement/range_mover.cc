@@ -4,12 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
+
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kReportTimeout = 2s;
-constexpr Duration kStepTimeout = 180s;
-constexpr Duration kStepPause = 10ms;  // grows with each step
 constexpr int kStepsMax = 25;
 
 }  // namespace
@@ -37,7 +36,7 @@ std::map<NodeId, RangeCommandResult> RangeMover::Broadcast(const runtime::Contex
     results[node] = std::move(result);
     return OkStatus();
   };
-  runtime::TaskGroup calls(context.WithTimeout(kReportTimeout), "range reports");
+  runtime::TaskGroup calls(context.WithTimeout(KnobTime("placement.report_timeout")), "range reports");
   for (const NodeState& node : deps_.membership.Nodes()) {
     const NodeId id = node.descriptor.node;
     if (id == deps_.membership.self() || !IsReachable(node)) continue;
@@ -50,10 +49,11 @@ std::map<NodeId, RangeCommandResult> RangeMover::Broadcast(const runtime::Contex
 
 Status RangeMover::RunAtLeaseholder(const runtime::Context& context, NodeId node, const RangeCommand& command) const {
   for (int step = 1; step <= kStepsMax; ++step) {
-    ASSIGN_OR_RETURN(const RangeCommandResult result, Call(context.WithTimeout(kStepTimeout), node, command));
+    ASSIGN_OR_RETURN(const RangeCommandResult result,
+                     Call(context.WithTimeout(KnobTime("placement.step_timeout")), node, command));
     if (!result.continue_at) return OkStatus();
     if (std::exchange(node, result.continue_at) != result.continue_at) continue;
-    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, step * kStepPause));
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, step * KnobTime("placement.step_pause")));
   }
   return AbortedError("range " + ToString(command.range) + " is busy, or its lease cannot move");
 }

@@ -4,6 +4,7 @@
 
 #include "kv/replica/active_request.h"
 #include "kv/replica/local_keys.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -56,10 +57,6 @@ Status Replica::Care::FailOver(const runtime::Context& context, const Status& wh
 
 namespace {
 
-constexpr Duration kDigestPoll = 50ms;
-// For so long a digest goes with each message: the leader is asked for nothing.
-constexpr Duration kDigestTold = 30s;
-
 Command CommandOf(AuditCommand audit) {
   Command command;
   command.audit = std::move(audit);
@@ -92,7 +89,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
       return !r.is_settled() || !now->FindReplica(r.replica) || heard.contains(r.replica);
     };
     if (std::ranges::all_of(asked->replicas, has_answered)) break;
-    status = context.runtime().scheduler().SleepFor(context, kDigestPoll);
+    status = context.runtime().scheduler().SleepFor(context, KnobTime("replica.digest_poll"));
     if (status.ok()) status = replica_.CheckLease(replica_.host_.mono_clock().MonoNow());
   }
   auto heard = digests.heard();
@@ -108,7 +105,8 @@ Status Replica::Care::TellDiffering(const runtime::Context& context, std::vector
 // By a message, if by nothing else: a leader that wants it speaks to all.
 void Replica::Care::SetDigest(uint64_t audit, uint64_t digest) {
   const DigestReport report{audit, digest};
-  replica_.fitness_.digests().SetOwn(report, replica_.host_.mono_clock().MonoNow() + kDigestTold);
+  replica_.fitness_.digests().SetOwn(report,
+                                     replica_.host_.mono_clock().MonoNow() + KnobTime("replica.digest_lifetime"));
   replica_.fitness_.digests().Hear(replica_.id_, report);
 }
 

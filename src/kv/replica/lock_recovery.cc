@@ -148,6 +148,7 @@ void LockRecovery::Install(const Lease& lease, const Plan& plan) {
   const Timestamp now = replica_.host_.clock().Peek();
   const runtime::MutexLock lock(replica_.mutex_);
   if (!StillHolds(lease.sequence)) return;
+  ORRERY_ASSERT(replica_.recovery_.is_running, "T40: only the task that runs the recovery installs its locks");
   if (!replica_.Planted(PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
   // No heartbeat could arrive while the range had no leaseholder.
   for (const TxnMeta& txn : plan.anchored) replica_.reads_.MarkAlive(txn.id, now);

@@ -24,9 +24,6 @@ using storage::SpaceLevel;
 
 namespace {
 
-// Evaluations of one batch before it is given back: each repeats only after something changed.
-constexpr int kAttemptsMax = 1000;
-
 // In the timestamp cache: up to where the transaction's staging has been given up on this range. What it still has on
 // the way, locks too, comes above that (T14). Below all keys of users.
 std::string StagingMark(std::string_view txn_id) { return std::string("\x01").append(txn_id); }
@@ -189,7 +186,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
   attempt.arrived = host_.clock().Peek();
   attempt.push_deadline = host_.mono_clock().MonoNow() + KnobTime("locks.push_wait_max");
   Timestamp floor = LatestStaging(batch);
-  for (int i = 0; i < kAttemptsMax; ++i) {
+  for (int i = 0; i < Knob<int>("replica.evaluations_max"); ++i) {
     RETURN_IF_ERROR(context.Check());
     if (IsLeaving()) RETURN_IF_ERROR(WaitForAdmission(context));
     RETURN_IF_ERROR(AwaitLease(context));

@@ -3,13 +3,11 @@
 #include <algorithm>
 
 #include "kv/replica/replica.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
 using runtime::MutexLock;
-
-// Far less than it takes to be abandoned (T22).
-constexpr Duration kJustBegun = 100ms;
 
 // SKIP LOCKED with a limit of keys: many may be next, and the first that are free are wanted.
 bool Replica::WantsSomeOf(const BatchRequest& batch) {
@@ -72,7 +70,7 @@ bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStr
     // Most holders have just begun: whatever had become of a record on this range, the lock table would have heard.
     const TxnMeta* const holder = concurrency_.UnheardHolder(header.txn->meta, key, strength);
     if (holder && descriptor_ && descriptor_->ContainsKey(holder->anchor_key) && holder->min_ts > lease_.start &&
-        holder->min_ts.wall_ns + kJustBegun.count() > host_.clock().Peek().wall_ns) {
+        holder->min_ts.wall_ns + KnobTime("replica.young_transaction_age").count() > host_.clock().Peek().wall_ns) {
       return true;
     }
     view.range = descriptor_;

@@ -16,13 +16,6 @@ using runtime::MutexLock;
 
 namespace {
 
-// How often a waiting push looks whether its own transaction is part of a deadlock or gone.
-constexpr Duration kDeadlockPoll = 50ms;
-// How often a request whose push waits looks whether it still has to wait for that transaction. Shorter than the
-// polls that confirm a deadlock, so that no cycle is made of waits that are over.
-constexpr Duration kTargetPoll = 20ms;
-// How long a request whose lock timeout has expired may take to learn that the holder has finished.
-constexpr Duration kLastQueryTime = 1s;
 // A shorter lock timeout, which SQL cannot set, only probes for locks.
 constexpr Duration kLastQueryTimeoutMin = 1ms;
 
@@ -245,7 +238,8 @@ Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& req
   if (request.lock_timeout >= kLastQueryTimeoutMin && !wait.is_claim) {
     LockWait query = wait;
     query.fail_if_pending = true;
-    const MonoTime deadline = request.lock_awaited_since + request.lock_timeout + kLastQueryTime;
+    const MonoTime deadline =
+        request.lock_awaited_since + request.lock_timeout + KnobTime("replica.last_holder_query_timeout");
     if (PushHolder(context.WithDeadline(deadline), request, query).ok()) return OkStatus();
     RETURN_IF_ERROR(context.Check());
   }
@@ -303,7 +297,9 @@ Status Replica::PushHolder(const runtime::Context& context, PendingRequest& requ
   {
     MutexLock lock(mutex_);
     while (!answered && !outdated && context.Check().ok()) {
-      (void)request.cv.Wait(context.WithDeadline(host_.mono_clock().MonoNow() + kTargetPoll), mutex_).ok();
+      (void)request.cv
+          .Wait(context.WithDeadline(host_.mono_clock().MonoNow() + KnobTime("replica.lock_holder_poll")), mutex_)
+          .ok();
       outdated = IsOutdated(request, target);
     }
     outdated = outdated || IsOutdated(request, target);
@@ -445,7 +441,7 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
   for (bool done = false; !done && status.ok();) {
     {
       const MonoTime now = host_.mono_clock().MonoNow();
-      const runtime::Context limited = context.WithDeadline(std::min(until, now + kDeadlockPoll));
+      const runtime::Context limited = context.WithDeadline(std::min(until, now + KnobTime("replica.deadlock_poll")));
       MutexLock lock(mutex_);
       while (!waiter.woken && waiter.cv.Wait(limited, mutex_).ok()) {
       }

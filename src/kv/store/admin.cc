@@ -17,9 +17,6 @@ using runtime::MutexLock;
 namespace {
 
 constexpr uint8_t kSnapshotIsolation = 1;  // kv::IsolationLevel::kRepeatableRead: conflicts are found by writes
-constexpr int kCommitAttemptsMax = 40;
-constexpr Duration kRetryPause = 100ms;
-constexpr Duration kCatchUpTimeout = 120s;
 
 Status StatusOf(const BatchResponse& response) {
   return response.error ? ToStatus(*response.error) : OkStatus();
@@ -185,7 +182,7 @@ BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPt
 
 StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context) {
   const std::string key = ClusterKey(kNextRangeId);
-  for (int i = 0; i < kCommitAttemptsMax; ++i) {
+  for (int i = 0; i < Knob<int>("store.range_change_attempts_max"); ++i) {
     {
       MutexLock lock(mutex_);
       if (range_ids_next_ < range_ids_end_) return RangeId(range_ids_next_++);
@@ -268,21 +265,21 @@ Status RangeChanger::AdminTransferLease(const runtime::Context& context, const R
 Status RangeChanger::ChangeDescriptor(const runtime::Context& context, const ReplicaPtr& replica,
                                       const RangeDescriptor& from, const RangeDescriptor& to) {
   Status status;
-  for (int i = 0; i < kCommitAttemptsMax; ++i) {
+  for (int i = 0; i < Knob<int>("store.range_change_attempts_max"); ++i) {
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
-    status = RunAdminTxn(context.WithTimeout(kCatchUpTimeout), replica, from,
+    status = RunAdminTxn(context.WithTimeout(KnobTime("store.catch_up_timeout")), replica, from,
                          {{MetaKey(from.end), wire::Encode(to), wire::Encode(from)}},
                          {.change_replicas = ChangeReplicasTrigger{to}});
     if (GetError<ConditionFailedError>(status)) return AbortedError("the range was changed meanwhile");
     if (status.ok() || status.code() == Code::kAmbiguous || replica->applied_state().freeze) return status;
     // A change of membership has its times: the former one applied, the read promise handed on (B7, B29).
-    RETURN_IF_ERROR(Sleep(context, kRetryPause));
+    RETURN_IF_ERROR(Sleep(context, KnobTime("store.range_change_pause")));
   }
   return status;
 }
 
 Status RangeChanger::WaitForCaughtUp(const runtime::Context& context, const ReplicaPtr& replica, ReplicaId learner) {
-  for (MonoTime progress = Now(); Now() < progress + kCatchUpTimeout;) {
+  for (MonoTime progress = Now(); Now() < progress + KnobTime("store.catch_up_timeout");) {
     progress = std::max(progress, snapshots_.LastProgress(replica->range(), learner));
     if (!replica->EnsureLease(context).ok()) return AbortedError("the lease has moved");
     const auto range = replica->descriptor();
@@ -294,7 +291,7 @@ Status RangeChanger::WaitForCaughtUp(const runtime::Context& context, const Repl
       const bool close = peer.match.value() + 64 >= status.commit.value();
       if (peer.id == learner && peer.state == raft::ProgressState::kReplicate && close) return OkStatus();
     }
-    RETURN_IF_ERROR(Sleep(context, kRetryPause / 2));
+    RETURN_IF_ERROR(Sleep(context, KnobTime("store.range_change_pause") / 2));
   }
   return AbortedError("the new replica did not catch up in time");
 }

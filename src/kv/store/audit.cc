@@ -12,6 +12,7 @@
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/store/range_checks.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -24,10 +25,6 @@ using storage::ColumnFamily;
 namespace {
 
 constexpr uint64_t kBytesAtOnce = 1 << 20;
-// Beside the time that reading takes: for commands on their way, and replicas that have others to read first.
-constexpr Duration kPatience = 20s;
-constexpr int kLooksPerInterval = 100;
-constexpr Duration kLookMax = 60s;
 
 // A damaged replica reports this, so that the leader need not wait. No two agree, even for an older leader.
 uint64_t DigestOfDamage(uint64_t audit, ReplicaId replica) { return Hash64(ToString(replica), audit); }
@@ -113,7 +110,8 @@ bool ConsistencyQueue::IsAuditDue(const Replica& replica, MonoTime now) {
 }
 
 void ConsistencyQueue::RunAudits(const runtime::Context& context) {
-  const Duration pause = std::clamp(options().audit_interval / kLooksPerInterval, options().tick_interval, kLookMax);
+  const Duration pause = std::clamp(options().audit_interval / Knob<int>("store.audit_polls_per_interval"),
+                                    options().tick_interval, KnobTime("store.audit_poll_max"));
   while (Sleep(context, pause).ok()) {
     if (!store().HasFeature(Feature::kAudits)) continue;
     for (const auto& replica : store().AllReplicas()) {
@@ -153,7 +151,8 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& con
   const auto before = replica->descriptor();
   Replica::Care care(*replica);
   const uint64_t audit = store().runtime().random().Next() | 1;
-  ASSIGN_OR_RETURN(auto digests, care.CompareData(context, audit, Now() + 2 * reading + kPatience));
+  ASSIGN_OR_RETURN(auto digests,
+                   care.CompareData(context, audit, Now() + 2 * reading + KnobTime("store.digest_timeout")));
   audits_.fetch_add(1, std::memory_order_relaxed);
   const auto descriptor = replica->descriptor();
   RangeCheckResponse result{.end = std::min(before->end, descriptor->end)};

@@ -21,12 +21,7 @@ struct ClosingPace {
 };
 constexpr ClosingPace kEagerClosing{400ms, 200ms, std::chrono::microseconds(200)};
 constexpr ClosingPace kLazyClosing{10s, 5s, 10ms};
-constexpr Duration kReadersLinger = 60s;
-constexpr Duration kRequestLingers = 5s;
 constexpr Duration kUsualStaleness = 900ms;  // with eager closing, nearly every replica has closed this
-constexpr Duration kFirstReadPatience = 600ms;
-constexpr Duration kServableRefresh = 20ms;
-constexpr Duration kClosingSurveyTimeout = 600ms;
 constexpr uint64_t kIntentsExaminedMax = 256;
 
 Timestamp EarlierBy(Timestamp ts, Duration by) { return {ts.wall_ns - by.count(), 0}; }
@@ -109,7 +104,7 @@ void ClosedTimestamps::CloseAll(const runtime::Context& context, const std::vect
     }
   }
   Publish(awake);
-  store().rest_survey().KeepConfirmed(context.WithTimeout(kClosingSurveyTimeout), to, quiet);
+  store().rest_survey().KeepConfirmed(context.WithTimeout(KnobTime("store.closing_survey_timeout")), to, quiet);
   std::vector<ClosedRange> confirmed;
   for (const LedAtRest& range : quiet) confirmed.push_back(range.closing.closed);
   Publish(confirmed);
@@ -140,7 +135,7 @@ void ClosedTimestamps::Hear(const RaftMessageBatch& batch) {
   if (!batch.has_stale_readers) return;
   const runtime::MutexLock lock(mutex_);
   if (wanted_until_ <= Now()) wanted_.NotifyAll();
-  wanted_until_ = std::max(wanted_until_, Now() + kRequestLingers);
+  wanted_until_ = std::max(wanted_until_, Now() + KnobTime("store.eager_closing_after_request"));
 }
 
 void ClosedTimestamps::Forget(RangeId range) {
@@ -155,7 +150,7 @@ void ClosedTimestamps::NoteReader() {
     read_since_ = now;
     wanted_.NotifyAll();
   }
-  wanted_until_ = read_until_ = now + kReadersLinger;
+  wanted_until_ = read_until_ = now + KnobTime("store.eager_closing_after_read");
 }
 
 Timestamp ClosedTimestamps::ClosedAt(RangeId range, RaftIndex applied) const {
@@ -209,7 +204,7 @@ std::shared_ptr<const std::vector<Timestamp>> ClosedTimestamps::ListServable() {
     const runtime::MutexLock lock(mutex_);
     if (servable_ && Now() < servable_until_) return servable_;
     const Duration cost = kEagerClosing.interval_per_range * std::ssize(ranges_) / 4;
-    servable_until_ = Now() + std::max(kServableRefresh, cost);
+    servable_until_ = Now() + std::max(KnobTime("store.servable_time_refresh"), cost);
   }
   auto servable = std::make_shared<std::vector<Timestamp>>();
   const Timestamp stalled = EarlierBy(deps().clock.Now(), kUsualStaleness + kEagerClosing.lag);
@@ -245,9 +240,9 @@ Timestamp ClosedTimestamps::Choose(const runtime::Context& context, Timestamp ol
     if (*found >= usual) return std::max(oldest, std::min(*found, now));
     {
       const runtime::MutexLock lock(mutex_);
-      if (Now() - read_since_ >= kFirstReadPatience) return *found;
+      if (Now() - read_since_ >= KnobTime("store.first_stale_read_wait")) return *found;
     }
-    if (!Sleep(context, kServableRefresh).ok()) return *found;
+    if (!Sleep(context, KnobTime("store.servable_time_refresh")).ok()) return *found;
   }
 }
 

@@ -4,18 +4,12 @@
 #include <utility>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
 using runtime::MutexLock;
 using storage::ColumnFamily;
-
-namespace {
-
-constexpr Duration kVerificationPauseMin = 10s;
-constexpr Duration kVerificationPauseMax = 1h;
-
-}  // namespace
 
 Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
   storage::WriteBatch batch;
@@ -67,7 +61,7 @@ void StoreImpl::TellDamage() {
 void StoreImpl::RunVerification(const runtime::Context& context) {
   uint64_t seen = 0;
   MonoTime next;
-  Duration pause = kVerificationPauseMin;
+  Duration pause = KnobTime("store.file_check_pause_min");
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
     const uint64_t met = deps_.engine.DamageMet();
     if (met == seen || mono_clock().MonoNow() < next) continue;
@@ -78,7 +72,7 @@ void StoreImpl::RunVerification(const runtime::Context& context) {
     const bool again = std::exchange(seen, met) != 0;
     if (again && GetMetrics().damaged_count == 0 && deps_.on_damaged_file) deps_.on_damaged_file();
     next = mono_clock().MonoNow() + pause;
-    pause = std::min(2 * pause, kVerificationPauseMax);
+    pause = std::min(2 * pause, KnobTime("store.file_check_pause_max"));
   }
 }
 

@@ -10,7 +10,6 @@
 namespace orrery::kv {
 namespace {
 
-constexpr Duration kRequestTimeout = 30s;
 // A walk pays if it removes this share of what it reads.
 constexpr double kPayingShare = 0.1;
 // Any garbage is collected after so many times gc_ttl, which is a week by default.
@@ -108,7 +107,7 @@ StatusOr<Timestamp> MvccGcQueue::ThresholdOf(const runtime::Context& context, co
   const int64_t now = std::min(deps().clock.Peek().wall_ns, store().runtime().clock().WallNowNs());
   const Timestamp usual{now - options().gc_ttl.count(), 0};
   if (!deps().kept_since || options().planted == PlantedBug::kCollectsProtected) return usual;
-  const auto since = deps().kept_since(context.WithTimeout(kRequestTimeout), range, usual);
+  const auto since = deps().kept_since(context.WithTimeout(KnobTime("store.collection_timeout")), range, usual);
   if (!since.ok()) return UnavailableError("nobody knows which versions are protected");  // no damage of this range
   return *since;
 }
@@ -138,7 +137,7 @@ StatusOr<Timestamp> MvccGcQueue::Collect(const runtime::Context& context, Replic
       batch.header.range = replica.range();
       batch.header.generation = descriptor->generation;
       batch.requests.push_back(std::move(gc));
-      const BatchResponse response = replica.Send(context.WithTimeout(kRequestTimeout), batch);
+      const BatchResponse response = replica.Send(context.WithTimeout(KnobTime("store.collection_timeout")), batch);
       if (response.error) return ToStatus(*response.error);
       store().counters().keys_collected += count;
     }

@@ -7,12 +7,10 @@
 #include "kv/replica/replica_merge.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr Duration kConfirmPoll = 5ms;
-constexpr Duration kThawTimeout = 10s;
 
 Status CheckMergeable(const RangeDescriptor& left, const RangeDescriptor& right) {
   if (left.start < kTableDataStart) return InvalidArgumentError("the first range is never merged");
@@ -121,7 +119,7 @@ Status RangeChanger::ConfirmMerge(const runtime::Context& context, const RangeCo
         right->applied_state().freeze.value_or(FreezeRecord()).id == command.freeze) {
       return command.freeze == 0 ? OkStatus() : deps().engine.SyncAll();
     }
-    RETURN_IF_ERROR(Sleep(limited, kConfirmPoll));
+    RETURN_IF_ERROR(Sleep(limited, KnobTime("store.merge_poll")));
   }
 }
 
@@ -133,7 +131,7 @@ Status RangeChanger::ResolveFreeze(const runtime::Context& context, const Replic
   BatchRequest fence;
   fence.header.now = deps().clock.Peek();
   fence.requests.emplace_back(ConditionalPutRequest{.key = MergedRangeKey(right->range()), .deletes = 1});
-  const BatchResponse response = deps().sender.Send(context.WithTimeout(kThawTimeout), fence);
+  const BatchResponse response = deps().sender.Send(context.WithTimeout(KnobTime("store.thaw_timeout")), fence);
   if (response.error) {
     store().replica_gc().Suspect(right->range());
     return ToStatus(*response.error);

@@ -1,5 +1,6 @@
 // Raft messages between stores: those of all ranges for one peer travel together.
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 
 namespace orrery::kv {
@@ -7,18 +8,12 @@ namespace orrery::kv {
 using runtime::MutexLock;
 using storage::ColumnFamily;
 
-namespace {
-
-constexpr Duration kUnheard = 1500ms;  // long enough for another leader
-
-}  // namespace
-
 // In simulation one range is not heard for a while although the others are: else all lose their leaders together.
 void StoreImpl::LoseOneRange(RaftMessageBatch& batch) {
   const MonoTime now = mono_clock().MonoNow();
   if (!batch.messages.empty() && runtime_->probes().Buggify("store: one range is not heard", 2)) {
     unheard_ = batch.messages[runtime_->random().Below(batch.messages.size())].range;
-    unheard_until_ = now + kUnheard;
+    unheard_until_ = now + KnobTime("store.unheard_leader_pause");
   }
   if (now < unheard_until_) std::erase_if(batch.messages, [this](const auto& m) { return m.range == unheard_; });
 }

@@ -17,8 +17,6 @@ using storage::ColumnFamily;
 namespace {
 
 constexpr size_t kLocksPerLook = 256;
-// A replica that no leader has spoken to for this long asks whether it still belongs to its range.
-constexpr Duration kSilenceBeforeAsking = 5s;
 
 }  // namespace
 
@@ -84,7 +82,8 @@ void StoreImpl::LookAfter(const runtime::Context& context, const ReplicaPtr& rep
 void StoreImpl::LookAfterFollower(const runtime::Context& context, const ReplicaPtr& replica) {
   const Rest rest = replica->rest();
   // Soon after the start this node may just not have heard of the others yet.
-  const bool silent = mono_clock().MonoNow() - replica->last_leader_contact() >= kSilenceBeforeAsking;
+  const bool silent =
+      mono_clock().MonoNow() - replica->last_leader_contact() >= KnobTime("store.membership_check_silence");
   if (rest.since_start && (rest.without_leader || (silent && !LifeOf(rest.leader).live))) {
     replica->PostWake(WakeReason::kNobodyLeads);
     driver_->Nudge();
@@ -284,7 +283,7 @@ Status CleanupQueue::ResolveSpans(const runtime::Context& context, const TxnReco
 
 // R12: only the meta record can say that a replica no longer belongs here (RemoveUnlessMember).
 Status ReplicaGcQueue::MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica) {
-  if (Now() - replica->last_leader_contact() < kSilenceBeforeAsking) return OkStatus();
+  if (Now() - replica->last_leader_contact() < KnobTime("store.membership_check_silence")) return OkStatus();
   if (!replica->MembershipIsInDoubt()) return OkStatus();
   const auto mine = replica->descriptor();
   if (mine->range == RangeId(1) && mine->replicas.size() == 1) return OkStatus();
@@ -332,7 +331,8 @@ StatusOr<std::optional<RangeDescriptor>> StoreImpl::FindRangeOf(const runtime::C
 
 Status ReplicaGcQueue::RemoveUnlessMember(const runtime::Context& context, const ReplicaPtr& replica) {
   const auto mine = replica->descriptor();
-  ASSIGN_OR_RETURN(const auto found, store().FindRangeOf(context.WithTimeout(kSilenceBeforeAsking), mine->start));
+  ASSIGN_OR_RETURN(const auto found,
+                   store().FindRangeOf(context.WithTimeout(KnobTime("store.membership_check_silence")), mine->start));
   if (!found) return OkStatus();
   const RangeDescriptor& truth = *found;
   if (truth.range != mine->range) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
@@ -17,8 +18,6 @@ constexpr size_t kHurriedLooks = 1000;
 constexpr size_t kTicksToWakeAll = 12;
 constexpr size_t kWakesPerTickMin = 50;
 constexpr size_t kHandOversAtOnce = 16;
-constexpr Duration kChangePatience = 5s;
-constexpr Duration kChangeLook = 10ms;
 
 }  // namespace
 
@@ -142,9 +141,9 @@ void StoreImpl::HandOverLeases() {
 void StoreImpl::HandOver(const runtime::Context& context, const ReplicaPtr& replica) {
   // A change of the range's replicas ends first: it needs its leader, and nobody can take over before it is applied. None
   // begins after it, as nobody ends this one.
-  const MonoTime limit = mono_clock().MonoNow() + kChangePatience;
+  const MonoTime limit = mono_clock().MonoNow() + KnobTime("store.handover_change_timeout");
   while (!changer_.BeginChange(replica->range()) && mono_clock().MonoNow() < limit) {
-    if (!runtime_->scheduler().SleepFor(context, kChangeLook).ok()) return;
+    if (!runtime_->scheduler().SleepFor(context, KnobTime("store.handover_change_poll")).ok()) return;
   }
   std::vector<NodeId> refused;  // a damaged replica does
   while (replica->OwnsLease()) {

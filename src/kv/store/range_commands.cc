@@ -8,13 +8,12 @@
 
 #include "kv/replica/replica_merge.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
 
 constexpr size_t kFewSamples = 8;
-// Counts that accumulated for longer, while no allocator ran, would look like a burst.
-constexpr Duration kReportAgeMax = 10s;
 
 void CountSamples(uint64_t count, RangeActivity& range) {
   const double weight = double(count) / double(range.samples.size());
@@ -130,7 +129,7 @@ RangeCommandResult RangeCommands::List(const Span& span) const {
 RangeCommandResult RangeCommands::Report(const RangeCommand& command) {
   const bool wants_all = command.kind == RangeCommand::Kind::kReportAll;
   const int64_t now = Now().ns;
-  const bool is_stale = Duration(now - reported_ns_.exchange(now)) > kReportAgeMax;
+  const bool is_stale = Duration(now - reported_ns_.exchange(now)) > KnobTime("store.load_report_age_max");
   RangeCommandResult result;
   std::tie(result.commit_count, result.commits) = commits_.Take();
   if (is_stale) result.commits.clear();

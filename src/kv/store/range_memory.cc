@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 namespace {
@@ -10,19 +11,18 @@ namespace {
 constexpr size_t kIdleReplicaBytes = 12 << 10;
 // A read matters only to transactions that began before it, so the need grows with the CPUs and not with the data.
 constexpr size_t kReadBytesPerCpu = 8 << 20;
-constexpr Duration kMeasureInterval = 100ms;
-// One client can add 100 MiB a second, and the allocator retains the peak.
-constexpr Duration kMeasureIntervalInGrowth = 10ms;
 
 }  // namespace
 
 void RangeMemory::Run(const runtime::Context& context) {
-  for (Duration rest = kMeasureInterval; Sleep(context, rest).ok();) {
+  for (Duration rest = KnobTime("store.memory_check_interval"); Sleep(context, rest).ok();) {
     const MonoTime start = Now();
     const size_t reads_before = total_.reads;
     for (const ReplicaPtr& replica : store().AwakeReplicas()) Measure(*replica);
     const bool grows_fast = total_.reads > reads_before + size_t(rest / 1ms) * (8 << 10);  // 8 MiB a second
-    rest = std::clamp<Duration>(20 * (Now() - start), grows_fast ? kMeasureIntervalInGrowth : kMeasureInterval, 2s);
+    rest = std::clamp<Duration>(
+        20 * (Now() - start),
+        grows_fast ? KnobTime("store.memory_check_interval_in_growth") : KnobTime("store.memory_check_interval"), 2s);
     const size_t budget = options().range_memory_bytes;
     const size_t fixed = store().GetMetrics().range_count * kIdleReplicaBytes;
     const LogCacheBudget& logs = store().counters().log_cache;

@@ -3,6 +3,7 @@
 // everywhere.
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 
 namespace orrery::kv {
@@ -12,7 +13,6 @@ using runtime::MutexLock;
 namespace {
 
 constexpr size_t kToldMax = 1000;  // ranges; what is forgotten is asked for again
-constexpr Duration kLookUpTimeout = 5s;
 
 }  // namespace
 
@@ -79,12 +79,14 @@ void StoreImpl::RunSiblingQuestions(const runtime::Context& context) {
 
 // The range keeps its first key when it is split, and meta says who has it now.
 Status StoreImpl::AskOtherStores(const runtime::Context& context, const Sibling& sibling) {
-  ASSIGN_OR_RETURN(const auto now, FindRangeOf(context.WithTimeout(kLookUpTimeout), sibling.start));
+  ASSIGN_OR_RETURN(const auto now,
+                   FindRangeOf(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), sibling.start));
   if (!now || now->range != sibling.range) {  // it was merged, and left a summary of its log
     BatchRequest read;
     read.header.now = deps_.clock.Peek();
     read.requests.emplace_back(GetRequest{MergedRangeKey(sibling.range)});
-    const BatchResponse response = deps_.sender.Send(context.WithTimeout(kLookUpTimeout), read);
+    const BatchResponse response =
+        deps_.sender.Send(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), read);
     const auto* record = response.responses.empty() ? nullptr : std::get_if<GetResponse>(&response.responses[0]);
     if (!record || !record->value) return UnavailableError("the sibling's range is not known");
     ORRERY_PROBE(*runtime_, "store: a part's sibling is in a merged range");

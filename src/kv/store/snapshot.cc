@@ -7,6 +7,7 @@
 #include "kv/store/census.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
 
@@ -17,9 +18,6 @@ using storage::ColumnFamily;
 
 namespace {
 
-// A transfer that nobody has continued for this long is also forgotten.
-constexpr Duration kChunkTimeout = 10s;
-constexpr Duration kPauseAfterFailure = 20ms;
 // With more transfers than the rate allows for, each would take too long.
 constexpr uint64_t kTransfersMax = 8;
 constexpr uint64_t kTransferRateMin = 4 << 20;
@@ -199,7 +197,7 @@ void SnapshotTransfer::RunSender(const runtime::Context& context) {
       MutexLock lock(mutex_);
       sending_.erase({replica->range().value(), peer.value()});
     }
-    if (!sent.ok()) (void)Sleep(context, kPauseAfterFailure).ok();
+    if (!sent.ok()) (void)Sleep(context, KnobTime("store.snapshot_retry_pause")).ok();
     replica->Post([peer, ok = sent.ok()](Replica& self, CycleOutput&) {
       self.raft()->ReportSnapshot(peer, ok ? raft::RawNode::SnapshotResult::kDelivered
                                            : raft::RawNode::SnapshotResult::kFailed);
@@ -256,8 +254,9 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
     }
     chunk.bytes = data.bytes();
     chunk.checksum = Hash64(chunk.bytes);
-    auto answer = store().runtime().transport().Call(context.WithTimeout(kChunkTimeout), chunk.to.node,
-                                             runtime::Method::kRaftSnapshot, wire::Encode(chunk));
+    auto answer =
+        store().runtime().transport().Call(context.WithTimeout(KnobTime("store.snapshot_chunk_timeout")), chunk.to.node,
+                                           runtime::Method::kRaftSnapshot, wire::Encode(chunk));
     if (!answer.ok()) return answer.status();
     if (*answer == kNotNeeded) return false;
     if (!more) return true;
@@ -330,7 +329,8 @@ void SnapshotTransfer::DropAbandoned() {
   {
     MutexLock lock(mutex_);
     std::erase_if(incoming_, [now = Now()](const auto& item) {
-      return !item.second.complete && !item.second.is_staging && now - item.second.touched > kChunkTimeout;
+      return !item.second.complete && !item.second.is_staging &&
+             now - item.second.touched > KnobTime("store.snapshot_chunk_timeout");
     });
     unused.swap(staged_);
     for (const auto& [range, incoming] : incoming_) staged_.insert(unused.extract(incoming.snapshot));

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 
@@ -13,7 +14,6 @@ using runtime::MutexLock;
 
 namespace {
 
-constexpr Duration kSilentAfter = 20ms;  // who has said nothing for so long may be gone
 constexpr size_t kHeldBytesMax = size_t{256} << 10;
 // Waiting batches of so many messages, each at most this large, are sent as one.
 constexpr size_t kJoinedMessagesMax = 128;
@@ -52,7 +52,7 @@ bool Join(RaftEnvelope& first, RaftEnvelope& second) {
 bool SpareAppends::MayWait(const RaftEnvelope& envelope, MonoTime now) const {
   if (wait_ == Duration(0) || envelope.message.type != raft::MessageType::kApp) return false;
   const auto heard = heard_.find(envelope.enough);
-  return heard != heard_.end() && now - heard->second < kSilentAfter;
+  return heard != heard_.end() && now - heard->second < KnobTime("store.spare_follower_silence");
 }
 
 void SpareAppends::Hold(Held& held, RaftEnvelope envelope, MonoTime now) {

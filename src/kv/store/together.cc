@@ -6,14 +6,12 @@
 #include "kv/replica/commit_part.h"
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 
 namespace orrery::kv {
 
 namespace {
-
-// Evaluations at ever later timestamps: each repeats only because somebody has read one of the keys since.
-constexpr int kAttemptsMax = 4;
 
 // Room for so many is taken at once: parts and requests are large things to move.
 constexpr size_t kUsualParts = 4;
@@ -144,7 +142,7 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
   const TxnMeta& txn = request.header.txn->meta;
   Timestamp write_ts = txn.write_ts;
   if (IsolationLevel(txn.isolation) != IsolationLevel::kSerializable) write_ts.Forward(deps_.clock.Now());
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < Knob<int>("store.joint_commit_attempts_max"); ++attempt) {
     Timestamp reached = write_ts;
     Status status;
     for (CommitPart& part : parts) {

@@ -4,6 +4,7 @@
 
 #include "kv/replica/at_rest.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/export.h"
 #include "orrery/storage/mvcc.h"
 
@@ -14,8 +15,6 @@ namespace {
 // Ranges that are looked at together: their leaders speak to the followers in common messages. A cycle of the driver
 // spends about a millisecond on so many.
 constexpr size_t kAtOnce = 500;
-// Of members that sleep. Ranges of which no majority has answered are woken.
-constexpr Duration kAnswersWithin = 100ms;
 
 // The parts of the request's spans that lie in the range.
 std::vector<Span> WantedIn(const RangeDescriptor& range, const ResolveChangesRequest& request) {
@@ -124,7 +123,7 @@ ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const
   for (size_t first = 0; first < candidates.size() && context.Check().ok(); first += kAtOnce) {
     const auto begin = candidates.begin() + ptrdiff_t(first);
     std::vector<ReplicaPtr> portion(begin, begin + ptrdiff_t(std::min(candidates.size() - first, kAtOnce)));
-    const runtime::Context brief = context.WithTimeout(kAnswersWithin);
+    const runtime::Context brief = context.WithTimeout(KnobTime("store.quiesced_response_timeout"));
     std::vector<LedAtRest> at_rest = rest_survey_.EndWrites(
         brief, portion,
         [from, to](Replica& replica, CycleOutput& out) { return Replica::AtRest(replica).EndWrites(from, to, out); });

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 #include "orrery/runtime/activity.h"
 
@@ -12,7 +13,6 @@ namespace {
 // Renewing a lease takes three iterations of Raft loops, within the 600 ms that remain of it.
 constexpr Duration kLogWriteTarget = 100ms;
 constexpr Duration kAdmissionWaitMax = 8s;  // less than the timeout of a remote call
-constexpr Duration kBacklogLasts = 2s;
 constexpr double kPauseSecondsMax = 0.05;
 constexpr double kVersionOverheadBytes = 64;
 constexpr double kSmallWriteBytes = 4 << 10;
@@ -169,7 +169,7 @@ void WriteAdmission::Tick() {
   bool is_limited = false;
   double rate_limit = 0;
   for (auto& [node, target] : targets_) {
-    if (now - target.heard > kBacklogLasts) target.pressure = {};
+    if (now - target.heard > KnobTime("store.backlog_lifetime")) target.pressure = {};
     target.rate.Update({now, target.pressure, used_, std::exchange(target.has_queued, false)});
     target.pressure.log = 0;
     if (!target.rate.is_limited()) continue;

@@ -250,9 +250,8 @@ struct alignas(64) CachedEngine::Shard {
 
   // Makes room for a written key, at the cost of what nobody has read lately; false if nothing like that is near.
   bool EvictUnread(Room& room) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
-    constexpr int kLooksMax = 4;
     int kin = 0;
-    for (int i = 0; i < kLooksMax && !ring.empty() && !room.none; ++i) {
+    for (int i = 0; i < Knob<int>("engine.eviction_candidates_max") && !ring.empty() && !room.none; ++i) {
       if (hand >= ring.size()) hand = 0;
       Entry* const entry = ring[hand++];
       if (entry->recent) continue;
@@ -262,7 +261,7 @@ struct alignas(64) CachedEngine::Shard {
       }
       ++kin;
     }
-    room.none = room.none || kin == kLooksMax;
+    room.none = room.none || kin == Knob<int>("engine.eviction_candidates_max");
     return false;
   }
 

@@ -4,6 +4,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/runtime.h"
 
@@ -13,8 +14,6 @@ namespace {
 // Two slots of one disk block each: length(1) · checksum(4, little-endian) · message, then zeros.
 constexpr size_t kSlotBytes = 4096;
 constexpr size_t kSlotHeaderBytes = 5;
-constexpr Duration kInterval = 100ms;
-constexpr Duration kIdleInterval = 1s;
 // A store that syncs so often in an interval is likely to sync twice more in a moment.
 constexpr uint64_t kBusySyncs = 25;
 constexpr Duration kMoment = 10ms;
@@ -108,11 +107,12 @@ Status DurabilityWitness::Write(uint64_t synced_sequence) {
 void KeepWitness(const runtime::Context& context, Engine& engine, DurabilityWitness& witness,
                  const std::function<uint64_t()>& sync_count, const std::function<void(const Status&)>& on_failure) {
   uint64_t seen = 0;
-  Duration wait = kInterval;
+  Duration wait = KnobTime("engine.witness_interval");
   for (bool last = false; !last;) {
     last = !context.runtime().scheduler().SleepFor(context, wait).ok();
     const uint64_t count = sync_count();
-    wait = count != seen ? kInterval : std::min(2 * wait, kIdleInterval);
+    wait = count != seen ? KnobTime("engine.witness_interval")
+                         : std::min(2 * wait, KnobTime("engine.witness_idle_interval"));
     if (count == seen) continue;
     const uint64_t sequence = engine.LastSequence();
     const bool is_synced = count - seen >= kBusySyncs && IsSyncedByOthers(context, sync_count);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "rocksdb/experimental.h"
 
@@ -12,7 +13,6 @@ namespace {
 
 constexpr size_t kErasedSpansMax = 4096;
 constexpr uint64_t kErasedBytesMin = uint64_t{2} << 20;
-constexpr int kReclaimRounds = 8;  // a flush, and a compaction for each level
 
 // A Raft snapshot erases a span and fills it again.
 bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb::Range& range) {
@@ -93,7 +93,9 @@ void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) 
     const rocksdb::Range range(span.begin, span.end);
     uint64_t bytes = 0;
     if (!db.GetApproximateSizes(family, &range, 1, &bytes).ok() || bytes < kErasedBytesMin) continue;
-    if (span.rounds == kReclaimRounds || (span.rounds == 0 && !IsStillErased(db, family, range))) continue;
+    if (span.rounds == Knob<int>("engine.reclaim_rounds_max") ||
+        (span.rounds == 0 && !IsStillErased(db, family, range)))
+      continue;
     if (compactions == 0) {
       if (span.rounds++ == 0) needs_flush = true;
       else CompactErased(db, family, range);

@@ -34,7 +34,11 @@ TEST_F(KnobsTest, SeedsReachEveryValue) {
     ASSERT_TRUE(SetKnobs(std::to_string(seed)).ok());
     for (size_t i = 0; i < knobs::values.size(); ++i) reached.emplace(i, knobs::values.at(i));
   }
-  EXPECT_EQ(reached.size(), 3 * knobs::values.size());
+  for (size_t i = 0; const knobs::Row& row : knobs::kTable) {
+    EXPECT_LT(row.low, row.high) << row.name;
+    for (const int64_t value : {row.low, row.usual, row.high}) EXPECT_TRUE(reached.contains({i, value})) << row.name;
+    ++i;
+  }
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -13,9 +14,6 @@ namespace orrery::kv {
 using runtime::MutexLock;
 
 namespace {
-
-// The bound on read promises is written this far ahead, so it needs at most one sync in this time.
-constexpr Duration kPromiseBoundAhead = 1s;
 
 // A simulated sync takes no time, so cycles and crashes would rarely meet one.
 void MaybeStall(const runtime::Context& context) {
@@ -84,7 +82,7 @@ StatusOr<bool> LogWriter::RaiseBound(const runtime::Context& context, Timestamp 
   RETURN_IF_ERROR(WaitUntil(context, mutex_, bound_raised_,
                             [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return staged_bound_ns_ == 0; }));
   if (is_covered()) return false;
-  staged_bound_ns_ = promise.wall_ns + kPromiseBoundAhead.count();
+  staged_bound_ns_ = promise.wall_ns + KnobTime("replica.read_bound_ahead").count();
   storage::PutBound(log, storage::kReadPromiseName, {staged_bound_ns_, 0});
   return true;
 }
