@@ -151,7 +151,8 @@ class Cluster:
     def split(self, keys):
         """Begins ranges at keys, as dbctl reads them. One dbctl does it for all calls: tests split after each statement."""
         if self._splitter is None:
-            words = [self.run.bin / "dbctl", "range", "split", "--from", "-", "--host", self.rpc_address(1)]
+            words = [self.run.bin / "dbctl", "range", "split", "--from", "-", "--host", self.rpc_address(1),
+                     "--timeout", "240"]
             self._splitter = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self._splitter.stdin.write("".join(f"{key}\n" for key in keys) + "\n")
         self._splitter.stdin.flush()
