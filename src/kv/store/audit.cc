@@ -166,7 +166,11 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& con
     }
   }
   if (std::ranges::any_of(digests, [](const auto& digest) { return IsShortfall(digest.second); })) {
+    const size_t responses = digests.size();
     ASSIGN_OR_RETURN(result.fault, JudgeShortfalls(context, *replica, *before, digests));
+    // A correction of the statistics leaves no other trace, and a copy or a snapshot may have requested this audit.
+    const MutexLock lock(mutex_);
+    if (digests.size() == responses) unreported_[replica->range()] = result.fault;
   }
   if (std::ranges::all_of(digests, [&](const auto& d) { return d.second == digests.begin()->second; })) {
     if (result.fault.empty() && result.obstacle.empty()) result.proven_wall_ns = began_wall_ns;
@@ -233,7 +237,11 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Check(const runtime::Context& con
     if (!is_own && MustBeReplaced(replica->fitness().Of(member.replica)))
       return RangeCheckResponse{.end = range->end, .fault = subject + " is damaged"};
   }
-  return AuditUnlessProven(context, replica, request.since_wall_ns);
+  ASSIGN_OR_RETURN(RangeCheckResponse result, AuditUnlessProven(context, replica, request.since_wall_ns));
+  const MutexLock lock(mutex_);
+  if (auto earlier = unreported_.extract(range->range); earlier && result.fault.empty())
+    result = {.end = result.end, .fault = std::move(earlier.mapped())};
+  return result;
 }
 
 StatusOr<std::string> ServeRangeCheck(Store& store, const runtime::Context& context, std::string_view request) {
@@ -248,6 +256,7 @@ void ConsistencyQueue::Forget(RangeId range) {
   MutexLock lock(mutex_);
   audited_.erase(range);
   proven_.erase(range);
+  unreported_.erase(range);
 }
 
 // ---- Of every replica.

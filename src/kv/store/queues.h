@@ -106,6 +106,7 @@ class ConsistencyQueue : public StorePart {
   std::map<RangeId, std::optional<MonoTime>> audited_ ABSL_GUARDED_BY(mutex_);
   std::map<RangeId, std::pair<RangeGeneration, int64_t>> proven_ ABSL_GUARDED_BY(mutex_);  // by the wall clock
   std::set<RangeId> running_ ABSL_GUARDED_BY(mutex_);  // a leaseholder awaits the digests of one audit at a time
+  std::map<RangeId, std::string> unreported_ ABSL_GUARDED_BY(mutex_);  // faults that the next Check returns
   runtime::CondVar finished_;
 };
 
