@@ -382,7 +382,7 @@ void NodeImpl::BuildStore() {
               .version = &version_,
               .on_first_range = [this](const auto& d) { membership_->SetFirstRange(d); },
               .on_disk_space = [this](const auto& space) { TellDiskSpace(space); },
-              .on_unknown_command = [this](const Status& status) { Fail(status); },
+              .on_unknown_command = [this](const Status& status) { Fail(GiveUpIfDamaged(status)); },
               .on_lease = [this](const auto& d, NodeId n) { client_->sender().TellLease(d, n); },
               .is_current = [this](NodeId n, uint64_t mark) { return incarnations_->IsCurrent(n, mark); },
               .on_damage = [this](const auto& all) { damage_news_.Tell(all); },

@@ -1,4 +1,6 @@
 // Raft messages between stores: those of all ranges for one peer travel together.
+#include <algorithm>
+
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
@@ -95,14 +97,32 @@ StatusOr<bool> StoreImpl::IsBuried(RangeId range, ReplicaId replica) const {
   return found && replica < tombstone.next_replica;
 }
 
+// Whether each range of the store has a live and sound majority on other nodes.
+static bool IsStoreDispensable(StoreImpl& store) {
+  return std::ranges::all_of(store.AllReplicas(), [&](const ReplicaPtr& replica) {
+    const auto range = replica->descriptor();
+    const auto serves = [&](const ReplicaDescriptor& other) {
+      return other.replica != replica->id() && other.is_settled() && store.LifeOf(other.node).live &&
+             !MustBeReplaced(replica->fitness().Of(other.replica));
+    };
+    return !range || 2 * std::ranges::count_if(range->replicas, serves) >
+                         std::ranges::count_if(range->replicas, &ReplicaDescriptor::votes);
+  });
+}
+
 ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out) {
   if (const auto existing = Find(envelope.range)) {
     return existing->id() == envelope.to.replica ? existing : nullptr;
   }
   const auto buried = IsBuried(envelope.range, envelope.to.replica);
-  if (!buried.ok() || *buried) return nullptr;
+  if (buried.ok() && *buried) return nullptr;
   auto replica = std::make_shared<Replica>(*this, envelope.range, envelope.to.replica);
-  if (!replica->Load(raft::StartMode::kFresh, initial_read_promise_).ok()) return nullptr;
+  const Status loaded = buried.ok() ? replica->Load(raft::StartMode::kFresh, initial_read_promise_) : buried.status();
+  // B58: all ranges share the files of these records, and no compaction passes a corrupt block, so the store can never
+  // take this replica. The node stops, as for a command that it cannot apply, and rejoins with an empty store.
+  if (loaded.code() == Code::kDataLoss && IsStoreDispensable(*this))
+    OnUnknownCommand(loaded.Annotate("creating a replica of range " + ToString(envelope.range)));
+  if (!loaded.ok()) return nullptr;
   // In the log of the same store before any vote of this replica: durable no later than that.
   PutRecord(out.log, ColumnFamily::kState, local_keys::LocalReplica(envelope.range),
             LocalReplicaRecord{envelope.to.replica});
