@@ -9,6 +9,7 @@
 namespace orrery::sql {
 
 // The command that converts these relations and types, to be run in the transaction of `options.catalog`.
+// `context` and `options` must outlive it.
 StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
                                            std::span<const TablePtr> relations, std::span<const TypeDescriptor> types);
 

@@ -122,41 +122,61 @@ StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql,
   return DefinitionBinder::StoredSql(bound);
 }
 
+// What the conversions in one database share.
+struct DatabaseUpgrade {
+  const runtime::Context& context;
+  const BinderOptions& options;
+  bool has_extensions = false;
+  bool has_casts = false;  // older releases did not store their functions
+};
+
+StatusOr<UpgradedRelation> UpgradeRelation(const DatabaseUpgrade& upgrade, const Table& relation) {
+  UpgradedRelation upgraded;
+  TableDescriptor& descriptor = upgraded.view.descriptor = relation.descriptor;
+  descriptor.rules.clear();  // they have always been stored by id
+  const std::vector<std::string*> definitions = DefinitionsOf(descriptor);
+  descriptor.rules = relation.descriptor.rules;
+  for (std::string* const sql : definitions) {
+    const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
+    const bool is_by_names = is_query ? FormOfQuery(*sql) != QueryForm::kIds : MayNameAttributes(*sql);
+    if (!is_by_names && !upgrade.has_casts && !MayNameObjects(*sql, upgrade.has_extensions)) continue;
+    DefinitionUpgrader binder(upgrade.options, upgrade.context);
+    auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
+    ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), is_by_names, *sql));
+    upgraded.is_changed = upgraded.is_changed || is_changed;
+  }
+  return upgraded;
+}
+
+StatusOr<bool> UpgradeDomain(const DatabaseUpgrade& upgrade, TypeDescriptor& domain) {
+  bool has_changes = false;
+  for (std::string* const sql : DefinitionsOf(domain)) {
+    const bool is_by_names = MayNameAttributes(*sql);
+    if (!is_by_names && !upgrade.has_casts && !MayNameObjects(*sql, upgrade.has_extensions)) continue;
+    DefinitionUpgrader binder(upgrade.options, upgrade.context);
+    ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), is_by_names, *sql));
+    has_changes = has_changes || is_changed;
+  }
+  return has_changes;
+}
+
 }  // namespace
 
 StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
                                            std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
-  UpgradeDefinitionsCommand command;
   ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context));
-  const bool has_extensions = ExtensionBitsOf(*access, options.catalog.database()) != 0;
-  const bool has_casts = !options.functions.additions().casts.empty();  // older releases did not store their functions
+  const DatabaseUpgrade upgrade{context, options, ExtensionBitsOf(*access, options.catalog.database()) != 0,
+                                !options.functions.additions().casts.empty()};
+  UpgradeDefinitionsCommand command;
+  command.convert_relation = [upgrade](const Table& relation) { return UpgradeRelation(upgrade, relation); };
+  command.convert_domain = [upgrade](TypeDescriptor& domain) { return UpgradeDomain(upgrade, domain); };
   for (const TablePtr& relation : relations) {
-    UpgradedRelation upgraded;
-    TableDescriptor& descriptor = upgraded.view.descriptor = relation->descriptor;
-    descriptor.rules.clear();  // they have always been stored by id
-    const std::vector<std::string*> definitions = DefinitionsOf(descriptor);
-    descriptor.rules = relation->descriptor.rules;
-    for (std::string* const sql : definitions) {
-      const bool is_query = sql == &descriptor.view.query_sql || IsKeptQuery(*sql);
-      const bool is_by_names = is_query ? FormOfQuery(*sql) != QueryForm::kIds : MayNameAttributes(*sql);
-      if (!is_by_names && !has_casts && !MayNameObjects(*sql, has_extensions)) continue;
-      DefinitionUpgrader binder(options, context);
-      auto by_id = is_query ? binder.QueryById(*sql, upgraded.view) : binder.ExpressionById(*sql, descriptor);
-      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(std::move(by_id), is_by_names, *sql));
-      upgraded.is_changed = upgraded.is_changed || is_changed;
-    }
-    if (!definitions.empty()) command.relations.push_back(std::move(upgraded));
+    ASSIGN_OR_RETURN(UpgradedRelation upgraded, UpgradeRelation(upgrade, *relation));
+    if (!DefinitionsOf(upgraded.view.descriptor).empty()) command.relations.push_back(std::move(upgraded));
   }
   for (TypeDescriptor domain : types) {
-    bool has_changes = false;
-    for (std::string* const sql : DefinitionsOf(domain)) {
-      const bool is_by_names = MayNameAttributes(*sql);
-      if (!is_by_names && !has_casts && !MayNameObjects(*sql, has_extensions)) continue;
-      DefinitionUpgrader binder(options, context);
-      ASSIGN_OR_RETURN(const bool is_changed, TakeUpgraded(binder.ExpressionById(*sql, domain), is_by_names, *sql));
-      has_changes = has_changes || is_changed;
-    }
-    if (has_changes) command.domains.push_back(std::move(domain));
+    ASSIGN_OR_RETURN(const bool is_changed, UpgradeDomain(upgrade, domain));
+    if (is_changed) command.domains.push_back(std::move(domain));
   }
   return DdlCommand(std::make_shared<const ViewCommand>(ViewCommand{std::move(command)}));
 }

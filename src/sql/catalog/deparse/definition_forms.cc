@@ -125,7 +125,7 @@ Status DefinitionForms::KeepMeanings(const Table& before, TableDescriptor& after
   return OkStatus();
 }
 
-Status DefinitionForms::Upgrade(const UpgradedRelation& upgraded) const {
+Status DefinitionForms::Upgrade(const UpgradeDefinitionsCommand& command, UpgradedRelation upgraded) const {
   const TableDescriptor& after = upgraded.view.descriptor;
   if (!upgraded.is_changed) {
     ASSIGN_OR_RETURN(const std::optional<std::string> bytes, Read(after.id));
@@ -136,9 +136,10 @@ Status DefinitionForms::Upgrade(const UpgradedRelation& upgraded) const {
   ASSIGN_OR_RETURN(const TablePtr before, ddl_.lookup.LoadById(ddl_.context, after.id));
   if (!before) return OkStatus();
   if (!upgraded.is_changed) return DescriptorWriter(ddl_).Replace(before, before->descriptor).status();
-  if (before->descriptor.version != after.version)
-    return {Code::kAborted, "40001",
-            "relation \"" + after.name + "\" was changed while its definitions were converted"};
+  if (before->descriptor.version != after.version) {
+    ASSIGN_OR_RETURN(upgraded, command.convert_relation(*before));
+    if (!upgraded.is_changed) return OkStatus();
+  }
   if (after.view.query_sql != before->descriptor.view.query_sql)
     RETURN_IF_ERROR(DependencyGraph(ddl_).NoteNeeds(after.id, upgraded.view));
   return DescriptorWriter(ddl_).Replace(before, after).status();
@@ -146,17 +147,15 @@ Status DefinitionForms::Upgrade(const UpgradedRelation& upgraded) const {
 
 Status DefinitionForms::Run(const UpgradeDefinitionsCommand& command) {
   if (!ddl_.scope.catalog().has_definition_ids()) return OkStatus();
-  for (const UpgradedRelation& relation : command.relations) RETURN_IF_ERROR(DefinitionForms(ddl_).Upgrade(relation));
+  for (const UpgradedRelation& relation : command.relations) RETURN_IF_ERROR(Upgrade(command, relation));
   if (command.domains.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   std::vector<TypeDescriptor> types = access->types();
   for (const TypeDescriptor& domain : command.domains) {
     const auto type = std::ranges::find(types, domain.id, &TypeDescriptor::id);
     if (type == types.end()) continue;
-    if (type->version != domain.version)
-      return {Code::kAborted, "40001", "type \"" + domain.name + "\" was changed while its definitions were converted"};
-    type->default_sql = domain.default_sql;
-    type->checks = domain.checks;
+    ASSIGN_OR_RETURN(const bool is_changed, command.convert_domain(*type));
+    if (!is_changed) continue;
     Fit(*type);
     ++type->version;
   }

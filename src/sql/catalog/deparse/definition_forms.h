@@ -24,11 +24,11 @@ class DefinitionForms {
   // Before names of the relation change or columns come and go: converts the queries that still refer to it by names,
   // those of other relations and its own, in `after`.
   Status KeepMeanings(const Table& before, TableDescriptor& after) const;
-  Status Upgrade(const UpgradedRelation& upgraded) const;
   // Reads descriptors without locks or leases; `relation` is taken as it is.
   RelationLookup LookupWith(const TableDescriptor& relation) const;
 
  private:
+  Status Upgrade(const UpgradeDefinitionsCommand& command, UpgradedRelation upgraded) const;
   StatusOr<std::optional<std::string>> Read(DescriptorId id) const;
 
   const DdlContext ddl_;

@@ -1,6 +1,7 @@
 // Changes of views and materialized views, as the binder hands them to the catalog. Plain data.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -48,6 +49,9 @@ struct UpgradedRelation {
 struct UpgradeDefinitionsCommand {
   std::vector<UpgradedRelation> relations;
   std::vector<TypeDescriptor> domains;
+  // These convert an object again, under its lock, if another transaction has changed it since it was read.
+  std::function<StatusOr<UpgradedRelation>(const Table&)> convert_relation;
+  std::function<StatusOr<bool>(TypeDescriptor&)> convert_domain;  // returns whether it has changed the domain
 };
 
 struct ViewCommand {
