@@ -7,6 +7,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/range_types.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -154,7 +155,8 @@ bool SameExpr(const Expr& a, const Expr& b) {
     return false;
   if (a.kind == Expr::Kind::kSubquery || a.kind == Expr::Kind::kRaise) return false;
   if (bool(a.cast) != bool(b.cast)) return false;
-  if (a.cast && (a.cast->target != b.cast->target || a.cast->function != b.cast->function)) return false;
+  if (a.cast && (a.cast->target != b.cast->target || ScalarPathOf(*a.cast).function != ScalarPathOf(*b.cast).function))
+    return false;
   // How it was asked for means something where the value may have to be cut alone.
   if (a.cast && a.cast->target.typmod >= 0 && a.cast->context != b.cast->context) return false;
   if (a.kind == Expr::Kind::kConstant) {

@@ -96,7 +96,7 @@ std::string StoredAttribute(const Expr& field) {
 }
 
 std::string MarkOfCast(const Expr& expr) {
-  const Function* const function = expr.kind == Expr::Kind::kCast ? expr.cast->function : nullptr;
+  const Function* const function = expr.kind == Expr::Kind::kCast ? ScalarPathOf(*expr.cast).function : nullptr;
   const bool is_call = function != nullptr && function->oid >= kFirstUserOid && function->arguments.size() == 1;
   return is_call ? ExtensionMarkOf(function->oid) : "";
 }

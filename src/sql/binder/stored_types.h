@@ -11,6 +11,15 @@ namespace orrery::sql {
 // Expr::name of a constant that was written so.
 inline constexpr std::string_view kEmptyArray = "ARRAY[]";
 
+// A cast with this attribute has never been used by an older release, so every definition that uses it names its
+// function. A stored conversion that names none is older than the cast, and ignores it.
+inline constexpr std::string_view kAlwaysStoredAsCall = "stored";
+
+// The path that converts the elements of an array; any other path itself.
+inline const CastPath& ScalarPathOf(const CastPath& path) {
+  return path.method == CastPath::Method::kArray ? *path.element : path;
+}
+
 // Other types as FormatType has them.
 std::string StoredTypeName(Type type);
 std::string StoredConstant(const Expr& constant);

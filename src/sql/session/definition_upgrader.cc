@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <variant>
@@ -29,6 +30,11 @@ bool HasDefinitionIds(const SqlServices& services) {
   return services.version == nullptr || services.version->IsActive(kv::Feature::kDefinitionIds);
 }
 
+StoredCasts CastsToConvert(const SqlServices& services) {
+  const bool is_ready = services.version == nullptr || services.version->IsActive(kv::Feature::kOrderedCounters);
+  return is_ready ? StoredCasts::kConvert : StoredCasts::kKeep;
+}
+
 std::vector<TypeDescriptor> TypesOfDatabase(const Access& access, DescriptorId database) {
   std::vector<TypeDescriptor> out;
   for (const TypeDescriptor& type : access.types()) {
@@ -39,8 +45,8 @@ std::vector<TypeDescriptor> TypesOfDatabase(const Access& access, DescriptorId d
 }
 
 Status RunUpgrade(const runtime::Context& context, const BinderOptions& options, CatalogTxn& catalog,
-                  std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
-  ASSIGN_OR_RETURN(const DdlCommand command, BindDefinitionUpgrade(context, options, relations, types));
+                  std::span<const TablePtr> relations, std::span<const TypeDescriptor> types, StoredCasts casts) {
+  ASSIGN_OR_RETURN(const DdlCommand command, BindDefinitionUpgrade(context, options, relations, types, casts));
   DdlResult result;
   return catalog.RunDdl(context, command, result);
 }
@@ -77,7 +83,8 @@ Status UpgradeDatabase(const runtime::Context& context, SharedSessions& shared, 
                                   .catalog = catalog,
                                   .format = format,
                                   .collation = access.CollationOf(database)};
-      return ContainStatus([&] { return RunUpgrade(context, options, catalog, relations, types); });
+      return ContainStatus(
+          [&] { return RunUpgrade(context, options, catalog, relations, types, CastsToConvert(shared.services)); });
     });
     if (first_error.ok()) first_error = status;
   };
@@ -134,12 +141,16 @@ bool DropsCast(const DropRoutines& drop, const Access& access) {
 }  // namespace
 
 Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared) {
+  std::optional<StoredCasts> done;
   Duration pause = kUpgradeFirstPause;
   while (context.runtime().scheduler().SleepFor(context, pause).ok()) {
     const kv::ClusterVersion* const version = shared.services.version;
     if (version != nullptr && !version->IsActive(kv::Feature::kObjectIds)) continue;
-    if (UpgradeDatabases(context, shared)) break;
-    pause = std::min(2 * pause, kUpgradeLongestPause);
+    const StoredCasts casts = CastsToConvert(shared.services);
+    if (done == casts) continue;
+    if (UpgradeDatabases(context, shared)) done = casts;
+    if (done == StoredCasts::kConvert) break;
+    pause = done == casts ? kUpgradeFirstPause : std::min(2 * pause, kUpgradeLongestPause);
   }
   return OkStatus();
 }
@@ -160,7 +171,8 @@ Status UpgradeDefinitionsBefore(const runtime::Context& context, const ParsedNod
                                           : has_composites || of_extensions;
   if (!may_matter) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, catalog.ListTables(context));
-  return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()));
+  return RunUpgrade(context, options, catalog, relations, TypesOfDatabase(*access, catalog.database()),
+                    CastsToConvert(services));
 }
 
 }  // namespace orrery::sql

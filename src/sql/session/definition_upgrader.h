@@ -8,7 +8,7 @@
 
 namespace orrery::sql {
 
-// A node's task: waits for cluster version 13, converts all databases, one relation per transaction, and returns.
+// A node's task: converts all databases at cluster versions 13 and 26, one relation per transaction, and returns.
 Status UpgradeAllDefinitions(const runtime::Context& context, SharedSessions& shared);
 
 // Converts what is left in the session's database if the statement changes attributes, labels or collations, in its

@@ -27,6 +27,7 @@
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -424,10 +425,10 @@ Status DdlBinder::AlterType(const ParsedAlterTable::Command& parsed, AlterState&
     if (!CanCast(context_.options().functions, bound->type.oid, plain.oid, CastContext::kAssignment))
       return context_.Error("42804",
                             "default for " + quoted + " cannot be cast automatically to type " + FormatType(plain));
-    if (IsConstant(*bound)) {  // else it is assigned with each row, as in DefaultSql
-      ASSIGN_OR_RETURN(const ExprPtr converted, coercer_.Coerce(bound, plain, CastContext::kAssignment));
+    const Type target = IsConstant(*bound) ? plain : Type{BaseTypeOf(plain.oid)};
+    ASSIGN_OR_RETURN(const ExprPtr converted, coercer_.Coerce(bound, target, CastContext::kAssignment));
+    if (IsConstant(*bound) || IsUserDefinedCast(*converted))  // else it is assigned with each row, as in DefaultSql
       command.default_sql = DefinitionBinder::StoredSql(converted);
-    }
   }
   for (const ColumnDescriptor& other : table.columns()) {
     if (other.generated != Generated::kStored || !UsesColumn(*other.default_sql, old.name)) continue;

@@ -103,8 +103,8 @@ StatusOr<std::string> DefinitionUpgrader::ExpressionById(const std::string& sql,
                    definitions.RowExpression(*parsed, table, {"stored expressions", "stored expression"}));
   for (const ColumnDescriptor& column : table.columns) {
     if (!column.default_sql || &*column.default_sql != &sql) continue;
-    ASSIGN_OR_RETURN(const ExprPtr assigned, binder_.expressions().coercer().Coerce(bound, {BaseTypeOf(column.type)},
-                                                                                    CastContext::kAssignment));
+    ASSIGN_OR_RETURN(const ExprPtr assigned,
+                     binder_.expressions().coercer().AssignStored(bound, {.type = BaseTypeOf(column.type)}));
     if (IsUserDefinedCast(*assigned)) return DefinitionBinder::StoredSql(assigned);
   }
   return DefinitionBinder::StoredSql(bound);
@@ -163,10 +163,11 @@ StatusOr<bool> UpgradeDomain(const DatabaseUpgrade& upgrade, TypeDescriptor& dom
 }  // namespace
 
 StatusOr<DdlCommand> BindDefinitionUpgrade(const runtime::Context& context, const BinderOptions& options,
-                                           std::span<const TablePtr> relations, std::span<const TypeDescriptor> types) {
+                                           std::span<const TablePtr> relations, std::span<const TypeDescriptor> types,
+                                           StoredCasts casts) {
   ASSIGN_OR_RETURN(const AccessPtr access, options.catalog.FindAccess(context));
   const DatabaseUpgrade upgrade{context, options, ExtensionBitsOf(*access, options.catalog.database()) != 0,
-                                !options.functions.additions().casts.empty()};
+                                casts == StoredCasts::kConvert && !options.functions.additions().casts.empty()};
   UpgradeDefinitionsCommand command;
   command.convert_relation = [upgrade](const Table& relation) { return UpgradeRelation(upgrade, relation); };
   command.convert_domain = [upgrade](TypeDescriptor& domain) { return UpgradeDomain(upgrade, domain); };

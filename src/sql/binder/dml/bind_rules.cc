@@ -118,7 +118,7 @@ StatusOr<BoundRowRules> RowBinder::RowRules(const TablePtr& table, std::span<con
                                                                         *table, row, "column generation expressions")));
     BoundAssignment& assignment = out.generated.emplace_back();
     assignment.ordinal = i;
-    ASSIGN_OR_RETURN(assignment.expr, coercer_.Assign(expr, column, -1));
+    ASSIGN_OR_RETURN(assignment.expr, coercer_.AssignStored(expr, column));
   }
   return out;
 }
@@ -144,7 +144,7 @@ StatusOr<ExprPtr> RowBinder::Default(const Table& table, uint32_t ordinal) {
   Scope nothing;
   nothing.clause = "DEFAULT expressions";
   ASSIGN_OR_RETURN(const ExprPtr expr, expressions_.Bind(*parsed, nothing));
-  return coercer_.Assign(column.is_identity() ? WithoutAsking(expr) : expr, column, -1);
+  return coercer_.AssignStored(column.is_identity() ? WithoutAsking(expr) : expr, column);
 }
 
 RelationPtr RowBinder::FullRow(const Table& table, RelationPtr input, std::vector<ExprPtr> exprs) {

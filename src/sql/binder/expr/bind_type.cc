@@ -16,6 +16,7 @@
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -69,7 +70,7 @@ StatusOr<ExprPtr> ExpressionBinder::DomainDefault(const ColumnDescriptor& column
   Scope nothing;
   nothing.clause = "DEFAULT expressions";
   ASSIGN_OR_RETURN(const ExprPtr expr, Bind(*parsed, nothing));
-  return coercer_.Assign(expr, column, -1);
+  return coercer_.AssignStored(expr, column);
 }
 
 // ---- composite types
@@ -166,6 +167,13 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::FieldsOfValue(const ParsedExpr&
   return out;
 }
 
+static bool AssignsByUserFunction(const FunctionCatalog& functions, Oid source, Type target) {
+  if (functions.additions().casts.empty() || target.oid == oid::kInvalid) return false;
+  const auto path = FindCast(functions, source, target, CastContext::kAssignment);
+  const Function* const function = path.ok() ? ScalarPathOf(*path).function : nullptr;
+  return function != nullptr && function->oid >= kFirstUserOid;
+}
+
 // ROW(…) where a composite type is wanted: its fields take the types of the attributes. Other expressions as they are.
 // What does not fit is told at the cast, if there is one.
 StatusOr<ExprPtr> ExpressionBinder::BindAs(const ParsedExpr& expr, const Scope& scope, Type target, CastContext context,
@@ -174,7 +182,12 @@ StatusOr<ExprPtr> ExpressionBinder::BindAs(const ParsedExpr& expr, const Scope& 
   const bool has_star = std::any_of(expr.args.begin(), expr.args.end(), [](const ParsedExprPtr& arg) {
     return arg && arg->kind == ParsedExpr::Kind::kStar;
   });
-  if (type == nullptr || has_star) return Bind(expr, scope);
+  if (type == nullptr || has_star) {
+    ASSIGN_OR_RETURN(ExprPtr value, Bind(expr, scope));
+    const bool may_be_captured = expr.is_stored && context == CastContext::kAssignment &&
+                                 AssignsByUserFunction(context_.options().functions, value->type.oid, target);
+    return may_be_captured ? coercer_.AssignStored(value, {.type = target.oid, .typmod = target.typmod}) : value;
+  }
   context_.MarkNamesTypes();
   const auto mismatch = [&](const std::string& detail, int position) {
     return context_

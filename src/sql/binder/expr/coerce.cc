@@ -22,6 +22,8 @@
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
+#include "sql/binder/routines/routine_resolver.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -49,9 +51,18 @@ void KeepLabels(BindContext& context, const std::pair<Oid, std::string>& literal
   if (value.ok()) context.resolved().literals[literal] = value->Owned();
 }
 
-}  // namespace
+// The path that a stored conversion had before a later CREATE CAST offered `path`.
+CastPath WithoutLaterCast(const FunctionCatalog& functions, const CastPath& path) {
+  const CastPath& scalar = ScalarPathOf(path);
+  if (scalar.function == nullptr || scalar.function->oid < kFirstUserOid) return path;
+  for (const RoutinePtr& cast : functions.additions().routines->Named("")) {
+    if (cast->function != scalar.function->oid || !cast->Attribute(kAlwaysStoredAsCall)) continue;
+    const auto earlier = FindCast(*functions.With({}), path.source, path.result(), path.context);
+    if (earlier.ok()) return *earlier;
+  }
+  return path;
+}
 
-namespace {
 // What constants leave of it has another modifier. That is told of the plan (planned_modifiers.cc), not before.
 bool ChoosesModifier(const Expr& expr) {
   if (expr.kind != Expr::Kind::kCase && expr.kind != Expr::Kind::kCoalesce) return false;
@@ -164,6 +175,13 @@ StatusOr<ExprPtr> TypeCoercer::CoerceTo(const ExprPtr& expr, Type target, CastCo
   if (open) return CoerceUnknown(expr, target, context);
   auto path = FindCast(context_.options().functions, expr->type.oid, target, context);
   if (!path.ok()) return context_.At(path.status(), expr->position);
+  if (assigns_stored_ || (context == CastContext::kExplicit && RoutineResolver(context_).IsStored()))
+    *path = WithoutLaterCast(context_.options().functions, *path);
+  if (const Function* const each = path->element ? path->element->function : nullptr;
+      each != nullptr && each->oid >= kFirstUserOid) {
+    context_.NeedVersion26();
+    context_.NoteCall(*each);
+  }
   RETURN_IF_ERROR(AddRules(*path));
   return Fold(CastExpr(expr, std::move(*path)));
 }
@@ -214,6 +232,13 @@ StatusOr<ExprPtr> TypeCoercer::Assign(const ExprPtr& expr, const ColumnDescripto
                expr->position >= 0 ? expr->position : position)
         .WithHint("You will need to rewrite or cast the expression.");
   return Coerce(expr, column.full_type(), CastContext::kAssignment);
+}
+
+StatusOr<ExprPtr> TypeCoercer::AssignStored(const ExprPtr& expr, const ColumnDescriptor& column) {
+  assigns_stored_ = true;
+  StatusOr<ExprPtr> out = Assign(expr, column, -1);
+  assigns_stored_ = false;
+  return out;
 }
 
 // Types may have one in common that not all of them convert to, as arrays do.

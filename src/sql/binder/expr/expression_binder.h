@@ -82,6 +82,8 @@ class ExpressionBinder {
   TypeCoercer& coercer() { return coercer_; }
   FunctionResolver& functions() { return functions_; }
   ColumnResolver& columns() { return columns_; }
+  // A whole row as a value of its table's row type; any other expression unchanged.
+  StatusOr<ExprPtr> WithRowType(const ExprPtr& expr);
 
  private:
   static constexpr size_t kListMax = 1000;  // a longer IN list becomes an array
@@ -153,7 +155,6 @@ class ExpressionBinder {
   StatusOr<ExprPtr> FieldOfType(const ExprPtr& row, const std::string& name, int position);
   StatusOr<ExprPtr> ColumnOrVariable(const ParsedExpr& expr, const Scope& scope);
   StatusOr<ExprPtr> Call(const ParsedExpr& expr, const Scope& scope);
-  StatusOr<ExprPtr> WithRowType(const ExprPtr& expr);
   StatusOr<ExprPtr> Argument(const ParsedExpr& call, const ParsedExpr& arg, const Scope& scope);
   StatusOr<ExprPtr> PlaceSet(const ParsedExpr& expr, const Scope& scope, ExprPtr out);
   StatusOr<ExprPtr> StoredRow(const ParsedExpr& call, const Scope& scope);

@@ -30,6 +30,8 @@ class TypeCoercer {
   StatusOr<ExprPtr> CoerceBool(const ExprPtr& expr, std::string_view construct);
   // Applies the assignment cast to the column's type.
   StatusOr<ExprPtr> Assign(const ExprPtr& expr, const ColumnDescriptor& column, int position);
+  // The same for a stored default or generation expression.
+  StatusOr<ExprPtr> AssignStored(const ExprPtr& expr, const ColumnDescriptor& column);
   // Resolves `unknown` to text.
   StatusOr<ExprPtr> KnownType(const ExprPtr& expr);
   Status CoerceOutput(Output& output, std::span<const Type> types, CastContext context, std::string_view construct);
@@ -57,6 +59,7 @@ class TypeCoercer {
   BindContext& context_;
   CatalogResolver& catalog_;
   CollationResolver& collations_;
+  bool assigns_stored_ = false;
   std::map<Oid, std::shared_ptr<const DomainRules>> domains_;  // null if a domain has no constraints
 };
 

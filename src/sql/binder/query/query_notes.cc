@@ -72,10 +72,19 @@ Status WrapInUserCast(ParsedExprPtr& expr, const Expr& bound, const Expr& last) 
   for (const Expr* e = &last; e->kind == Expr::Kind::kCast && e->type.oid != bound.type.oid; e = e->args[0].get()) {
     if (MarkOfCast(*e).empty()) continue;
     Expr cast = *e;
-    cast.type = {e->cast->function->result};
+    const Oid result = ScalarPathOf(*e->cast).function->result;
+    cast.type = {e->cast->function != nullptr ? result : ArrayTypeOf(result)};
     return WrapInCast(expr, cast);
   }
   return OkStatus();
+}
+
+// Whether all branches of CASE x WHEN … convert x to the same type.
+bool ComparesAsOneType(const Expr& bound) {
+  std::set<Oid> types;
+  for (size_t i = 0; i + 1 < bound.args.size(); i += 2)
+    if (!bound.args[i]->args.empty()) types.insert(bound.args[i]->args[0]->type.oid);
+  return types.size() == 1;
 }
 
 // A type that users make may get another name.
@@ -270,8 +279,8 @@ Status QueryNotes::Clauses(ParsedSelect& query, bool names_hidden) const {
   for (ParsedExprPtr& key : query.distinct_on) RETURN_IF_ERROR(Key(query, key));
   for (ParsedWindow& window : query.windows) RETURN_IF_ERROR(Window(window));
   for (ParsedSortItem& item : query.order_by) RETURN_IF_ERROR(Key(query, item.expr));
-  if (query.limit) RETURN_IF_ERROR(Expression(query.limit, Casts::kHidden));
-  if (query.offset) RETURN_IF_ERROR(Expression(query.offset, Casts::kHidden));
+  if (query.limit) RETURN_IF_ERROR(Expression(query.limit, Casts::kUserDefined));
+  if (query.offset) RETURN_IF_ERROR(Expression(query.offset, Casts::kUserDefined));
   return OkStatus();
 }
 
@@ -329,8 +338,8 @@ Status QueryNotes::Assignments(std::span<ParsedAssignment> set) const {
 
 Status QueryNotes::Steps(std::vector<ParsedStep>& steps) const {
   for (ParsedStep& step : steps) {
-    if (step.lower) RETURN_IF_ERROR(Expression(step.lower, Casts::kHidden));
-    if (step.upper) RETURN_IF_ERROR(Expression(step.upper, Casts::kHidden));
+    if (step.lower) RETURN_IF_ERROR(Expression(step.lower, Casts::kUserDefined));
+    if (step.upper) RETURN_IF_ERROR(Expression(step.upper, Casts::kUserDefined));
   }
   return OkStatus();
 }
@@ -342,9 +351,7 @@ Status QueryNotes::Assigned(ParsedExprPtr& value) const {
     return OkStatus();
   }
   const bool is_string = value->kind == ExprKind::kString;
-  const Note* const note = Find(*value);
-  RETURN_IF_ERROR(Expression(value, Casts::kHidden));
-  if (note != nullptr) RETURN_IF_ERROR(WrapInUserCast(value, *note->bound, *note->last));
+  RETURN_IF_ERROR(Expression(value, Casts::kUserDefined));
   const bool has_length = is_string && value->kind == ExprKind::kCast && !value->type.modifiers.empty();
   if (has_length) value->type.modifiers.clear();
   return OkStatus();
@@ -433,8 +440,8 @@ Status QueryNotes::FromItem(ParsedFrom& item) const {
     for (ParsedFrom::Definition& column : columns)
       if (const auto type = defined_.find(&column.type); type != defined_.end())
         UseTypeId(type->second.oid, column.type);
-  for (ParsedExprPtr& argument : item.sample_arguments) RETURN_IF_ERROR(Expression(argument, Casts::kHidden));
-  if (item.sample_seed) RETURN_IF_ERROR(Expression(item.sample_seed, Casts::kHidden));
+  for (ParsedExprPtr& argument : item.sample_arguments) RETURN_IF_ERROR(Expression(argument, Casts::kUserDefined));
+  if (item.sample_seed) RETURN_IF_ERROR(Expression(item.sample_seed, Casts::kUserDefined));
   if (item.subquery) RETURN_IF_ERROR(Query(*item.subquery, false));
   const auto note = tables_.find(&item);
   if (note == tables_.end()) return OkStatus();
@@ -460,8 +467,8 @@ Status QueryNotes::Sort(std::vector<ParsedSortItem>& items) const {
 Status QueryNotes::Window(ParsedWindow& window) const {
   RETURN_IF_ERROR(List(window.partition_by));
   RETURN_IF_ERROR(Sort(window.order_by));
-  if (window.start_offset) RETURN_IF_ERROR(Expression(window.start_offset, Casts::kHidden));
-  if (window.end_offset) RETURN_IF_ERROR(Expression(window.end_offset, Casts::kHidden));
+  if (window.start_offset) RETURN_IF_ERROR(Expression(window.start_offset, Casts::kUserDefined));
+  if (window.end_offset) RETURN_IF_ERROR(Expression(window.end_offset, Casts::kUserDefined));
   return OkStatus();
 }
 
@@ -523,7 +530,10 @@ Status QueryNotes::Parts(ParsedExpr& expr) const {
   if (expr.kind == ExprKind::kRow) return Row(expr.args);
   // What a cast is about, and what CASE compares, is shown without the type it gets there.
   const bool begins_plain = expr.kind == ExprKind::kCase || expr.kind == ExprKind::kCast;
-  if (begins_plain && expr.args[0]) RETURN_IF_ERROR(Expression(expr.args[0], Casts::kHidden));
+  if (begins_plain && expr.args[0]) {
+    const bool is_cast_once = expr.kind == ExprKind::kCase && Find(expr) && ComparesAsOneType(*Find(expr)->bound);
+    RETURN_IF_ERROR(Expression(expr.args[0], is_cast_once ? Casts::kUserDefined : Casts::kHidden));
+  }
   for (size_t i = begins_plain ? 1 : 0; i < expr.args.size(); ++i)
     if (expr.args[i]) RETURN_IF_ERROR(Expression(expr.args[i]));
   RETURN_IF_ERROR(Sort(expr.order_by));
@@ -554,7 +564,8 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
                         (expr->args[0]->kind == ExprKind::kString ||
                          (expr->args[0]->kind == ExprKind::kNull && bound->type.oid < kFirstUserOid &&
                           bound->type.typmod < 0 && bound->type.oid != oid::kRecord));
-  if (is_literal && casts == Casts::kHidden && bound->type.oid != oid::kUnknown) return OkStatus();
+  const auto hide = [&] { return casts == Casts::kHidden ? OkStatus() : WrapInUserCast(expr, *bound, *last); };
+  if (is_literal && casts != Casts::kShown && bound->type.oid != oid::kUnknown) return hide();
   const bool is_name = expr->kind == ExprKind::kColumn || expr->kind == ExprKind::kStar;
   if (const std::string parameter = is_name ? ParameterText(*bound) : ""; !parameter.empty()) {
     ASSIGN_OR_RETURN(expr, ParseExpression(parameter));
@@ -586,7 +597,7 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
     if (!IsCollatable(last->type.oid)) expr = ParsedExprPtr(std::move(expr->args[0]));
     return OkStatus();
   }
-  if (casts == Casts::kHidden) return OkStatus();
+  if (casts != Casts::kShown) return hide();
   std::vector<const Expr*> added;  // from the last to the first
   for (const Expr* e = last.get(); e != bound.get() && e->kind == Expr::Kind::kCast; e = e->args[0].get())
     if (e->type.oid != oid::kRecord) added.push_back(e);

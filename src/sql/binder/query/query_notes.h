@@ -65,7 +65,7 @@ class QueryNotes {
     std::string alias;
     std::vector<std::string> columns;
   };
-  enum class Casts : uint8_t { kShown, kHidden };
+  enum class Casts : uint8_t { kShown, kUserDefined, kHidden };  // which implicit casts are written out
 
   static std::vector<std::string> NamesOf(const ScopeColumn& column, const Scope& scope);
   void Need(DescriptorId table);

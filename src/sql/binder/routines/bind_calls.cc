@@ -105,6 +105,36 @@ StatusOr<ExprPtr> AsTypeOfTable(BindContext& context, const std::vector<RoutineP
   return row;
 }
 
+// Binds the stored form of a user-defined cast as a cast, so that the same cast in a query matches an index. Returns
+// null if the call names no cast function.
+StatusOr<ExprPtr> BindCastCall(BindContext& context, ExpressionBinder& binder, const ParsedExpr& call,
+                               const Scope& scope) {
+  const RoutineResolver resolver(context);
+  ASSIGN_OR_RETURN(const std::vector<RoutinePtr> found, resolver.Visible(call.names));
+  if (found.size() != 1 || found[0]->kind != RoutineKind::kFunction || found[0]->returns_set) return ExprPtr();
+  const std::vector<Oid> inputs = found[0]->InputTypes();
+  if (inputs.size() != 1 || IsPolymorphicType(inputs[0])) return ExprPtr();
+  ASSIGN_OR_RETURN(const RoutineCall* const instance, resolver.Instantiate(found[0], inputs));
+  ASSIGN_OR_RETURN(const ExprPtr written, binder.Bind(*call.args[0], scope));
+  ASSIGN_OR_RETURN(ExprPtr value, binder.WithRowType(written));
+  CastPath path{.method = CastPath::Method::kFunction,
+                .source = inputs[0],
+                .target = {instance->scalar.result},
+                .context = CastContext::kExplicit,
+                .function = &instance->scalar};
+  if (ElementTypeOf(value->type.oid) != oid::kInvalid && ElementTypeOf(path.source) == oid::kInvalid) {
+    path = {.method = CastPath::Method::kArray,
+            .source = ArrayTypeOf(path.source),
+            .target = {ArrayTypeOf(path.target.oid)},
+            .context = CastContext::kExplicit,
+            .element = std::make_shared<const CastPath>(path)};
+    if (path.source == oid::kInvalid || path.target.oid == oid::kInvalid) return ExprPtr();
+    context.NoteCall(instance->scalar);
+  }
+  ASSIGN_OR_RETURN(value, binder.coercer().Coerce(value, {path.source}, CastContext::kImplicit));
+  return binder.coercer().Fold(CastExpr(std::move(value), std::move(path)));
+}
+
 void NoteProcedure(const ParsedExpr& call, const RoutineChoice& choice, RoutineUses& uses) {
   for (size_t at = 0; at < choice.routine->parameters.size(); ++at) {
     const auto given = size_t(std::ranges::find(choice.parameters, at) - choice.parameters.begin());
@@ -208,6 +238,9 @@ ExprPtr ExpressionBinder::RowsOfCall(const ParsedExpr& expr, BoundCall bound) {
 
 StatusOr<ExprPtr> ExpressionBinder::Call(const ParsedExpr& expr, const Scope& scope) {
   if (expr.within_group) return Function(expr, scope);
+  if (expr.names.back() == kCastCall && expr.args.size() == 1) {
+    if (auto cast = BindCastCall(context_, *this, expr, scope); !cast.ok() || *cast) return cast;
+  }
   if (expr.over)
     return expr.names.size() > 1 && expr.names[0] != "pg_catalog" ? WindowExpr(expr, scope) : Function(expr, scope);
   ASSIGN_OR_RETURN(BoundCall bound, ResolveCall(expr, scope));
@@ -223,13 +256,6 @@ StatusOr<ExprPtr> ExpressionBinder::Call(const ParsedExpr& expr, const Scope& sc
   }
   RETURN_IF_ERROR(functions_.NoAggregateSyntax(expr));
   if (bound.call->routine->returns_set) return PlaceSet(expr, scope, RowsOfCall(expr, std::move(bound)));
-  if (expr.names.back() == kCastCall && bound.args.size() == 1) {  // the same cast in a query must match an index
-    return coercer_.Fold(CastExpr(bound.args[0], {.method = CastPath::Method::kFunction,
-                                                  .source = bound.args[0]->type.oid,
-                                                  .target = {function.result},
-                                                  .context = CastContext::kExplicit,
-                                                  .function = &function}));
-  }
   if (ExprPtr body = InlineCall(context_, *this, *bound.call, bound.args)) return body;
   const auto out = New(Expr::Kind::kFunction, {function.result}, expr.position);
   out->function = &function;

@@ -18,6 +18,7 @@
 #include "sql/binder/routines/routine_resolver.h"
 #include "sql/binder/routines/sql_functions.h"
 #include "sql/binder/rules/rule_definition.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -352,6 +353,10 @@ class RoutineDefiner {
       return context_.Error("42P17",
                             "return data type of cast function must match or be binary-coercible to target data type");
     out_.function = function.oid;
+    const RoutineUses* const uses = context_.options().routine_uses;
+    const bool has_older_nodes = uses != nullptr && uses->needs_version_26.has_value();
+    if (function.oid >= kFirstUserOid && arguments.size() == 1 && !has_older_nodes)
+      out_.attributes.push_back(std::string(kAlwaysStoredAsCall) + "=call");
     return OkStatus();
   }
 

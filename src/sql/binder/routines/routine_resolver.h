@@ -43,10 +43,10 @@ class RoutineResolver {
   StatusOr<ResolvedFunction> ChooseBuiltIn(std::string_view name, std::span<const Oid> types) const;
   StatusOr<const RoutineCall*> Instantiate(const RoutinePtr& routine, std::span<const Oid> inputs,
                                            uint32_t collation = 0) const;
-
- private:
   // Whether the expression being bound is part of a stored definition.
   bool IsStored() const;
+
+ private:
   template <class Resolve>
   auto AmongBuiltIns(const Resolve& resolve) const;
 
