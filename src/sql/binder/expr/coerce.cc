@@ -206,8 +206,9 @@ Status TypeCoercer::CheckCompares(Oid type, Needs needs, int position) const {
 StatusOr<ExprPtr> TypeCoercer::CoerceBool(const ExprPtr& expr, std::string_view construct) {
   if (context_.nesting().sets > 0 && HasSet(*expr))
     return context_.Error("42804", "argument of " + std::string(construct) + " must not return a set", expr->position);
-  if (expr->type.oid == oid::kBool || expr->type.oid == oid::kUnknown)
-    return Coerce(expr, {oid::kBool}, CastContext::kImplicit);
+  for (const CastContext context : {CastContext::kImplicit, CastContext::kAssignment})
+    if (CanCast(context_.options().functions, expr->type.oid, oid::kBool, context))
+      return Coerce(expr, {oid::kBool}, context);
   return context_.Error("42804",
                         "argument of " + std::string(construct) + " must be type boolean, not type " +
                             std::string(TypeName(expr->type.oid)),
