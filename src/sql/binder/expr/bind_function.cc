@@ -25,6 +25,7 @@
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/json_casts.h"
 #include "sql/binder/expr/missing_functions.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
@@ -285,6 +286,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   }
   if (context_.mode().notes != nullptr) context_.mode().notes->Called(expr, resolved->function);
   if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
+  if (context_.mode().folds) AddJsonCasts(context_, *resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
     if (IsRangeOrMultirange(BaseTypeOf(collected))) args[0] = args[0]->args[0];  // DISTINCT must compare ranges
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
