@@ -541,6 +541,9 @@ StatusOr<ExprPtr> ExpressionBinder::In(const ParsedExpr& expr, const Scope& scop
     ASSIGN_OR_RETURN(value, Bind(*expr.args[0], scope));
     for (size_t i = 1; i < expr.args.size(); ++i) {
       ASSIGN_OR_RETURN(ExprPtr element, Bind(*expr.args[i], scope));
+      if (element->type.oid == oid::kUnknown && expr.args.size() > 2 && HoldsComposite(value->type.oid)) {
+        ASSIGN_OR_RETURN(element, coercer_.Coerce(element, {BaseTypeOf(value->type.oid)}, CastContext::kImplicit));
+      }
       elements.push_back(std::move(element));
     }
     // QueryWriter adds the array of a view's varchar list.
