@@ -219,7 +219,9 @@ class FunctionCatalogBuilder {
   }
 
   void AddCollatedForm(const Function& function, std::string_view symbol) {
-    const auto is_text = [](Oid type) { return IsStringType(type) || type == kCitext || type == oid::kAnyarray; };
+    const auto is_text = [](Oid type) {
+      return IsStringType(type) || type == kCitext || type == oid::kAnyarray || type == oid::kAnycompatible;
+    };
     if (function.arguments.empty() || !is_text(function.arguments[0])) return;
     auto form = std::make_unique<CollatedFunction>();
     form->function = function;

@@ -4,9 +4,11 @@
 #include "absl/strings/ascii.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/partitions.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/partition_hash.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "sql/binder/ddl/ddl_binder.h"
+#include "sql/binder/expr/collations.h"
 
 namespace orrery::sql {
 namespace {
@@ -140,6 +142,10 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
     const Oid type = TypeOfPart(table, part).oid;
     if (std::ranges::count(TypesWithin(type), oid::kRecord, RepresentedAs) > 0)
       return UnsupportedError("partitioning by type " + std::string(TypeName(type)));
+    const uint32_t own = part.column_id != 0 ? TypeOfPart(table, part).collation : part.own_collation;
+    if (table.strategy == PartitionStrategy::kRange && ElementTypeOf(type) != oid::kInvalid && IsCollatable(type) &&
+        SortsByRules(own != 0 ? own : context_.options().collation))
+      return UnsupportedError("range partitioning by an array with an ICU collation");
     if (table.strategy == PartitionStrategy::kHash && !HasPartitionHash(type))
       return UnsupportedError("hash partitioning by type " + std::string(TypeName(type)));
     table.partition_key.push_back(part);

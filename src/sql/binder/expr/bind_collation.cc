@@ -9,6 +9,7 @@
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/routines/routine_resolver.h"
 
 namespace orrery::sql {
 
@@ -59,8 +60,24 @@ bool HasValues(const Expr& expr) {
   }
 }
 
-ExprPtr AsCollated(const ExprPtr& expr, Oid collation) {
-  const Oid type = ComparedAs(expr->type.oid, collation);
+// The function of a user-defined operator compares its parameters by the collation of the operands.
+StatusOr<ExprPtr> WithOperatorFor(BindContext& context, const Expr& expr, uint32_t collation) {
+  const RoutineResolver resolver(context);
+  const auto out = std::make_shared<Expr>(expr);
+  const RoutinePtr defined = resolver.routines() != nullptr ? resolver.routines()->Find(expr.op->oid) : nullptr;
+  if (!defined) return ExprPtr(out);
+  std::vector<Oid> operands{expr.op->left, expr.op->right};
+  std::erase(operands, oid::kInvalid);
+  ASSIGN_OR_RETURN(const RoutineCall* const call, resolver.Instantiate(defined, operands, collation));
+  out->op = context.mode().folds ? &call->executed : &call->written;
+  out->function = out->op->function;
+  return ExprPtr(out);
+}
+
+// `derived` is the collation of all operands. A name has the collation C unless it was given another.
+ExprPtr AsCollated(const ExprPtr& expr, Oid collation, uint32_t derived = 0) {
+  const bool is_text = expr->type.oid == oid::kName && (expr->type.collation | (derived & kExplicitCollation)) != 0;
+  const Oid type = ComparedAs(is_text ? oid::kText : expr->type.oid, collation);
   if (type == expr->type.oid) return expr;
   auto out = std::make_shared<Expr>();
   out->type = {type, -1, expr->type.collation};
@@ -187,6 +204,11 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
                                     [](const ExprPtr& arg) { return !arg || arg->type.collation == 0; });
   if (is_plain && context_.options().collation == 0) return expr;
   const uint32_t merged = MergedCollation(ValuesOf(*expr));
+  if (expr->op != nullptr && expr->op->oid >= kFirstUserOid && merged != 0) {
+    auto collated = WithOperatorFor(context_, *expr, merged & ~kExplicitCollation);
+    if (collated.ok()) expr = std::move(*collated);
+    else collation_fault_ = collated.status();
+  }
   const uint32_t effective = Effective(merged);
   const bool is_collatable = IsCollatable(expr->type.oid);
   const bool asks = expr->function && AsksForCollation(*expr->function, effective);
@@ -200,7 +222,7 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
     out->function = &context_.options().functions.FindCollated(*expr->function)->function;
     // Hash tables and indexes may take the type of either side.
     const size_t count = is_nondeterministic && out->kind != Expr::Kind::kAnyArray ? out->args.size() : 1;
-    for (size_t i = 0; i < count; ++i) out->args[i] = AsCollated(out->args[i], effective);
+    for (size_t i = 0; i < count; ++i) out->args[i] = AsCollated(out->args[i], effective, merged);
   }
   if (!is_extreme || !is_collatable || IsCollated(expr->type.oid)) return out;
   if (effective == kUnclearCollation && collation_fault_.ok()) collation_fault_ = UnclearCollation("string comparison");

@@ -38,6 +38,19 @@ static bool InfersOperandTypes(const ParsedExpr* expr) {
   return expr != nullptr && std::ranges::count(kKinds, expr->kind) > 0;
 }
 
+// A value that derives no collation from its arguments has that of its domain.
+static StatusOr<ExprPtr> WithDomainCollation(CatalogResolver& catalog, ExprPtr expr) {
+  const auto is_collatable = [](const ExprPtr& e) { return e && IsCollatable(e->type.oid); };
+  const bool is_derived = expr->kind == Expr::Kind::kColumn || expr->kind == Expr::Kind::kSubquery ||
+                          (expr->kind != Expr::Kind::kCast && std::ranges::any_of(expr->args, is_collatable));
+  if (expr->type.collation != 0 || !is_collatable(expr) || is_derived) return expr;
+  ASSIGN_OR_RETURN(const Oid collation, catalog.CollationOf(expr->type));
+  if (collation == 0) return expr;
+  const auto out = std::make_shared<Expr>(*expr);
+  out->type.collation = collation;
+  return ExprPtr(out);
+}
+
 StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& scope) {
   RETURN_IF_ERROR(CheckStackDepth());
   if (!arguments_.empty()) {
@@ -49,6 +62,9 @@ StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& sc
   ASSIGN_OR_RETURN(ExprPtr bound, std::move(result));
   if (expr.kind == ParsedExpr::Kind::kCollate && !InfersOperandTypes(outer)) {
     ASSIGN_OR_RETURN(bound, coercer_.KnownType(bound));
+  }
+  if (bound->type.oid >= kFirstUserOid) {
+    ASSIGN_OR_RETURN(bound, WithDomainCollation(catalog_, std::move(bound)));
   }
   if (collations_.has_fault()) [[unlikely]]
     return collations_.TakeFault();
@@ -632,7 +648,7 @@ StatusOr<ExprPtr> ExpressionBinder::CollateExpr(const ParsedExpr& expr, const Sc
   if (arg->type.oid != oid::kUnknown && !IsCollatable(arg->type.oid))
     return context_.Error("42804", "collations are not supported by type " + std::string(TypeName(arg->type.oid)),
                           expr.position);
-  if (!IsConstant(*arg)) {
+  if (!IsConstant(*arg) && arg->kind != Expr::Kind::kParameter) {
     ASSIGN_OR_RETURN(arg, coercer_.KnownType(arg));
   }
   auto out = New(Expr::Kind::kCast, {arg->type.oid, arg->type.typmod, kExplicitCollation | collation}, arg->position);

@@ -66,7 +66,7 @@ Status FunctionResolver::WindowFunctionOf(const ParsedExpr& expr, std::vector<Ex
         ASSIGN_OR_RETURN(args[0], coercer_.Coerce(args[0], {common}, CastContext::kImplicit));
         ASSIGN_OR_RETURN(args[2], coercer_.Coerce(args[2], {common}, CastContext::kImplicit));
       }
-      if (value) type = {args[0]->type.oid, -1, args[0]->type.collation};
+      if (value) type = {args[0]->type.oid, -1, collations_.MergedCollation(args)};
     }
     if (expr.filter)
       return context_.Error("0A000", "FILTER is not implemented for non-aggregate window functions", expr.position);

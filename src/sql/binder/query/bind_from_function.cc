@@ -10,6 +10,7 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
+#include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
@@ -50,7 +51,11 @@ StatusOr<std::vector<ExprPtr>> QueryBinder::FunctionCalls(const ParsedExpr& call
     ASSIGN_OR_RETURN(ExpressionBinder::BoundCall routine, expressions_.ResolveCall(call, scope));
     if (routine.call != nullptr && !routine.call->aggregate) {
       RETURN_IF_ERROR(functions_.NoAggregateSyntax(call));
-      return std::vector{expressions_.RowsOfCall(call, std::move(routine))};
+      const auto rows = std::make_shared<Expr>(*expressions_.RowsOfCall(call, std::move(routine)));
+      if (std::ranges::none_of(rows->args, [](const ExprPtr& arg) { return IsCollatable(arg->type.oid); })) {
+        ASSIGN_OR_RETURN(rows->type.collation, catalog_.CollationOf(rows->type));
+      }
+      return std::vector<ExprPtr>{rows};
     }
   }
   if (call.kind != ParsedExpr::Kind::kFunction || !functions_.ReturnsSet(call.names.back()) || call.over) {
@@ -96,7 +101,8 @@ Status QueryBinder::CheckDefinitions(const ParsedFrom& item) const {
 StatusOr<std::vector<RowColumn>> QueryBinder::DefinedColumns(std::span<const ParsedFrom::Definition> definitions) {
   std::vector<RowColumn> out;
   for (const ParsedFrom::Definition& definition : definitions) {
-    ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(definition.type));
+    ASSIGN_OR_RETURN(Type type, catalog_.ResolveType(definition.type));
+    ASSIGN_OR_RETURN(type.collation, catalog_.CollationOf(type));
     if (context_.mode().notes) context_.mode().notes->DefinedTypes(definition.type, type);
     const auto same = [&](const RowColumn& column) { return column.name == definition.name; };
     if (std::any_of(out.begin(), out.end(), same))
@@ -123,8 +129,13 @@ Status QueryBinder::SetColumns(const ParsedExpr& call, std::span<const RowColumn
     for (const RowColumn& column : defined) set.outputs.push_back({context_.NewColumn(), column.name, column.type});
     set.args.push_back(MakeConstant({oid::kBytea}, PackColumns(defined)));
   }
-  for (size_t i = 0; i < known; ++i)
-    set.outputs.push_back({context_.NewColumn(), std::string(function->outputs[i].name), {function->outputs[i].type}});
+  for (size_t i = 0; i < known; ++i) {
+    Type type{function->outputs[i].type};
+    ASSIGN_OR_RETURN(type.collation, catalog_.CollationOf(type));
+    if (known == 1 && type.collation == 0 && IsCollatable(type.oid) && function->rows.routine() != nullptr)
+      type.collation = function->rows.routine()->collation;
+    set.outputs.push_back({context_.NewColumn(), std::string(function->outputs[i].name), type});
+  }
   return OkStatus();
 }
 

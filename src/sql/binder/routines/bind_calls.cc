@@ -13,6 +13,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/routines/routine_resolver.h"
@@ -231,6 +232,7 @@ ExprPtr ExpressionBinder::RowsOfCall(const ParsedExpr& expr, BoundCall bound) {
   out->index = uint32_t(SetFunction::kRows);
   out->name = expr.names.back();
   out->function = &bound.call->rows;
+  if (IsCollatable(out->type.oid)) out->type.collation = bound.call->collation;
   out->args = std::move(bound.args);
   context_.NoteCall(*out->function);
   return out;

@@ -285,6 +285,7 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
   auto output = bind(*select);
   if (!output.ok()) context.nesting() = before;
   const auto same = [](const ResultColumn& a, const RowColumn& b) {
+    if (a.type.collation != b.type.collation) return false;  // the caller sees the declared one
     return a.type.oid == b.type.oid && (b.type.typmod < 0 || a.type.typmod == b.type.typmod);
   };
   if (!output.ok() || !std::ranges::equal(output->result, columns, same)) return std::nullopt;

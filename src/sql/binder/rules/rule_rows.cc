@@ -23,6 +23,13 @@ std::vector<ExprPtr> ColumnsAsValues(const Relation& relation) {
   return values;
 }
 
+ExprPtr WithCollationOf(const ColumnDescriptor& column, const ExprPtr& value) {
+  if (value->type.collation == column.collation) return value;
+  const auto out = std::make_shared<Expr>(*CastExpr(value, {.source = value->type.oid, .target = {value->type.oid}}));
+  out->type = column.full_type();
+  return out;
+}
+
 // Adds NEW, in which generated columns are computed from the other values. `ids` are those that `rules` refer to.
 void AddNewRow(const Table& table, const BoundRowRules& rules, const std::vector<ColumnId>& ids,
                std::vector<ExprPtr> values, Scope& scope) {
@@ -98,7 +105,7 @@ void AddRuleRow(const Table& relation, const std::string& alias, const std::vect
                              .table_oid = Oid(relation.id().value()),
                              .number = uint16_t(column.id),
                              .merged = true,
-                             .value = is_plain ? nullptr : values[i]});
+                             .value = is_plain ? nullptr : WithCollationOf(column, values[i])});
   }
 }
 

@@ -165,8 +165,14 @@ StatusOr<const Function*> RoutineInstances::GetFunction(const FunctionCatalog& f
 // Aggregates and operators are defined by other functions.
 Status RoutineInstances::Complete(const FunctionCatalog& functions, Oid state_type, RoutineCall& call) {
   const RoutineDescriptor& routine = *call.routine;
+  const auto support = [&](Oid function, std::span<const Oid> inputs) -> StatusOr<const Function*> {
+    const RoutinePtr defined = set_.Find(function);
+    if (!defined) return GetFunction(functions, function, inputs);
+    ASSIGN_OR_RETURN(const RoutineCall* const inner, Get(functions, defined, inputs, call.collation));
+    return &inner->scalar;
+  };
   if (routine.kind == RoutineKind::kOperator) {
-    ASSIGN_OR_RETURN(const Function* const function, GetFunction(functions, routine.function, call.types));
+    ASSIGN_OR_RETURN(const Function* const function, support(routine.function, call.types));
     call.written = {routine.id,        routine.name,       call.types.size() > 1 ? call.types[0] : 0,
                     call.types.back(), call.scalar.result, &call.scalar};
     call.scalar = *function;
@@ -180,10 +186,10 @@ Status RoutineInstances::Complete(const FunctionCatalog& functions, Oid state_ty
       .types = call.types, .initial = routine.Attribute("initcond"), .owner = routine.owner};
   definition.types.insert(definition.types.begin(), state_type);
   if (routine.Attribute("finalfunc_extra")) definition.final_arguments = definition.types.size();
-  ASSIGN_OR_RETURN(definition.transition, GetFunction(functions, routine.function, definition.types));
+  ASSIGN_OR_RETURN(definition.transition, support(routine.function, definition.types));
   if (routine.final_function != 0) {
-    ASSIGN_OR_RETURN(definition.final, GetFunction(functions, routine.final_function,
-                                                   std::span(definition.types).first(definition.final_arguments)));
+    ASSIGN_OR_RETURN(definition.final,
+                     support(routine.final_function, std::span(definition.types).first(definition.final_arguments)));
   }
   call.aggregate = std::make_unique<UserAggregate>(std::move(definition));
   call.scalar.kind = FunctionKind::kAggregate;

@@ -1,5 +1,6 @@
 // Functions that read or write literals, names and sizes: PostgreSQL documentation, sections 9.4 and 9.27.
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/text_io.h"
@@ -162,7 +163,7 @@ Status UnescapeUnicode(EvalContext&, Args a, Datum* out) {
 }
 
 // width_bucket(value, thresholds): how many thresholds, which ascend, are not above the value.
-Status BucketOfArray(EvalContext&, Args a, Datum* out) {
+Status BucketOfArray(EvalContext& context, Args a, Datum* out) {
   const Array thresholds = Array::Unpack(a[1]);
   if (thresholds.dimensions.size() > 1) {
     return Status(Code::kInvalidArgument, "2202E", "thresholds must be one-dimensional array");
@@ -170,10 +171,11 @@ Status BucketOfArray(EvalContext&, Args a, Datum* out) {
   for (const Datum& d : thresholds.elements) {
     if (d.is_null()) return Status(Code::kInvalidArgument, "22004", "thresholds array must not contain NULLs");
   }
+  const Oid type = CollatedType(thresholds.element, CollationOfType(context.argument_types[0]));
   size_t low = 0;
   for (size_t high = thresholds.elements.size(); low < high;) {
     const size_t middle = (low + high) / 2;
-    if (CompareDatums(thresholds.element, a[0], thresholds.elements[middle]) < 0) {
+    if (CompareDatums(type, a[0], thresholds.elements[middle]) < 0) {
       high = middle;
     } else {
       low = middle + 1;
@@ -189,7 +191,7 @@ void RegisterLiteralFunctions(EvaluatorTable& table) {
   table.Add("pg_size_bytes", &SizeBytes);
   table.Add("parse_ident", &ParseIdent);
   table.Add("unistr", &UnescapeUnicode);
-  table.Add("width_bucket_array", &BucketOfArray);
+  table.AddTyped("width_bucket_array", &BucketOfArray);
 }
 
 }  // namespace orrery::sql

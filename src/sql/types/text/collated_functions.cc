@@ -90,7 +90,7 @@ void AddComparisons(const std::string& prefix, const std::string& suffix, Table&
 Table MakeTable() {
   Table table;
   for (const char* type : {"text", "text_", "bpchar", "citext_", "array_", "name"}) AddComparisons(type, "", table);
-  table["array_sort"] = {Use::kOrder, nullptr};
+  table["array_sort"] = table["width_bucket_array"] = {Use::kOrder, nullptr};
   AddComparisons("name", "text", table);
   AddComparisons("text", "name", table);
   for (const char* symbol : {"textpos", "replace_text", "split_part", "text_starts_with"})
