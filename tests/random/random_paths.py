@@ -140,6 +140,8 @@ class Script:
             f"SELECT id, count(*) OVER (PARTITION BY {c}), rank() OVER (ORDER BY {c}) FROM {table}",
             f"SELECT id, row_number() OVER (PARTITION BY {c} ORDER BY id) FROM {table}",
             f"SELECT min(id), count(DISTINCT {self.column()}) FROM {table} GROUP BY {c}",
+            f"SELECT id, rank() OVER (ORDER BY ({c}, 1)), count(*) OVER (PARTITION BY ROW({c})) FROM {table}",
+            f"SELECT count(DISTINCT ({c}, id % 2)) FROM {table}",
             f"SELECT DISTINCT ON ({c}) id FROM {table} ORDER BY {c}, id",
             f"SELECT id FROM {table} WHERE {c} {self.pick('IN', 'NOT IN', '<> ALL', '> ALL')} ({others})",
             f"SELECT a.id, b.id FROM {table} a {self.pick('', 'LEFT', 'FULL')} JOIN shown b USING ({c})",

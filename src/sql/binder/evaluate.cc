@@ -4,6 +4,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/expr/value_lists.h"
 
@@ -16,6 +17,15 @@ using Args = absl::InlinedVector<Datum, 3>;
 // A leaf's value lives as long as the row, the parameters or the plan; anything else is a temporary.
 bool IsLeaf(const Expr& e) {
   return e.kind == Kind::kConstant || e.kind == Kind::kParameter || e.kind == Kind::kSlot || e.kind == Kind::kVariable;
+}
+
+// If `e` is ROW(…) or a whole row, adds the collations of its fields to its value.
+void AddFieldCollations(const Expr& e, Datum& record) {
+  if (record.is_null() || (e.function != &RecordConstructor() && e.function != &WholeRow())) return;
+  absl::InlinedVector<uint32_t, 8> collations;
+  for (size_t i = e.function == &WholeRow() ? 1 : 0; i < e.args.size(); ++i)
+    collations.push_back(e.args[i]->type.collation);
+  record = WithFieldCollations(record, collations);
 }
 
 Status CallFunction(const Expr& e, const Function& function, ScalarEnv& env, std::span<const Datum> args, Datum* out) {
@@ -34,6 +44,7 @@ Status CallFunction(const Expr& e, const Function& function, ScalarEnv& env, std
     Status status = function.evaluate(env.eval, args, out);
     env.eval.argument_types = {};
     if (!e.value.is_null() && status.ok() && !out->is_null()) *out = WithFieldNames(*out, e.value);
+    if (e.type.oid == oid::kRecord && status.ok()) AddFieldCollations(e, *out);
     return status;
   }
   return function.evaluate(env.eval, args, out);

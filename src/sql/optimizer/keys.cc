@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/user_types.h"
@@ -164,6 +165,7 @@ class PartMatcher {
 
   bool IsPart(const ExprPtr& e) const {
     if (NondeterministicCollation(CollationOfType(e->type.oid)) != NondeterministicCollation(collation_)) return false;
+    if (HasNondeterministicField(type_)) return false;  // an older release has created the index
     const ExprPtr& plain = Plain(e);
     if (part_->kind != Expr::Kind::kColumn) return SameExpr(*plain, *Plain(part_));
     return plain->kind == Expr::Kind::kColumn && plain->column == part_->column;
@@ -192,7 +194,7 @@ class PartMatcher {
     if (!IsComparison(e->op->name) || LacksCollation(*e)) return std::nullopt;
     // Equal is equal in any order.
     if (e->op->name != "=" && CollationOfType(e->args[0]->type.oid) != collation_) return std::nullopt;
-    if (e->op->name != "=" && !HasKeysInOrder(e->args[0]->type.oid)) return std::nullopt;
+    if (e->op->name != "=" && !(HasKeysInOrder(e->args[0]->type.oid) && HasKeysInOrder(type_))) return std::nullopt;
     for (const bool swapped : {false, true}) {
       const ExprPtr value = AsComposite(type_, e->args[swapped ? 0 : 1]);
       if (!IsPart(AsComposite(type_, e->args[swapped ? 1 : 0])) || !IsGiven(value)) continue;
@@ -453,7 +455,9 @@ class IndexMatcher {
 
 }  // namespace
 
-bool HasKeysInOrder(Oid type) { return !IsCollated(type) || ElementTypeOf(PlainType(type)) == oid::kInvalid; }
+bool HasKeysInOrder(Oid type) {
+  return IsCollated(type) ? ElementTypeOf(PlainType(type)) == oid::kInvalid : !HasFieldSortedByRules(type);
+}
 
 const ExprPtr& Plain(const ExprPtr& expr) {
   const auto is_same_key = [](const Expr& e) {

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/text_io.h"
@@ -260,7 +261,7 @@ Status Convert(EvalContext& context, const CastPath& path, const Datum& value, D
       } else if (path.target.oid == oid::kInt4 && IsOidType(path.source)) {
         *out = Datum::Int(int32_t(value.as_int()));
       } else if (path.target.oid == oid::kRecord && path.source >= kFirstUserOid) {
-        *out = PackFields(FieldsOf(path.source, value));
+        *out = AsAnonymousRecord(path.source, value);
       }
       break;
     case CastPath::Method::kFunction:

@@ -7,6 +7,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
@@ -474,6 +475,7 @@ std::vector<Oid> TypesWithin(Oid type) {
 }
 
 bool IsIndexedType(Oid type) {
+  if (HasNondeterministicField(type)) return false;
   return std::ranges::all_of(TypesWithin(type), [](Oid inner) {
     if (const UserType* const composite = FindKeyedComposite(inner)) return composite->relation == oid::kInvalid;
     return IsKeyType(inner) || IsKeyedArray(RepresentedAs(inner));

@@ -9,6 +9,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/inverted_keys.h"
 #include "orrery/sql/types/key_search.h"
 #include "orrery/sql/types/stored_types.h"
@@ -44,6 +45,7 @@ Status NoDefaultClass(Oid type, std::string_view method) {
 // Of a type that IsIndexedType rejects.
 Status NoKeyOf(Oid type, std::string_view what) {
   if (type == oid::kJson || type == oid::kJsonpath || IsGeometricOrXml(type)) return NoDefaultClass(type, "btree");
+  if (HasNondeterministicField(type)) return UnsupportedError("a nondeterministic collation in an indexed attribute");
   return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
 }
 

@@ -5,6 +5,8 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/field_collations.h"
+#include "orrery/sql/types/row_codec.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/collations.h"
@@ -92,7 +94,30 @@ ExprPtr AsCollated(const ExprPtr& expr, Oid collation, uint32_t derived = 0) {
   return out;
 }
 
+// A row that is about to be ordered. Its fields without a collation have that of the database.
+ExprPtr InDatabaseOrder(BindContext& context, const ExprPtr& value) {
+  const Oid collation = context.options().collation;
+  if (!SortsByRules(collation) || !context.mode().folds) return value;
+  const std::vector<Oid> types = TypesWithin(value->type.oid);
+  const auto may_have_text = [](Oid type) { return type == oid::kRecord || IsCollatable(type); };
+  if (std::ranges::count(types, oid::kRecord, RepresentedAs) == 0 || std::ranges::none_of(types, may_have_text))
+    return value;
+  return WithFieldCollation(value, collation);
+}
+
+bool IsOrderingOperator(const Operator* op) {
+  if (op == nullptr || op->oid >= kFirstUserOid) return false;
+  return op->name == "<" || op->name == "<=" || op->name == ">" || op->name == ">=";
+}
+
 }  // namespace
+
+ExprPtr WithFieldCollation(const ExprPtr& row, Oid collation) {
+  const auto out = New(Expr::Kind::kFunction, row->type, row->position);
+  out->function = &DefaultFieldCollation();
+  out->args = {row, MakeConstant({oid::kOid}, Datum::Int(collation))};
+  return out;
+}
 
 // These functions would compare bytes.
 Status CheckNondeterministicCall(const Function& function) {
@@ -203,6 +228,10 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
   const bool is_plain = std::all_of(expr->args.begin(), expr->args.end(),
                                     [](const ExprPtr& arg) { return !arg || arg->type.collation == 0; });
   if (is_plain && context_.options().collation == 0) return expr;
+  const bool is_extreme = expr->kind == Expr::Kind::kGreatest || expr->kind == Expr::Kind::kLeast;
+  if (is_extreme || IsOrderingOperator(expr->op))
+    expr = MapChildren(expr, [&](const ExprPtr& operand) { return InDatabaseOrder(context_, operand); });
+  if (is_extreme && expr->args[0]->function == &DefaultFieldCollation()) return WithFieldCollation(expr, 0);
   const uint32_t merged = MergedCollation(ValuesOf(*expr));
   if (expr->op != nullptr && expr->op->oid >= kFirstUserOid && merged != 0) {
     auto collated = WithOperatorFor(context_, *expr, merged & ~kExplicitCollation);
@@ -214,7 +243,6 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
   const bool asks = expr->function && AsksForCollation(*expr->function, effective);
   const bool is_nondeterministic = expr->function && NondeterministicCollation(effective) != 0;
   if (is_nondeterministic && collation_fault_.ok()) collation_fault_ = CheckNondeterministicCall(*expr->function);
-  const bool is_extreme = expr->kind == Expr::Kind::kGreatest || expr->kind == Expr::Kind::kLeast;
   if (!asks && !is_extreme && (!is_collatable || merged == expr->type.collation)) return expr;
   auto out = std::make_shared<Expr>(*expr);
   if (is_collatable) out->type.collation = merged;
@@ -238,7 +266,7 @@ ExprPtr CollationResolver::Collated(ExprPtr expr) {
 // A key to sort by.
 StatusOr<ExprPtr> CollationResolver::Ordered(ExprPtr expr) const {
   const uint32_t effective = Effective(expr->type.collation);
-  if (effective == 0 || !IsCollatable(expr->type.oid)) return expr;
+  if (effective == 0 || !IsCollatable(expr->type.oid)) return InDatabaseOrder(context_, expr);
   if (effective == kUnclearCollation) return UnclearCollation("string comparison");
   return SortsByRules(effective) ? AsCollated(expr, effective) : expr;
 }

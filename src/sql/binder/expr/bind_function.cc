@@ -14,6 +14,7 @@
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
@@ -288,7 +289,8 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   if (!expr.variadic) FunctionResolver::PackVariadic(*resolved->function, args);
   if (context_.mode().folds) AddJsonCasts(context_, *resolved->function, args);
   if (resolved->function->kind == FunctionKind::kAggregate) {
-    if (IsRangeOrMultirange(BaseTypeOf(collected))) args[0] = args[0]->args[0];  // DISTINCT must compare ranges
+    if (IsRangeOrMultirange(BaseTypeOf(collected)) || HasFieldSortedByRules(collected))
+      args[0] = args[0]->args[0];  // DISTINCT must compare by the type itself
     ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
     if (collected == oid::kInvalid) return value;
     return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));

@@ -1,9 +1,11 @@
 // Ordered-set aggregates: percentile_cont(0.5) WITHIN GROUP (ORDER BY x), rank(7) WITHIN GROUP (ORDER BY x).
 #include <algorithm>
 
+#include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
+#include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/type_coercer.h"
@@ -67,7 +69,9 @@ StatusOr<ExprPtr> ExpressionBinder::WithinGroup(const ParsedExpr& expr, const Sc
       ASSIGN_OR_RETURN(value, collations_.Ordered(std::move(value)));
     }
   }
-  return AddAggregate(expr, std::move(call), {resolved->result}, scope);
+  const bool returns_key = !IsHypothetical(*set) && call.order_by[0].expr->function == &DefaultFieldCollation();
+  ASSIGN_OR_RETURN(ExprPtr result, AddAggregate(expr, std::move(call), {resolved->result}, scope));
+  return returns_key ? WithFieldCollation(result, 0) : result;
 }
 
 }  // namespace orrery::sql

@@ -9,6 +9,7 @@
 
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/type_names.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
 #include "sql/catalog/ddl/composite_users.h"
 #include "sql/catalog/ddl/type_ddl.h"
@@ -99,7 +100,9 @@ Status TypeDdl::Apply(const AlterAttributes& action) {
     if (command.kind == Kind::kAddColumn) {
       if (found != type->attributes.end()) return {Code::kAlreadyExists, "42701", column + " already exists"};
       RETURN_IF_ERROR(CheckNotMemberOfItself(types_, *type, command_.made.attributes[next].type, NameOf(*type)));
-      if (!IsIndexedType(command_.made.attributes[next].type)) RETURN_IF_ERROR(CheckNoKeyUses(ddl_, *type));
+      const TypeAttribute& added = command_.made.attributes[next];
+      if (!IsIndexedType(added.type) || NondeterministicCollation(added.collation) != 0)
+        RETURN_IF_ERROR(CheckNoKeyUses(ddl_, *type));
       type->attributes.push_back(command_.made.attributes[next++]);
       continue;
     }

@@ -1,12 +1,16 @@
 #include "orrery/sql/types/record.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 
 #include "orrery/base/hash.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/field_collations.h"
+#include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/containers/record_fields.h"
@@ -17,6 +21,9 @@ namespace orrery::sql {
 namespace {
 
 using Field = RowField;
+
+// A word with this bit precedes the type of a field that carries its collation, and holds that collation.
+constexpr uint32_t kCollationWord = kFirstCollatedType;
 
 void PutInt32(int64_t value, std::string& out) {
   for (int shift = 24; shift >= 0; shift -= 8) out.push_back(char(uint8_t(uint32_t(value) >> shift)));
@@ -30,7 +37,10 @@ class FieldReader {
   bool Next(Oid& type, std::optional<std::string_view>& bytes) {
     if (!good_ || left_ == 0) return false;
     uint32_t size = 0;
-    good_ = TakeInt32(type) && TakeInt32(size) && (int32_t(size) < 0 || size <= in_.size());
+    good_ = TakeInt32(type);
+    collation_ = type >= kCollationWord ? type - kCollationWord : 0;
+    good_ =
+        good_ && (collation_ == 0 || TakeInt32(type)) && TakeInt32(size) && (int32_t(size) < 0 || size <= in_.size());
     if (!good_) return false;
     --left_;
     bytes.reset();
@@ -45,6 +55,7 @@ class FieldReader {
     if (good_) name = TakeBytes(size);
     return good_;
   }
+  Oid collation() const { return collation_; }  // that the latest field carries, or 0
   bool is_whole() const { return good_ && left_ == 0 && in_.empty(); }
 
  private:
@@ -63,6 +74,7 @@ class FieldReader {
 
   std::string_view in_;
   uint32_t left_ = 0;
+  Oid collation_ = 0;
   bool good_ = false;
 };
 
@@ -96,7 +108,95 @@ void AppendFields(std::span<const Field> fields, void (*append)(Oid, const Datum
   }
 }
 
+// The collations of FieldsOf(type, record); 0 for a field that has none.
+std::vector<Oid> CollationsOfFields(Oid type, const Datum& record) {
+  std::vector<Oid> carried;
+  FieldReader reader(record.as_bytes());
+  Oid unused = oid::kInvalid;
+  for (std::optional<std::string_view> bytes; reader.Next(unused, bytes);) carried.push_back(reader.collation());
+  const UserType* const made = FindUserType(BaseTypeOf(type));
+  if (made == nullptr || made->info.kind != 'c') return carried;
+  carried.resize(made->fields.size());
+  std::vector<Oid> out;
+  for (size_t i = 0; i < carried.size(); ++i)
+    if (!made->fields[i].dropped) out.push_back(carried[i] != 0 ? carried[i] : made->fields[i].type.collation);
+  return out;
+}
+
+Oid FieldComparedAs(Oid type, Oid collation) { return SortsByRules(collation) ? ComparedAs(type, collation) : type; }
+
+Datum WithDefaultCollation(Oid type, const Datum& value, Oid collation) {
+  if (value.is_null()) return value;
+  if (RepresentedAs(ElementTypeOf(type)) == oid::kRecord) {
+    Array array = Array::Unpack(value);
+    for (Datum& element : array.elements) element = WithDefaultCollation(array.element, element, collation);
+    return array.Pack();
+  }
+  if (RepresentedAs(type) != oid::kRecord) return value;
+  const UserType* const made = FindUserType(BaseTypeOf(type));
+  std::vector<Field> fields = FieldsOf(value);
+  std::vector<Oid> collations = CollationsOfFields(oid::kRecord, value);
+  for (size_t i = 0; i < fields.size(); ++i) {
+    fields[i].value = WithDefaultCollation(fields[i].type, fields[i].value, collation);
+    if (made != nullptr && i < made->fields.size()) collations[i] = made->fields[i].type.collation;
+    if (collations[i] == 0 || collations[i] == kDefaultCollation) collations[i] = collation;
+  }
+  return collation == 0 ? PackFields(fields) : WithFieldCollations(PackFields(fields), collations);
+}
+
+template <class Test>
+bool AnyFieldCollation(Oid type, const Test& test) {
+  if (PlainType(type) < kFirstUserOid) return false;
+  return std::ranges::any_of(TypesWithin(type), [&](Oid inner) {
+    const UserType* const made = FindUserType(inner);
+    return made != nullptr && std::ranges::any_of(made->fields, [&](const UserType::Field& field) {
+             return !field.dropped && test(field.type.collation);
+           });
+  });
+}
+
 }  // namespace
+
+bool HasFieldSortedByRules(Oid type) { return AnyFieldCollation(type, SortsByRules); }
+bool HasNondeterministicField(Oid type) { return AnyFieldCollation(type, NondeterministicCollation); }
+
+Datum WithFieldCollations(const Datum& record, std::span<const uint32_t> collations) {
+  if (std::ranges::all_of(collations, std::logical_not())) return record;
+  std::string out;
+  PutInt32(int64_t(collations.size()), out);
+  FieldReader reader(record.as_bytes());
+  for (const uint32_t collation : collations) {
+    Oid type = oid::kInvalid;
+    std::optional<std::string_view> bytes;
+    const bool has_field = reader.Next(type, bytes);
+    ORRERY_ASSERT(has_field, "record: each collation belongs to a field");
+    if (collation != 0) PutInt32(kCollationWord | (collation & ~kExplicitCollation), out);
+    PutInt32(type, out);
+    PutInt32(bytes ? int64_t(bytes->size()) : -1, out);
+    out += bytes.value_or("");
+  }
+  for (std::string_view name; reader.NextName(name); out += name) PutInt32(int64_t(name.size()), out);
+  return Datum::Bytes(out);
+}
+
+Datum AsAnonymousRecord(Oid type, const Datum& value) {
+  return WithFieldCollations(PackFields(FieldsOf(type, value)), CollationsOfFields(type, value));
+}
+
+const Function& DefaultFieldCollation() {
+  static const Function kFunction = [] {
+    Function f;
+    f.name = "collate_fields";
+    f.arguments = {oid::kAny, oid::kOid};
+    f.needs_argument_types = true;
+    f.evaluate = [](EvalContext& context, std::span<const Datum> args, Datum* out) {
+      *out = WithDefaultCollation(context.argument_types[0], args[0], Oid(args[1].as_int()));
+      return OkStatus();
+    };
+    return f;
+  }();
+  return kFunction;
+}
 
 std::vector<RowField> FieldsOf(const Datum& record) {
   std::vector<Field> fields;
@@ -313,7 +413,8 @@ std::strong_ordering CompareRecords(Oid type, const Datum& a, const Datum& b) {
     if (!p || !q) return !p <=> !q;
     const auto m = ReadPacked({p_type, -1}, *p), n = ReadPacked({q_type, -1}, *q);
     ORRERY_ASSERT(m.ok() && n.ok(), "record: a Datum of type record is well-formed");
-    if (const auto order = CompareDatums(p_type, *m, *n); order != 0) return order;
+    const Oid collation = std::max({x.collation(), y.collation(), is_made ? made->fields[i].type.collation : 0});
+    if (const auto order = CompareDatums(FieldComparedAs(p_type, collation), *m, *n); order != 0) return order;
   }
 }
 
@@ -329,8 +430,9 @@ Status CheckHasOperator(Oid type, Comparison by) {
 }
 }  // namespace
 
-static StatusOr<std::strong_ordering> CompareAlikeFields(const std::vector<Field>& x, const std::vector<Field>& y,
-                                                         Comparison by) {
+static StatusOr<std::strong_ordering> CompareAlikeFields(Oid row_type, const Datum& a, const Datum& b, Comparison by) {
+  const std::vector<Field> x = FieldsOf(row_type, a), y = FieldsOf(row_type, b);
+  const std::vector<Oid> of_x = CollationsOfFields(row_type, a), of_y = CollationsOfFields(row_type, b);
   for (size_t i = 0; i < std::min(x.size(), y.size()); ++i) {
     if (x[i].type != y[i].type) {
       return Status(Code::kInvalidArgument, "42804",
@@ -342,10 +444,9 @@ static StatusOr<std::strong_ordering> CompareAlikeFields(const std::vector<Field
     if (x[i].value.is_null() || y[i].value.is_null()) {
       order = x[i].value.is_null() <=> y[i].value.is_null();
     } else {
-      const Oid type = x[i].type;
-      ASSIGN_OR_RETURN(order, RepresentedAs(type) == oid::kRecord
-                                  ? CompareAlikeFields(FieldsOf(type, x[i].value), FieldsOf(type, y[i].value), by)
-                                  : CompareAlike(type, x[i].value, y[i].value, by));
+      const Oid type = FieldComparedAs(x[i].type, std::max(of_x[i], of_y[i]));
+      ASSIGN_OR_RETURN(order, RepresentedAs(type) == oid::kRecord ? CompareAlikeFields(type, x[i].value, y[i].value, by)
+                                                                  : CompareAlike(type, x[i].value, y[i].value, by));
     }
     if (order != 0) return order;
   }
@@ -354,7 +455,7 @@ static StatusOr<std::strong_ordering> CompareAlikeFields(const std::vector<Field
 }
 
 StatusOr<std::strong_ordering> CompareAlikeRecords(const Datum& a, const Datum& b, Comparison by) {
-  return CompareAlikeFields(FieldsOf(a), FieldsOf(b), by);
+  return CompareAlikeFields(oid::kRecord, a, b, by);
 }
 
 bool TestFields(const Datum& record, bool negated) {
@@ -366,7 +467,10 @@ bool TestFields(const Datum& record, bool negated) {
 
 uint64_t HashRecord(Oid type, const Datum& record, uint64_t seed) {
   uint64_t hash = Hash64(std::string_view(), seed);
-  for (const Field& field : FieldsOf(type, record)) hash = HashDatum(field.type, field.value, hash);
+  const std::vector<Field> fields = FieldsOf(type, record);
+  const std::vector<Oid> collations = CollationsOfFields(type, record);
+  for (size_t i = 0; i < fields.size(); ++i)
+    hash = HashDatum(FieldComparedAs(fields[i].type, NondeterministicCollation(collations[i])), fields[i].value, hash);
   return hash;
 }
 
