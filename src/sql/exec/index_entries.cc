@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "orrery/sql/catalog/partitions.h"
@@ -9,6 +10,31 @@
 #include "orrery/sql/types/key_search.h"
 
 namespace orrery::sql {
+
+namespace {
+
+// The text of a float or a bytea counts as immutable, although settings affect it. An entry is removed by computing it
+// again, so all sessions must compute it with the same settings.
+class DefaultOutput {
+ public:
+  explicit DefaultOutput(FormatContext& format)
+      : format_(format),
+        digits_(std::exchange(format.extra_float_digits, 1)),
+        bytea_(std::exchange(format.bytea_output, ByteaOutput::kHex)) {}
+  DefaultOutput(const DefaultOutput&) = delete;
+  DefaultOutput& operator=(const DefaultOutput&) = delete;
+  ~DefaultOutput() {
+    format_.extra_float_digits = digits_;
+    format_.bytea_output = bytea_;
+  }
+
+ private:
+  FormatContext& format_;
+  const int digits_;
+  const ByteaOutput bytea_;
+};
+
+}  // namespace
 
 bool IsSameDatum(const Datum& a, const Datum& b) {
   if (a.kind() != b.kind()) return false;
@@ -75,6 +101,7 @@ void IndexEntries::Store(uint32_t ordinal, bool always) {
 
 StatusOr<bool> IndexEntries::Has(ExprEnv& env, std::span<const Datum> row) const {
   if (exprs_ == nullptr || !exprs_->predicate) return true;
+  const DefaultOutput output(env.eval.format);
   return IsTrue(*exprs_->predicate, env, row);
 }
 
@@ -88,6 +115,7 @@ StatusOr<std::optional<Datum>> IndexEntries::InvertedValue(ExprEnv& env, std::sp
 StatusOr<Datum> IndexEntries::ValueOfPart(size_t position, ExprEnv& env, std::span<const Datum> row) const {
   if (ordinals_[position] >= 0) return row[size_t(ordinals_[position])];
   Datum computed;
+  const DefaultOutput output(env.eval.format);
   RETURN_IF_ERROR(Evaluate(*exprs_->parts[position], env, row, &computed));
   return computed;
 }
@@ -158,7 +186,7 @@ StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<con
       ASSIGN_OR_RETURN(const Datum range, ValueOfPart(i, env, row));
       computed = LengthKey(range);
     } else {
-      RETURN_IF_ERROR(Evaluate(*exprs_->parts[i], env, row, &computed));
+      ASSIGN_OR_RETURN(computed, ValueOfPart(i, env, row));
     }
     has_null = has_null || value->is_null();
     AppendKeyPart(part, *value, key);
