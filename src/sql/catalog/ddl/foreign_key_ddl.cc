@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
@@ -111,6 +112,8 @@ bool KeyTypesFit(Oid child, Oid parent) {
       default: return kOther;
     }
   };
+  // The equality operator of enums accepts no domain.
+  if (FindEnum(parent) != nullptr) return child == parent && parent == BaseTypeOf(parent);
   if (BaseTypeOf(child) == BaseTypeOf(parent)) return true;
   const Family from = family(BaseTypeOf(child));
   const Family to = family(BaseTypeOf(parent));
