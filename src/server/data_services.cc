@@ -1,5 +1,6 @@
 #include "server/data_services.h"
 
+#include "orrery/audit/stale_entries.h"
 #include "server/health/lost_changes.h"
 #include "server/inheritance.h"
 
@@ -70,6 +71,10 @@ void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services
   group.Spawn({.name = "standing audit", .stack_bytes = size_t{8} << 20}, [this](const runtime::Context& context) {
     if (options_.audit_interval > Duration(0))
       audit::RunStandingAudit(context, AuditSources(), options_.audit_interval, options_.is_first_node);
+    return OkStatus();
+  });
+  group.Spawn({.name = "stale entries", .stack_bytes = size_t{8} << 20}, [this](const runtime::Context& context) {
+    audit::CorrectStaleEntries(context, AuditSources(), options_.is_first_node);
     return OkStatus();
   });
   services.replication = &replication_;

@@ -2,7 +2,7 @@
 """Definitions that release 111b397e stored by name are converted to ids: those in its store by a task of the node,
 those from its backup by the first statement that could change their meaning. Broken ones block nothing.
 So are the names of collations, row types and objects of extensions that release 31c5af70 stored, and the
-casts and names with dots of release ed517524.
+casts and names with dots of release ed517524. Index entries that it computed differently are corrected.
 """
 
 import tarfile
@@ -125,6 +125,7 @@ def replace_cast_and_write(cluster):
         expect(session, "INSERT INTO person VALUES ('Ashby') RETURNING *", ["Ashby"])
         run_each(session, "UPDATE doc SET title = 'new'; DELETE FROM doc WHERE id = 2")
         expect(session, "SELECT title, cardinality(embedding) FROM doc", ["new|3072"])
+        expect(session, "SELECT w FROM phrase WHERE w < bound AND n = 1", ["{a}"])
         expect(session, "SELECT * FROM orrery.index_faults", [])
     cluster.down()
 
@@ -137,6 +138,8 @@ def convert_casts(run):
     with cluster.session(1, 60) as session:
         converted = "SELECT count(*) FROM pg_depend WHERE refobjid = 'low_end'::regproc AND classid = 2618"
         run.wait_until(lambda: session.value(converted) == "1", 60, "the view depends on the cast's function")
+        faults = "SELECT count(*) FROM orrery.index_faults"
+        run.wait_until(lambda: session.value(faults) == "0", 60, "stale index entries are corrected")
     replace_cast_and_write(cluster)
     cluster = servers.Cluster(run, 1, "restored_casts")
     cluster.up()

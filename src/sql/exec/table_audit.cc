@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "orrery/runtime/runtime.h"
@@ -43,9 +44,11 @@ class TableAudit {
     return OkStatus();
   }
   Status RunPage(AuditedPage page) {
-    is_sampling_ = true;
+    recomputes_ = page.computed == ComputedEntries::kRecompute;
+    is_sampling_ = !recomputes_;
     const KvBlock& pairs = std::get<kv::ScanResponse>(page.read.responses[0]).rows;
-    return page.index == 0 ? CompareRows(pairs) : CompareEntries(page.index, pairs);
+    RETURN_IF_ERROR(page.index == 0 ? CompareRows(pairs) : CompareEntries(page.index, pairs));
+    return corrections_.requests.empty() ? OkStatus() : txn_.Run(context_, corrections_);
   }
   std::vector<IndexFault> Take() { return std::move(faults_); }
 
@@ -90,6 +93,7 @@ class TableAudit {
       RETURN_IF_ERROR(ReadRow(at.key(), at.value(), row));
       for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
         if (table_.indexes[i].descriptor.is_pending()) continue;
+        if (recomputes_ && !HasComputedEntries(table_.indexes[i].descriptor)) continue;
         std::string value;
         ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row, value));
         for (const std::string& key : keys) entries.push_back({i, std::string(at.key()), key, value});
@@ -112,10 +116,11 @@ class TableAudit {
   }
 
   Status NoteRow(const Entry& entry, const std::optional<std::string>& stored) {
-    if (!stored) return Note(entry.index, entry.row_key, "entry is missing");
     std::string owner;
-    RETURN_IF_ERROR(writer_.entries(entry.index).AppendRowKey(entry.key, *stored, owner));
+    if (stored) RETURN_IF_ERROR(writer_.entries(entry.index).AppendRowKey(entry.key, *stored, owner));
     const bool is_own = owner == entry.row_key;
+    if (recomputes_ && (!stored || is_own) && added_.insert(entry.key).second) corrections_.Put(entry.key, entry.value);
+    if (!stored) return Note(entry.index, entry.row_key, "entry is missing");
     return Note(entry.index, entry.row_key, is_own ? "entry has other values" : "entry is another row's");
   }
 
@@ -135,6 +140,7 @@ class TableAudit {
     for (auto at = page.Begin(); at.Next(); ++i) {
       const auto& stored = std::get<kv::GetResponse>(look.responses[i]).value;
       if (!stored) {
+        if (recomputes_) corrections_.Delete(at.key());
         RETURN_IF_ERROR(Note(index, at.key(), "entry has no row"));
         continue;
       }
@@ -145,6 +151,7 @@ class TableAudit {
       ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr_, row, unused));
       if (is_sampling_) one_in = 1 + keys.size() / kKeysOfUnsampledRow;
       if (std::find(keys.begin(), keys.end(), at.key()) != keys.end()) continue;
+      if (recomputes_) corrections_.Delete(at.key());
       RETURN_IF_ERROR(Note(index, at.key(), "entry is not of its row's values"));
     }
     return OkStatus();
@@ -166,6 +173,9 @@ class TableAudit {
   ExprEnv expr_;
   kv::Batch whole_;
   bool is_sampling_ = false;
+  bool recomputes_ = false;
+  kv::Batch corrections_;
+  std::set<std::string> added_;  // the keys that corrections_ puts
   const size_t faults_max_;
   std::vector<IndexFault> faults_;
 };
@@ -192,6 +202,32 @@ StatusOr<std::vector<IndexFault>> FindIndexFaultsInPage(const runtime::Context& 
   TableAudit audit(context, txn, plan, eval, 1);
   RETURN_IF_ERROR(audit.RunPage(page));
   return audit.Take();
+}
+
+bool HasComputedEntries(const IndexDescriptor& index) {
+  const bool has_expression = std::ranges::count(index.parts, 0U, &IndexPart::column_id) > 0;
+  return has_expression || !index.predicate_sql.empty();
+}
+
+Status RecomputeEntries(const runtime::Context& context, kv::Database& database, const PhysicalPlan& plan,
+                        EvalContext& eval) {
+  const Table& table = *plan.root->As<PhysicalInsert>().table;
+  for (auto i = uint32_t(table.indexes.size()); i-- > 0;) {  // the rows come last, when stale keys are free
+    const Table::Index& index = table.indexes[i];
+    if (i > 0 && (index.descriptor.is_pending() || !HasComputedEntries(index.descriptor))) continue;
+    for (std::optional rest = kv::Span{index.key_prefix, ordered::PrefixEnd(index.key_prefix)}; rest;) {
+      kv::Batch read;
+      RETURN_IF_ERROR(database.RunTxn(context, "recompute index entries", [&](kv::Txn& txn) {
+        read.Clear();
+        read.Scan(*rest);
+        read.max_bytes = kAuditedPageBytes;
+        RETURN_IF_ERROR(txn.Run(context, read));
+        return TableAudit(context, txn, plan, eval, 0).RunPage({i, read, ComputedEntries::kRecompute});
+      }));
+      rest = std::get<kv::ScanResponse>(read.responses[0]).resume;
+    }
+  }
+  return OkStatus();
 }
 
 }  // namespace orrery::sql

@@ -1,5 +1,6 @@
 #include "orrery/sql/session/index_check.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "orrery/sql/exec/foreign_key_audit.h"
@@ -22,6 +23,13 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
     if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
   RETURN_IF_ERROR(job.status());
   auto found = FindIndexFaults(context, database, *job->plan, eval, 1);
+  const auto is_stale = [&](const IndexDescriptor& index) {
+    return index.name == found->front().index && HasComputedEntries(index);
+  };
+  if (found.ok() && !found->empty() && std::ranges::any_of(table->descriptor.indexes, is_stale)) {
+    const Status recomputed = RecomputeEntries(context, database, *job->plan, eval);
+    found = recomputed.ok() ? FindIndexFaults(context, database, *job->plan, eval, 1) : recomputed;
+  }
   if (found.status().sqlstate() == kNoRoutineCaller) return OkStatus();  // only orrery.index_faults can check these
   ASSIGN_OR_RETURN(const std::vector<IndexFault> faults, std::move(found));
   if (faults.empty()) return OkStatus();

@@ -19,6 +19,11 @@ struct IndexFault {
   std::string fault;  // "entry is missing", …
 };
 
+// A release that corrects the result of an expression makes entries of older releases stale. kRecompute rewrites the
+// faulty entries of expression and partial indexes, and ignores other indexes. Its transaction must be SERIALIZABLE.
+// An entry whose unique key a stale one occupies needs a second pass.
+enum class ComputedEntries : uint8_t { kCheck, kRecompute };
+
 // All that is committed, as of one timestamp; at most `faults_max` are told. `plan`: as a table job's from the table to
 // itself (Binder::BindJob), for the expressions of its indexes. The table's descriptor stays as it is meanwhile.
 StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& context, kv::Database& database,
@@ -28,8 +33,14 @@ StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& contex
 struct AuditedPage {
   uint32_t index = 0;  // in Table::indexes
   kv::Batch& read;     // a single scan
+  ComputedEntries computed = ComputedEntries::kCheck;
 };
 StatusOr<std::vector<IndexFault>> FindIndexFaultsInPage(const runtime::Context& context, kv::Txn& txn,
                                                         const PhysicalPlan& plan, EvalContext& eval, AuditedPage page);
+
+// One pass of ComputedEntries::kRecompute over a table that is not public yet, in a transaction for each page.
+Status RecomputeEntries(const runtime::Context& context, kv::Database& database, const PhysicalPlan& plan,
+                        EvalContext& eval);
+bool HasComputedEntries(const IndexDescriptor& index);
 
 }  // namespace orrery::sql

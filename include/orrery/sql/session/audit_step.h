@@ -13,7 +13,8 @@
 namespace orrery::sql {
 
 struct AuditStep {
-  enum class Subject : uint8_t { kIndexes = 0, kForeignKeys = 1 };
+  // kStaleEntries corrects expression and partial indexes (exec/table_audit.h), and continues after a fault.
+  enum class Subject : uint8_t { kIndexes = 0, kForeignKeys = 1, kStaleEntries = 2 };
   DescriptorId table;
   Subject subject = Subject::kIndexes;
   DescriptorId storage;  // the audit starts again if the table gets another

@@ -12,6 +12,7 @@ namespace orrery::sql {
 
 // Each index has exactly the entries that the rows say. DataLoss names the first fault. `table` need not be committed:
 // `catalog` is of the transaction that makes it.
+// Entries that an older release has computed differently are rewritten first (ComputedEntries::kRecompute).
 // Definitions are resolved in the table's database, whose extensions are added to `functions`.
 // The table must be in the current database of `catalog`.
 Status CheckIndexes(const runtime::Context& context, kv::Database& database, const FunctionCatalog& functions,

@@ -32,8 +32,11 @@ std::map<uint64_t, uint32_t> AuditedParts(const Table& table, AuditStep::Subject
       if (!keys[i].not_valid) parts[keys[i].id.value()] = i;
     return parts;
   }
-  for (uint32_t i = 1; i < table.indexes.size(); ++i)
-    if (!table.indexes[i].descriptor.is_pending()) parts[table.indexes[i].descriptor.id.value()] = i;
+  for (uint32_t i = 1; i < table.indexes.size(); ++i) {
+    const IndexDescriptor& index = table.indexes[i].descriptor;
+    if (!index.is_pending() && (subject == AuditStep::Subject::kIndexes || HasComputedEntries(index)))
+      parts[index.id.value()] = i;
+  }
   if (!parts.empty()) parts[0] = 0;
   return parts;
 }
@@ -72,20 +75,22 @@ Status AdvanceAudit(const SessionParts& parts, const TablePtr& table, AuditStep&
   const auto part = all.lower_bound(step.part);
   step.is_done = part == all.end();
   if (step.is_done) return OkStatus();
-  const bool of_indexes = step.subject == AuditStep::Subject::kIndexes;
+  const bool of_indexes = step.subject != AuditStep::Subject::kForeignKeys;
+  const bool corrects = step.subject == AuditStep::Subject::kStaleEntries;
+  const ComputedEntries computed = corrects ? ComputedEntries::kRecompute : ComputedEntries::kCheck;
   const std::string& prefix = table->indexes[of_indexes ? part->second : 0].key_prefix;
   kv::Batch read;
   read.Scan({part->first == step.part && step.key.starts_with(prefix) ? step.key : prefix, ordered::PrefixEnd(prefix)});
   read.max_keys = std::max<uint64_t>(step.rows, 1);
   read.max_bytes = kAuditStepBytes;
   RETURN_IF_ERROR(parts.transaction.txn->Run(parts.state.context, read));
-  ASSIGN_OR_RETURN(step.fault, of_indexes ? AuditIndexPage(parts, table, {part->second, read})
+  ASSIGN_OR_RETURN(step.fault, of_indexes ? AuditIndexPage(parts, table, {part->second, read, computed})
                                           : AuditChildPage(parts, {table, nullptr, part->second}, read));
   const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
   step.bytes += page.rows.bytes();
   step.part = page.resume ? part->first : part->first + 1;
   step.key = page.resume ? page.resume->start : "";
-  step.is_done = !step.fault.empty() || all.lower_bound(step.part) == all.end();
+  step.is_done = (!step.fault.empty() && !corrects) || all.lower_bound(step.part) == all.end();
   return OkStatus();
 }
 
@@ -93,10 +98,13 @@ Status AdvanceAudit(const SessionParts& parts, const TablePtr& table, AuditStep&
 
 StatusOr<std::string> RunAuditStep(const SessionParts& parts, std::string_view encoded) {
   AuditStep step;
-  if (!wire::Decode(encoded, step).ok() || step.subject > AuditStep::Subject::kForeignKeys)
+  if (!wire::Decode(encoded, step).ok() || step.subject > AuditStep::Subject::kStaleEntries)
     return InvalidArgumentError("invalid audit step");
   if (!parts.transaction.txn || parts.transaction.txn->isolation() == kv::IsolationLevel::kReadCommitted)
     return Status(Code::kFailedPrecondition, "25000", "an audit step needs a REPEATABLE READ transaction");
+  if (step.subject == AuditStep::Subject::kStaleEntries &&
+      parts.transaction.txn->isolation() != kv::IsolationLevel::kSerializable)
+    return Status(Code::kFailedPrecondition, "25000", "correcting index entries needs a SERIALIZABLE transaction");
   ASSIGN_OR_RETURN(const TableUse use, parts.catalog.Get().FindTableById(parts.state.context, step.table));
   if (!use.table) return Status(Code::kNotFound, "42P01", "relation " + ToString(step.table) + " does not exist");
   RETURN_IF_ERROR(ToSqlError(AdvanceAudit(parts, use.table, step)));
