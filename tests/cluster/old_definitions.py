@@ -123,6 +123,8 @@ def replace_cast_and_write(cluster):
         expect(session, "SELECT e FROM ends ORDER BY 1", ["1", "2"])
         expect(session, 'INSERT INTO "sales.2024" VALUES (4) RETURNING twice', ["8"])
         expect(session, "INSERT INTO person VALUES ('Ashby') RETURNING *", ["Ashby"])
+        for table in ('"log.all"', "copied", "ticket"):
+            session.query(f"INSERT INTO {table} VALUES (1)")
         run_each(session, "UPDATE doc SET title = 'new'; DELETE FROM doc WHERE id = 2")
         expect(session, "SELECT title, cardinality(embedding) FROM doc", ["new|3072"])
         expect(session, "SELECT w FROM phrase WHERE w < bound AND n = 1", ["{a}"])

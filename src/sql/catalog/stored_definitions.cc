@@ -50,9 +50,31 @@ void FindQualifiedColumns(const ParsedExpr* expr, std::map<int, std::vector<std:
   for (const ParsedExprPtr& arg : expr->args) FindQualifiedColumns(arg.get(), places);
 }
 
+// The column whose name is the end of `names`. The table may have been renamed since, or be a partition or a copy.
+const ColumnDescriptor* ColumnOfRemainder(const TableDescriptor& table, const std::vector<std::string>& names) {
+  const std::string remainder = names[0] + "." + names[1];
+  const bool is_qualified = names[0] == "old" || names[0] == "new" || names[0] == table.name;
+  const ColumnDescriptor* longest = nullptr;
+  for (const ColumnDescriptor& column : table.columns) {
+    if (column.hidden) continue;
+    const std::string joined = table.name + "." + column.name;
+    if (joined.substr(joined.find('.') + 1) == remainder) return &column;
+    if (is_qualified || !("." + remainder).ends_with("." + column.name)) continue;
+    if (longest == nullptr || column.name.size() > longest->name.size()) longest = &column;
+  }
+  return longest;
+}
+
 // Older releases cut "table.column" at its first dot, and stored a remainder that had another dot as a qualified name:
 // "2024".amount for a column of the table "sales.2024", and address.city for the column "address.city".
 void RepairDottedNames(const TableDescriptor& table, std::string& sql) {
+  for (const ColumnDescriptor& column : table.columns) {
+    if (!column.name.ends_with('.') || ParseExpression(sql).ok()) continue;
+    const std::string written = QuoteIdentifier(column.name.substr(0, column.name.size() - 1)) + ".\"\"";
+    const std::string meant = QuoteIdentifier(column.name);
+    for (size_t at = sql.find(written); at != std::string::npos; at = sql.find(written, at + meant.size()))
+      sql.replace(at, written.size(), meant);
+  }
   const auto parsed = ParseExpression(sql);
   std::map<int, std::vector<std::string>, std::greater<>> places;
   if (parsed.ok()) FindQualifiedColumns(parsed->get(), places);
@@ -60,11 +82,8 @@ void RepairDottedNames(const TableDescriptor& table, std::string& sql) {
     const std::string written = QuoteIdentifier(names[0]) + "." + QuoteIdentifier(names[1]);
     const auto at = size_t(position - kBeforeText);
     if (at >= sql.size() || sql.compare(at, written.size(), written) != 0) continue;
-    for (const ColumnDescriptor& column : table.columns) {
-      const std::string joined = table.name + "." + column.name;
-      if (!column.hidden && joined.substr(joined.find('.') + 1) == names[0] + "." + names[1])
-        sql.replace(at, written.size(), QuoteIdentifier(column.name));
-    }
+    if (const ColumnDescriptor* const column = ColumnOfRemainder(table, names))
+      sql.replace(at, written.size(), QuoteIdentifier(column->name));
   }
 }
 
@@ -202,11 +221,9 @@ bool UseColumnIds(TableDescriptor& table) {
 }
 
 void UseColumnNames(TableDescriptor& table) {
-  const auto has_dot = [](const auto& object) { return object.name.find('.') != std::string::npos; };
-  const bool has_dots = has_dot(table) || std::ranges::any_of(table.columns, has_dot);
   for (std::string* const sql : RowExpressionsOf(table)) {
     *sql = WithColumnNames(*sql, table);
-    if (has_dots) RepairDottedNames(table, *sql);
+    if (sql->find('.') != std::string::npos) RepairDottedNames(table, *sql);
   }
 }
 
