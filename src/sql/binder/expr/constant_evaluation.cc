@@ -50,6 +50,7 @@ StatusOr<Value> ConstantEvaluation::Cast(const Expr& expr) {
 }
 
 StatusOr<Value> ConstantEvaluation::Other(const Expr& expr) {
+  if (expr.query) subqueries_.push_back(&expr);
   bool is_constant = !expr.args.empty() && expr.kind != Kind::kSet && expr.kind != Kind::kSubquery;
   bool has_null = false;
   std::optional<Expr> simplified;

@@ -4,6 +4,8 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <utility>
+#include <vector>
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/binder/expr.h"
@@ -34,6 +36,9 @@ class ConstantEvaluation {
   // Says what columns are; without it none is constant.
   void SetColumnValue(ColumnValue column_value) { column_value_ = std::move(column_value); }
 
+  // The subqueries that constants have not ruled out, since the last call.
+  std::vector<const Expr*> TakeSubqueries() { return std::exchange(subqueries_, {}); }
+
   // An error: of the first part that is constant and fails.
   StatusOr<Value> Of(const Expr& expr);
 
@@ -50,6 +55,7 @@ class ConstantEvaluation {
   EvalContext eval_;
   const std::span<const Datum> parameters_;
   ColumnValue column_value_;
+  std::vector<const Expr*> subqueries_;
 };
 
 }  // namespace orrery::sql

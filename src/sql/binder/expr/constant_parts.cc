@@ -51,9 +51,15 @@ class Search {
   Status Look(const ExprPtr& expr) {
     if (!expr) return OkStatus();
     Status status = evaluation_.Of(*expr).status();
+    const std::vector<const Expr*> subqueries = evaluation_.TakeSubqueries();
     if (!status.ok() && !HasParameterGuard(expr)) return status;
     if (!status.ok() || ComputesOfParameters(*expr)) with_parameters_.push_back(expr);
-    return Subqueries(*expr);
+    if (subqueries.empty() || HasParameterGuard(expr)) return OkStatus();  // they fail if they run
+    for (const Expr* const subquery : subqueries) {
+      const bool rows_only = subquery->subquery_kind == Expr::SubqueryKind::kExists;
+      RETURN_IF_ERROR(LookIn(*subquery->query, rows_only ? Columns::kRead : Columns::kAll));
+    }
+    return OkStatus();
   }
 
   std::vector<ExprPtr> TakeWithParameters() { return std::move(with_parameters_); }
@@ -94,13 +100,6 @@ class Search {
       case Relation::Kind::kFilter: return wanted;
       default: return Columns::kRead;
     }
-  }
-  Status Subqueries(const Expr& expr) {
-    for (const ExprPtr& arg : expr.args)
-      if (arg) RETURN_IF_ERROR(Subqueries(*arg));
-    if (!expr.query) return OkStatus();
-    const bool rows_only = expr.subquery_kind == Expr::SubqueryKind::kExists;
-    return LookIn(*expr.query, rows_only ? Columns::kRead : Columns::kAll);
   }
 
   ConstantEvaluation evaluation_;
@@ -148,7 +147,7 @@ ConstantErrors FindConstantErrors(const BoundNode& node, const FormatContext& fo
 }
 
 Status ErrorOfConstants(const ConstantErrors& errors, const FormatContext& format, std::span<const Datum> parameters) {
-  if (!errors.first.ok() || errors.with_parameters.empty()) return errors.first;
+  if (!errors.first.ok() || errors.with_parameters.empty() || parameters.empty()) return errors.first;
   ConstantEvaluation evaluation(format, parameters);
   for (const ExprPtr& expr : errors.with_parameters) RETURN_IF_ERROR(evaluation.Of(*expr).status());
   return OkStatus();
