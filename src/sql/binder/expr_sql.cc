@@ -9,6 +9,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "orrery/sql/types/xml_syntax.h"
+#include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/keyword_calls.h"
 
 namespace orrery::sql {
@@ -106,10 +107,44 @@ std::string FunctionSql(const Expr& expr) {
   return out + "VARIADIC " + ExprToSql(*expr.args.back()) + ")";
 }
 
+bool IsBinaryOperator(const Expr& expr) { return expr.op != nullptr && expr.args.size() == 2; }
+
+// Written out, (a, b) < (c, d) would evaluate a and c twice. Empty if the expression no longer has that shape.
+std::string RowOrderSql(const Expr& expr) {
+  std::vector<ExprPtr> left, right;
+  for (const Expr* rest = &expr;; rest = rest->args[1]->args[1].get()) {
+    const Expr& first = IsRowOrder(*rest) ? *rest->args[0] : *rest;
+    if (!IsBinaryOperator(first)) return "";
+    left.push_back(first.args[0]);
+    right.push_back(first.args[1]);
+    if (&first == rest) return "(ROW(" + List(left) + ") " + std::string(first.op->name) + " ROW(" + List(right) + "))";
+    if (rest->args.size() != 2 || rest->args[1]->args.size() != 2) return "";
+  }
+}
+
+std::string OrSql(const Expr& expr) {
+  const std::string rows = IsRowOrder(expr) && HasSideEffects(expr) ? RowOrderSql(expr) : "";
+  return rows.empty() ? Joined(expr.args, "OR") : rows;
+}
+
+// The x of CASE x WHEN …, if it must be evaluated only once; otherwise empty.
+std::string SharedOperandSql(const Expr& expr) {
+  std::string shortest;  // the others have casts, which binding adds again
+  for (size_t i = 0; expr.index == kSharesOperand && i + 1 < expr.args.size(); i += 2) {
+    if (!IsBinaryOperator(*expr.args[i])) return "";
+    const std::string operand = ExprToSql(*expr.args[i]->args[0]);
+    if (i == 0 || operand.size() < shortest.size()) shortest = operand;
+  }
+  return shortest;
+}
+
 std::string CaseSql(const Expr& expr) {
-  std::string out = "CASE";
-  for (size_t i = 0; i + 1 < expr.args.size(); i += 2)
-    out += " WHEN " + ExprToSql(*expr.args[i]) + " THEN " + ExprToSql(*expr.args[i + 1]);
+  const std::string operand = SharedOperandSql(expr);
+  std::string out = operand.empty() ? "CASE" : "CASE " + operand;
+  for (size_t i = 0; i + 1 < expr.args.size(); i += 2) {
+    const Expr& when = operand.empty() ? *expr.args[i] : *expr.args[i]->args[1];
+    out += " WHEN " + ExprToSql(when) + " THEN " + ExprToSql(*expr.args[i + 1]);
+  }
   return out + " ELSE " + ExprToSql(*expr.args.back()) + " END";
 }
 
@@ -146,7 +181,7 @@ std::string ExprToSql(const Expr& expr) {
       return "(" + ExprToSql(*expr.args[0]) + ")::" + FormatType(expr.type);
     case Kind::kNarrow: return ExprToSql(*expr.args[0]);
     case Kind::kAnd: return Joined(expr.args, "AND");
-    case Kind::kOr: return Joined(expr.args, "OR");
+    case Kind::kOr: return OrSql(expr);
     case Kind::kNot: return "(NOT " + ExprToSql(*expr.args[0]) + ")";
     case Kind::kIsNull: return "(" + ExprToSql(*expr.args[0]) + (expr.negated ? " IS NOT NULL)" : " IS NULL)");
     case Kind::kBooleanTest: return TestSql(expr);

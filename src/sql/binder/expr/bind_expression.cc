@@ -404,6 +404,7 @@ StatusOr<ExprPtr> ExpressionBinder::Case(const ParsedExpr& expr, const Scope& sc
   if (expr.args[0]) {
     ASSIGN_OR_RETURN(operand, Bind(*expr.args[0], scope));
   }
+  if (operand && !context_.mode().folds && HasSideEffects(*operand)) out->index = kSharesOperand;
   const SharedOperand shared(context_.mode(), operand);
   std::vector<ExprPtr> results;
   for (size_t i = 1; i + 1 < expr.args.size(); i += 2) {

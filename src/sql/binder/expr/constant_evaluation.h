@@ -20,6 +20,8 @@ inline constexpr uint32_t kRowTest = 1;
 inline constexpr uint32_t kComparesRow = 3;
 // (a, b) < (c, d), a kOr: PostgreSQL leaves it to the executor, whatever is constant in it.
 inline constexpr uint32_t kOrdersRows = 4;
+// CASE x WHEN … in a stored definition, where x has side effects. Each condition has x as its first argument.
+inline constexpr uint32_t kSharesOperand = 5;
 inline bool IsRowOrder(const Expr& expr) { return expr.kind == Expr::Kind::kOr && expr.index == kOrdersRows; }
 inline bool IsRowTest(const Expr& expr) {
   return (expr.kind == Expr::Kind::kAnd || expr.kind == Expr::Kind::kIsNull) && expr.index == kRowTest;
