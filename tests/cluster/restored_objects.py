@@ -13,6 +13,7 @@ from harness.zones import expect
 SCHEMA = """
     CREATE SCHEMA app; CREATE TABLE c (id int PRIMARY KEY); CREATE TABLE audit (id int); CREATE USER analyst;
     CREATE TABLE app.o (id int PRIMARY KEY, c int REFERENCES c ON DELETE CASCADE);
+    CREATE FUNCTION key_of(app.o) RETURNS int IMMUTABLE RETURN $1.id; CREATE INDEX ON app.o (key_of(o));
     CREATE STATISTICS app.st ON id, c FROM app.o;
     CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit VALUES (1); RETURN NULL; END';
     CREATE TRIGGER audited AFTER DELETE ON app.o FOR EACH ROW EXECUTE FUNCTION f();

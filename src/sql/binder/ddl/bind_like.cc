@@ -117,6 +117,13 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
 
 // Expressions use unqualified column names, which are unchanged. Indexes get new names.
 Status DdlBinder::LikeConstraints(const ParsedLike& like, const Table& from, TableDescriptor& table) const {
+  const auto has_row = [](const std::string& sql) { return !WholeRowIn(sql).empty(); };
+  const auto indexes_row = [&](const IndexDescriptor& index) {
+    return has_row(index.predicate_sql) || std::ranges::any_of(index.parts, has_row, &IndexPart::expression_sql);
+  };
+  if ((like.constraints && std::ranges::any_of(from.descriptor.checks, has_row, &CheckDescriptor::sql)) ||
+      (like.indexes && std::ranges::any_of(from.descriptor.indexes, indexes_row)))
+    return context_.Error("0A000", "cannot convert whole-row table reference");
   if (like.constraints) {
     for (const CheckDescriptor& check : from.descriptor.checks) {
       CheckDescriptor& copy = table.checks.emplace_back(CheckDescriptor{check.name, check.sql});

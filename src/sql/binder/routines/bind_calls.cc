@@ -106,6 +106,19 @@ StatusOr<ExprPtr> AsTypeOfTable(BindContext& context, const std::vector<RoutineP
   return row;
 }
 
+// A table that was restored beside its original passes its rows to the functions of the original's row type.
+StatusOr<ExprPtr> AsRowOfOriginal(BindContext& context, const RoutineDescriptor& routine, size_t position,
+                                  const ExprPtr& row) {
+  const std::vector<Oid> inputs = routine.InputTypes();
+  const Oid own = RowTypeOfWholeRow(*row);
+  if (own == 0 || position >= inputs.size() || inputs[position] == own) return row;
+  RETURN_IF_ERROR(CatalogResolver(context).UseRowType(inputs[position]));
+  if (!IsCompositeType(inputs[position])) return row;
+  ASSIGN_OR_RETURN(CastPath path,
+                   FindCast(context.options().functions, oid::kRecord, {inputs[position]}, CastContext::kImplicit));
+  return CastExpr(row, std::move(path));
+}
+
 // Binds the stored form of a user-defined cast as a cast, so that the same cast in a query matches an index. Returns
 // null if the call names no cast function.
 StatusOr<ExprPtr> BindCastCall(BindContext& context, ExpressionBinder& binder, const ParsedExpr& call,
@@ -188,7 +201,9 @@ StatusOr<ExpressionBinder::BoundCall> ExpressionBinder::ResolveCall(const Parsed
       if (!shape.with_outputs) continue;
       written.back() = MakeConstant({oid::kUnknown}, Datum());
     }
-    ASSIGN_OR_RETURN(const ExprPtr typed, AsTypeOfTable(context_, visible, written.back()));
+    const bool is_fixed = expr.is_stored && visible.size() == 1 && expr.arg_names.empty();
+    ASSIGN_OR_RETURN(const ExprPtr typed, is_fixed ? AsRowOfOriginal(context_, *visible[0], args.size(), written.back())
+                                                   : AsTypeOfTable(context_, visible, written.back()));
     ASSIGN_OR_RETURN(args.emplace_back(), WithRowType(typed));
     shape.types.push_back(args.back()->type.oid);
   }

@@ -11,6 +11,7 @@
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/deparse/whole_rows.h"
 #include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/partitions/hierarchy_ddl.h"
 #include "sql/catalog/partitions/inherited_columns.h"
@@ -22,24 +23,6 @@
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
-namespace {
-
-// "t.*" is the only place where an expression over one table names that table.
-void RenameWholeRow(const std::string& old_name, const TableDescriptor& table, std::string& sql) {
-  const std::string before = QuoteIdentifier(old_name) + ".*";
-  const std::string after = QuoteIdentifier(table.name) + ".*";
-  for (size_t i = 0; i < sql.size(); ++i) {
-    if (sql.compare(i, before.size(), before) == 0) {
-      sql.replace(i, before.size(), after);
-      i += after.size() - 1;
-    } else if (sql[i] == '\'' || sql[i] == '"') {
-      i = std::min(sql.find(sql[i], i + 1), sql.size());
-    }
-  }
-}
-
-}  // namespace
-
 Status TableDdl::Run(const CreateTableCommand& command) {
   ASSIGN_OR_RETURN(const std::string schema, SchemaLocks(ddl_).SchemaForCreation(command.schema));
   const std::string& name = command.descriptor.name;
@@ -204,16 +187,7 @@ Status TableDdl::Run(const RenameCommand& command) {
   ++descriptor.version;
   if (whole) RETURN_IF_ERROR(CheckPoliciesOfRenamed(descriptor));
   if (whole) {
-    descriptor.name = command.new_name;
-    for (CheckDescriptor& check : descriptor.checks) RenameWholeRow(table->name(), descriptor, check.sql);
-    for (IndexDescriptor& index : descriptor.indexes) {
-      RenameWholeRow(table->name(), descriptor, index.predicate_sql);
-      for (IndexPart& part : index.parts) RenameWholeRow(table->name(), descriptor, part.expression_sql);
-    }
-    for (PolicyDescriptor& policy : descriptor.policies) {
-      for (std::string* const sql : {&policy.using_sql, &policy.with_check_sql})
-        if (!IsKeptQuery(*sql)) RenameWholeRow(table->name(), descriptor, *sql);
-    }
+    SetTableName(descriptor, command.new_name);
   } else if (table->is_sequence()) {
     return Status(Code::kInvalidArgument, "42809", "cannot rename columns of relation \"" + table->name() + "\"")
         .WithDetail("This operation is not supported for sequences.");

@@ -22,6 +22,7 @@
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/index_ddl.h"
 #include "sql/catalog/deparse/definition_forms.h"
+#include "sql/catalog/deparse/whole_rows.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/restore/cluster_restore.h"
 #include "sql/catalog/writers/comments.h"
@@ -372,7 +373,7 @@ Status TableRestore::PublishTable(const TableDescriptor& source, const Renumberi
   TableDescriptor table = source;
   copy.Apply(table);
   table.schema = ddl_.schemas.FindSchema(place.schema);
-  table.name = place.name;
+  SetTableName(table, place.name);
   RETURN_IF_ERROR(Settle(place.schema, table));
   RETURN_IF_ERROR(ChooseStatisticsNames(table));
   // Subscribers may still have the rows of a former table of this name.
