@@ -30,6 +30,8 @@ OF_NEWER_VERSIONS = [
     "CREATE TYPE pg_temp.held_mood AS ENUM ()",
     "CREATE TABLE orders (c regcollation)",
     "CREATE VIEW printed AS SELECT textin(int4out(node)) FROM restarts",
+    "CREATE FUNCTION one() RETURNS text RETURN textin(int4out(1))",
+    "CREATE FUNCTION two() RETURNS int SET default_toast_compression = pglz RETURN 2",
 ]
 
 

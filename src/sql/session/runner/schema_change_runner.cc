@@ -44,6 +44,7 @@
 #include "orrery/sql/session/no_answer.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/ddl_locks.h"
@@ -627,6 +628,8 @@ Status SchemaChangeRunner::RunRoutineDdl(RoutineCommand command, DdlResult& resu
       return UnsupportedError("SET " + setting.name + " as a clause of a routine");
     if (!setting.name.empty()) setting.name = Settings::DisplayName(ToLower(setting.name));
     if (!setting.value) continue;
+    if (setting.name == "default_toast_compression" && !state_.IsActive(kv::Feature::kOrderedCounters))
+      return AwaitsUpgrade("this setting in a routine");
     RETURN_IF_ERROR(settings.CheckStored(setting.name, *setting.value));
     RETURN_IF_ERROR(roles_.CheckMaySet(setting.name));
     if (setting.name == "search_path") search_path = setting.value;
