@@ -21,6 +21,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "sql/session/commands/trigger_commands.h"
 #include "sql/session/routines/statement_hooks.h"
@@ -128,6 +129,41 @@ bool HasNull(const ForeignKeyChange& change) {
   return std::any_of(change.key.begin(), change.key.end(), [](const Datum& value) { return value.is_null(); });
 }
 
+bool IsOfParent(const ForeignKeyWork& work) {
+  return work.kind == WorkKind::kParentDeleted || work.kind == WorkKind::kParentUpdated;
+}
+
+bool IsLiteralSql(const std::string& sql) {
+  using enum ParsedExpr::Kind;
+  const auto parsed = ParseExpression(sql);
+  if (!parsed.ok()) return false;
+  const ParsedExpr& value = (*parsed)->kind == kCast ? *(*parsed)->args[0] : **parsed;
+  return value.kind == kInteger || value.kind == kString;
+}
+
+// Whether only this foreign key, or a unique index, can react to a change of the child's columns.
+bool IsOnlyRuleOfColumns(const ForeignKeyWork& work) {
+  const TableDescriptor& child = work.use.child->descriptor;
+  const auto shares = [&](const ForeignKeyDescriptor& other) {
+    return other.id != work.key().id &&
+           std::ranges::find_first_of(other.columns, work.key().columns) != other.columns.end();
+  };
+  const auto is_generated = [&](uint32_t id) { return ColumnById(*work.use.child, id).generated != Generated::kNever; };
+  return child.triggers.empty() && child.rules.empty() && child.children.empty() &&
+         std::ranges::none_of(child.foreign_keys, shares) && std::ranges::none_of(work.key().columns, is_generated);
+}
+
+// Whether a check, a key or a missing value may make SET DEFAULT of the column fail.
+bool MayRejectDefault(const Table& child, const ColumnDescriptor& column) {
+  const auto is_checked = [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); };
+  const auto is_key = [&](const Table::Index& index) {
+    return (index.descriptor.unique || index.descriptor.constraint != IndexConstraint::kNone) &&
+           (!index.is_plain() || index.PositionOf(uint32_t(child.OrdinalOfId(column.id))) >= 0);
+  };
+  return column.type >= kFirstUserOid || (column.not_null && !column.default_sql) ||
+         std::ranges::any_of(child.descriptor.checks, is_checked) || std::ranges::any_of(child.indexes, is_key);
+}
+
 }  // namespace
 
 // One look at keys of one foreign key, and what it makes the statements change.
@@ -184,7 +220,36 @@ class ForeignKeyEnforcer::Round {
     return out;
   }
 
+  // Whether the work may fail or not, depending on when other keys act on the same children.
+  StatusOr<bool> MayDependOnOrder(const ForeignKeyWork& work) {
+    if (!IsOfParent(work) || work.action() == ForeignKeyAction::kCascade || work.action() == ForeignKeyAction::kSetNull)
+      return false;
+    if (work.changes.size() < 2 || !IsOnlyRuleOfColumns(work)) return true;
+    if (work.action() == ForeignKeyAction::kSetDefault) return MayLackDefaultParent(work);
+    for (Changes rest(work.changes); !rest.empty();) {
+      const Changes some = rest.first(std::min(kAtOnceMax, rest.size()));
+      ASSIGN_OR_RETURN(const bool any, HaveChildren(work, some, ""));
+      if (any) return true;
+      rest = rest.subspan(some.size());
+    }
+    return false;
+  }
+
  private:
+  // False if the default is NULL, or a constant whose parent remains.
+  StatusOr<bool> MayLackDefaultParent(const ForeignKeyWork& work) {
+    const ColumnDescriptor& column = ColumnById(*work.use.child, work.key().columns[0]);
+    if (work.key().columns.size() > 1 || MayRejectDefault(*work.use.child, column)) return true;
+    if (!column.default_sql) return false;
+    if (!IsLiteralSql(*column.default_sql)) return true;
+    FirstRow parent;
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*work.use.parent) + " t WHERE t." +
+                            QuoteIdentifier(ColumnById(*work.use.parent, work.key().parent_columns[0]).name) + " = (" +
+                            *column.default_sql + ")::" + FormatType(column.full_type()),
+                        {}, {}, parent));
+    return !parent.found;
+  }
+
   Status SettleAll(const ForeignKeyWork& work) {
     if (work.kind == WorkKind::kChildWritten) return CheckParents(work);
     if (work.use.exclusion) {
@@ -197,9 +262,9 @@ class ForeignKeyEnforcer::Round {
     RETURN_IF_ERROR(ToSqlError(txn_.OpenView(state_.context).status()));
     const Changes all(work.changes);
     // A default may refer to a key that goes, too: whether that is a fault follows from which of them goes first.
-    const size_t at_once = work.action() == ForeignKeyAction::kSetDefault ? 1
-                           : work.action() >= ForeignKeyAction::kCascade  ? kActedOnMax
-                                                                          : kAtOnceMax;
+    ASSIGN_OR_RETURN(const bool is_ordered,
+                     work.action() == ForeignKeyAction::kSetDefault ? MayDependOnOrder(work) : false);
+    const size_t at_once = is_ordered ? 1 : work.action() >= ForeignKeyAction::kCascade ? kActedOnMax : kAtOnceMax;
     for (size_t begin = 0; begin < all.size(); begin += at_once) {
       const Changes some = all.subspan(begin, std::min(at_once, all.size() - begin));
       const bool acts = work.action() >= ForeignKeyAction::kCascade;
@@ -422,15 +487,17 @@ namespace {
 
 // Whether it matters that PostgreSQL goes from row to row: what one key does to a child is in the way of another key,
 // or takes the child out of it.
-bool DependsOnOrder(const std::vector<ForeignKeyWork>& all) {
-  return std::any_of(all.begin(), all.end(), [&](const ForeignKeyWork& acting) {
-    if (acting.kind == WorkKind::kChildWritten || acting.action() < ForeignKeyAction::kCascade) return false;
-    return std::any_of(all.begin(), all.end(), [&](const ForeignKeyWork& other) {
-      const bool checks = other.kind != WorkKind::kChildWritten && other.kind != WorkKind::kKeyWritten &&
-                          other.action() != ForeignKeyAction::kCascade && other.action() != ForeignKeyAction::kSetNull;
-      return checks && &other != &acting && other.use.child->id() == acting.use.child->id();
+template <class Round>
+StatusOr<bool> DependsOnOrder(const std::vector<ForeignKeyWork>& all, Round round) {
+  for (const ForeignKeyWork& work : all) {
+    const bool has_rival = std::ranges::any_of(all, [&](const ForeignKeyWork& acting) {
+      return &acting != &work && IsOfParent(acting) && acting.action() >= ForeignKeyAction::kCascade &&
+             acting.use.child->id() == work.use.child->id();
     });
-  });
+    ASSIGN_OR_RETURN(const bool depends, has_rival ? round.MayDependOnOrder(work) : false);
+    if (depends) return true;
+  }
+  return false;
 }
 
 // PostgreSQL's constraints fire by the names of their triggers: a primary key's comes before foreign keys', and that of
@@ -515,7 +582,8 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
       }
       continue;
     }
-    RETURN_IF_ERROR(SettleOneByOne(DependsOnOrder(all) ? RowByRow(all) : std::move(all), changes));
+    ASSIGN_OR_RETURN(const bool is_ordered, DependsOnOrder(all, Round(*this, changes)));
+    RETURN_IF_ERROR(SettleOneByOne(is_ordered ? RowByRow(all) : std::move(all), changes));
   }
   return OkStatus();
 }
