@@ -27,6 +27,12 @@ std::vector<Ban> MakeBans() {
   const std::vector<std::string> threads = {"src/runtime/threads/", "src/runtime/sim/baton", "tests/", "tools/"};
   const std::vector<std::string> sync = {"src/runtime/", "include/orrery/runtime/", "tests/", "tools/"};
   const std::vector<std::string> config = {"src/runtime/threads/", "src/server/", "src/cli/", "tests/", "tools/"};
+  // These directories still discard results by casts. The list may only shrink.
+  const std::vector<std::string> casting = {
+      "src/backup/",    "src/backup_jobs/", "src/base/",           "src/cli/",         "src/cold/",
+      "src/jobs/",      "src/kv/",          "src/monitoring/",     "src/replication/", "src/runtime/",
+      "src/simulator/", "src/server/",      "src/storage/engine/", "tests/",           "tools/"};
+  const char* const ignore = "IgnoreError with a reason, if the result is a Status";
   const auto ban = [](const char* word, const char* pattern, const char* instead, std::vector<std::string> allowed) {
     return Ban{word, std::regex(pattern), instead, std::move(allowed)};
   };
@@ -47,6 +53,9 @@ std::vector<Ban> MakeBans() {
       ban("time", R"([^\w.:>]time\s*\(\s*(NULL|nullptr|0)\s*\))", "runtime Clock", {}),
       ban("(", R"((::|\s)(socket|accept4|epoll_create1)\s*\()", "runtime Network",
           {"src/runtime/threads/", "tests/", "tools/"}),
+      ban("void", R"(\(void\)\s*[\w(:!*]|static_cast<void>)", ignore, casting),
+      ban("std::ignore", R"(\bstd::ignore\s*=(?!.*\.release\(\)))", ignore, casting),
+      ban("maybe_unused", R"(maybe_unused\]\]\s*(const )?Status)", ignore, casting),
       ban("grpc::", R"(\bgrpc::)", "runtime Transport", {"src/runtime/threads/"}),
       ban("rocksdb::", R"(\brocksdb::)", "storage Engine",
           {"src/storage/engine/", "tests/unit/storage", "tests/cluster/programs/"}),
@@ -201,8 +210,15 @@ int SelfTest() {
       {"src/kv/client/a.cc", "std::mutex m;\n", "banned"},
       {"src/kv/client/a.cc", "auto t = std::chrono::steady_clock::now();\n", "banned"},
       {"src/sql/exec/a.cc", "thread_local int x;\n", "banned"},
+      {"src/sql/exec/a.cc", "(void)Write().ok();\n", "IgnoreError"},
+      {"src/cache/a.cc", "static_cast<void>(Write());\n", "IgnoreError"},
+      {"src/sql/exec/a.cc", "std::ignore = Write();\n", "IgnoreError"},
+      {"src/sql/exec/a.cc", "[[maybe_unused]] const Status s = Write();\n", "IgnoreError"},
       {"src/sql/exec/a.cc", long_function + "}\n", "function of"},
-      {"src/sql/exec/a.cc", "// TO" "DO later\n", "unfinished mark"},
+      {"src/sql/exec/a.cc",
+       "// TO"
+       "DO later\n",
+       "unfinished mark"},
       {"include/orrery/base/a.h", "int x;\n", "#pragma once"},
       {"src/sql/exec/a.cc", "// " + std::string(kLineMax, 'x') + "\n", "line over"},
       {"docs/a.md", "no title\n", "title"},

@@ -383,7 +383,7 @@ StatusOr<bool> FindParentsAhead(const runtime::Context& context, ExecEnv& env) {
   const bool may_grant = env.leaves_locks != nullptr && std::all_of(all.begin(), all.end(), is_elsewhere);
   ASSIGN_OR_RETURN(const bool found,
                    AreParentsThere(context, env, all, may_grant ? Parents::kTakenForGranted : Parents::kLookedFor));
-  if (found) (void)env.foreign_keys->Take();
+  if (found) env.foreign_keys->Take();
   return found;
 }
 

@@ -72,7 +72,7 @@ Status Cardinality(EvalContext&, Args a, Datum* out) {
 }
 
 // array_append and array_prepend: `array` and the new element at one end.
-Status Extend(EvalContext& c, const Datum& array_value, Oid array_type, const Datum& element, bool at_end, Datum* out) {
+Status Extend(const Datum& array_value, Oid array_type, const Datum& element, bool at_end, Datum* out) {
   const auto list = at_end ? PackedList::Of(array_value) : std::nullopt;
   if (auto longer =
           list ? list->With(int64_t(list->dimension().lower) + list->dimension().length, element) : std::nullopt) {
@@ -82,15 +82,14 @@ Status Extend(EvalContext& c, const Datum& array_value, Oid array_type, const Da
   Array array;
   array.element = ElementTypeOf(array_type);
   if (!array_value.is_null()) array = Array::Unpack(array_value);
-  (void)c;
   if (array.dimensions.size() > 1) return {Code::kInvalidArgument, "22000", "argument must be empty or one-dimensional array"};
   if (array.dimensions.empty()) array.dimensions.push_back({0, 1});
   array.elements.insert(at_end ? array.elements.end() : array.elements.begin(), element);
   ++array.dimensions[0].length;
   return SetArray(array, out);
 }
-Status Append(EvalContext& c, Args a, Datum* out) { return Extend(c, a[0], c.argument_types[0], a[1], true, out); }
-Status Prepend(EvalContext& c, Args a, Datum* out) { return Extend(c, a[1], c.argument_types[1], a[0], false, out); }
+Status Append(EvalContext& c, Args a, Datum* out) { return Extend(a[0], c.argument_types[0], a[1], true, out); }
+Status Prepend(EvalContext& c, Args a, Datum* out) { return Extend(a[1], c.argument_types[1], a[0], false, out); }
 
 bool SameLengths(std::span<const ArrayDimension> a, std::span<const ArrayDimension> b) {
   return std::ranges::equal(a, b, [](const ArrayDimension& x, const ArrayDimension& y) { return x.length == y.length; });
