@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/search_configurations.h"
@@ -176,6 +177,9 @@ StatusOr<Oid> ObjectNames::FindCollationOid(std::string_view text) const {
   if (system != nullptr && (name.schema.empty() || name.schema == "pg_catalog")) return system->oid;
   if (catalog_ != nullptr) {
     const AccessPtr access = FindAccess();
+    const DescriptorId named = name.schema.empty() ? DescriptorId() : catalog_->FindSchema(name.schema);
+    if (named && (SchemaPrivileges(*access, role_, named).held & privilege::kUsage) == 0)
+      return PermissionDenied("schema", name.schema);
     for (const std::string& schema : name.schema.empty() ? catalog_->SearchPath() : std::vector{name.schema}) {
       for (const CollationDescriptor& one : access->descriptor().collations)
         if (one.name == name.name && one.schema == catalog_->FindSchema(schema)) return Oid(one.id.value());
