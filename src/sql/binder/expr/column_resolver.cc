@@ -81,6 +81,8 @@ StatusOr<ExprPtr> ColumnResolver::QualifiedColumn(const ParsedExpr& expr, const 
     }
     if (found) return ColumnExpr(*found, expr.position);
     if (found_table->table && IsSystemColumn(name)) return SystemColumn(*found_table, *level, name, expr.position);
+    if (context_.DefinesRule() && IsSystemColumn(name) && (table == "old" || table == "new"))
+      return context_.At(UnsupportedError("a system column of OLD or NEW in a rule"), expr.position);
     return MissingColumn(table, name, scope, expr.position);
   }
   return MissingTable(table, scope, expr.position);
