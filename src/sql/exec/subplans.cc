@@ -79,6 +79,12 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
   return plan.repeatable ? Remember(subplan, values, hash, *out) : OkStatus();
 }
 
+bool Subplans::RunsOnce(const Expr& subquery) const {
+  const auto& plans = state_->plan.subplans;
+  return subquery.index < plans.size() && plans[subquery.index].variables.empty() &&
+         plans[subquery.index].commons.empty();
+}
+
 void Subplans::ForgetAnswers(Subplan& subplan) {
   subplan.known = false;
   subplan.memo.Clear();
@@ -155,6 +161,7 @@ Status Subplans::Answer(const Expr& e, Subplan& subplan, std::span<const Datum> 
       *out = subplan.rows.empty() ? Datum::Null() : subplan.rows[0][0];
       return OkStatus();
     case Kind::kArray: {
+      RETURN_IF_ERROR(state_->context->Check());  // a batch of outer rows may build a large array for each
       std::vector<Datum> elements;
       elements.reserve(subplan.rows.size());
       for (const OwnedRow& row : subplan.rows) elements.push_back(row[0]);

@@ -15,6 +15,7 @@ class Subplans final : public SubplanRunner {
  public:
   void Start(ExecState& state, OperatorBuilder& builder);
   Status Evaluate(const Expr& subquery, std::span<const Datum> row, Datum* out) override;
+  bool RunsOnce(const Expr& subquery) const override;
 
  private:
   struct Subplan {

@@ -18,6 +18,8 @@ class SubplanRunner {
  public:
   virtual ~SubplanRunner() = default;
   virtual Status Evaluate(const Expr& subquery, std::span<const Datum> row, Datum* out) = 0;
+  // Whether it runs at most once in this execution.
+  virtual bool RunsOnce(const Expr& /*subquery*/) const { return false; }
 };
 
 class ValueLists;  // value_lists.h

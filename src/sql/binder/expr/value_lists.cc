@@ -11,17 +11,18 @@ namespace {
 
 using Kind = Expr::Kind;
 
-bool SameForAllRows(const Expr& e) {
-  if (e.kind == Kind::kSlot || e.kind == Kind::kVariable || e.kind == Kind::kSubquery || e.kind == Kind::kRaise)
-    return false;
+bool SameForAllRows(const Expr& e, const SubplanRunner* subplans) {
+  if (e.kind == Kind::kSlot || e.kind == Kind::kVariable || e.kind == Kind::kRaise) return false;
+  if (e.kind == Kind::kSubquery && (subplans == nullptr || !subplans->RunsOnce(e))) return false;
   if (e.function != nullptr && e.function->volatility == Volatility::kVolatile) return false;
-  return std::all_of(e.args.begin(), e.args.end(), [](const ExprPtr& arg) { return SameForAllRows(*arg); });
+  return std::all_of(e.args.begin(), e.args.end(), [&](const ExprPtr& arg) { return SameForAllRows(*arg, subplans); });
 }
 
 bool IsInteger(Oid type) { return type == oid::kInt2 || type == oid::kInt4 || type == oid::kInt8; }
 
 // x = ANY (array), or its opposite x <> ALL (array), over types whose equal values have equal hashes.
 bool IsMembership(const Expr& e) {
+  if (CollationOfType(e.args[0]->type.oid) == kUnclearCollation) return false;  // the comparison raises the error
   if (e.kind == Kind::kIn) return true;
   if (e.op == nullptr || e.op->name != (e.negated ? "<>" : "=")) return false;
   return e.op->left == e.op->right || (IsInteger(e.op->left) && IsInteger(e.op->right));
@@ -30,10 +31,10 @@ bool IsMembership(const Expr& e) {
 }  // namespace
 
 Status ValueLists::Read(const Expr& e, ScalarEnv& env, List& list) {
-  if (!IsMembership(e) ||
-      !std::all_of(e.args.begin() + 1, e.args.end(), [](const ExprPtr& a) { return SameForAllRows(*a); })) {
-    return OkStatus();
-  }
+  // The elements of a list are evaluated only until one is equal, and rows of unlike fields must raise their error.
+  const bool may_run = e.kind == Kind::kAnyArray && e.args[0]->type.oid != oid::kRecord;
+  const auto is_fixed = [&](const ExprPtr& a) { return SameForAllRows(*a, may_run ? env.subplans : nullptr); };
+  if (!IsMembership(e) || !std::all_of(e.args.begin() + 1, e.args.end(), is_fixed)) return OkStatus();
   std::vector<Datum> values;
   Type type = e.args[1]->type;
   if (e.kind == Kind::kIn) {
