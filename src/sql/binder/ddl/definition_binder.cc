@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
@@ -34,6 +35,20 @@ bool HasWholeRow(const Expr& expr) {
          std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && HasWholeRow(*arg); });
 }
 
+// A stored call omits trailing defaults.
+StatusOr<std::vector<ExprPtr>> WithDefaultArguments(ExpressionBinder& binder, const RoutineCall& call,
+                                                    std::vector<ExprPtr> args) {
+  size_t position = 0;
+  for (const RoutineParameter& parameter : call.routine->parameters) {
+    if (!parameter.is_input() || position++ < args.size()) continue;
+    ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(parameter.default_sql));
+    ASSIGN_OR_RETURN(const ExprPtr value, binder.Bind(*parsed, Scope()));
+    const Type type{call.scalar.arguments[args.size()]};
+    ASSIGN_OR_RETURN(args.emplace_back(), binder.coercer().Coerce(value, type, CastContext::kAssignment));
+  }
+  return args;
+}
+
 }  // namespace
 
 // As in PostgreSQL, the constraints of a domain do not count: they can fail, but never change a value. An SQL function
@@ -45,9 +60,10 @@ bool DefinitionBinder::IsImmutableDefinition(const Expr& expr) const {
   own.cast = WithoutDomainChecks(expr.cast);
   if (OwnVolatility(own) == Volatility::kImmutable) return true;
   const RoutineCall* const call = expr.function != nullptr && !expr.op ? expr.function->evaluate.routine() : nullptr;
-  if (call == nullptr || expr.args.size() != call->scalar.arguments.size()) return false;
+  if (call == nullptr) return false;
   const BindMode mode = std::exchange(context_.mode(), {.places = false});
-  const ExprPtr body = InlineCall(context_, expressions_, *call, expr.args);
+  const StatusOr<std::vector<ExprPtr>> args = WithDefaultArguments(expressions_, *call, expr.args);
+  const ExprPtr body = args.ok() ? InlineCall(context_, expressions_, *call, *args) : nullptr;
   context_.mode() = mode;
   return body && VolatilityOf(*body) == Volatility::kImmutable;
 }
