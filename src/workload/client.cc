@@ -10,7 +10,7 @@
 namespace orrery::workload {
 namespace {
 
-// Whether this error of a commit proves that nothing was committed (docs/guide/faults.md).
+// Whether this error of a commit proves that nothing was committed (docs/guide/transactions.md).
 bool ProvesRollback(std::string_view sqlstate) {
   constexpr std::string_view kPrefixes[] = {"0A", "2", "3", "40001", "40P01", "42", "54", "55", "57P03", "P0"};
   return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return sqlstate.starts_with(prefix); });

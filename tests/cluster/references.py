@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""Generates the reference pages for dbctl, dbserver, the schema orrery, and types, functions and extensions from the
+"""Generates the reference pages for dbctl, settings, the schema orrery, and types, functions and extensions from the
 built programs. Fails if a page in docs/guide differs; --write updates the pages instead."""
 
 import argparse
+import collections
 import difflib
-import http.client
 import re
 import textwrap
 from collections.abc import Iterable, Iterator
@@ -14,6 +14,7 @@ from harness.run import ROOT, Run, check, main
 from harness.wire import ServerError, Session
 
 COMMAND = "tests/cluster/references.py --write"
+OPTION = r"--[\w-]+"
 PURPOSES = {
     "advice": "[Advice](monitoring.md#advice) for the current database.",
     "advice_results": "The advice that was applied, with the mean time of its statements before and after.",
@@ -28,14 +29,14 @@ PURPOSES = {
     "traces": "The steps of [traced statements](monitoring.md#slow-statements-and-traces).",
     "transaction_records": "The stored transaction records; short transactions have none. `key` is for superusers.",
     "backup_schedules": "The [backup schedules](backup.md#schedules) and their latest results.",
-    "cache": "[Cache statistics](cache.md#cache-statistics-and-hot-keys) of each node.",
-    "cache_keys": "The keys that Redis clients [read most](cache.md#cache-statistics-and-hot-keys).",
+    "cache": "[Cache statistics](redis.md#cache-statistics-and-hot-keys) of each node.",
+    "cache_keys": "The keys that Redis clients [read most](redis.md#cache-statistics-and-hot-keys).",
     "events": "The recent [events](operating.md#events-and-logs) of all live nodes.",
     "hot_ranges": "The [ranges with load](scaling.md#inspect-ranges), busiest first.",
     "placement_violations": "Ranges that do not meet their [placement rule](zones.md#placement-rules), and why.",
     "ranges": "All [ranges](scaling.md#inspect-ranges), with the OIDs of their tables and indexes.",
     "index_faults": "Index entries that disagree with their table; `REINDEX` repairs them. Reads all indexed tables.",
-    "jobs": "The running and finished [jobs](migrations.md#jobs) of the cluster.",
+    "jobs": "The running and finished [jobs](schema_changes.md#jobs) of the cluster.",
     "verification": "When the [audit](verification.md) last proved each table of each database, and what it found.",
     "rehearsals": "The [scheduled rehearsals](backup.md#rehearsals) and their latest results.",
     "cold_tables": "The [cold tables](cold_data.md) of the current database; `bytes` is their size in the bucket.",
@@ -72,16 +73,19 @@ MEANINGS = {
     "alerts.severity": "`warning` or `critical`",
     "alerts.subject": "the node, job, process or statement concerned",
     "alerts.resolved": "NULL while it is firing",
-    "cache.lent_bytes": "memory of rows that have no replica on the node",
-    "cache.reads_lent": "reads served under a follower read lease",
-    "cache.reads_asked": "reads sent to another node",
+    "cache.clients": "connections of Redis clients",
+    "cache.hits": "keys that they have read since the node started, and that existed; the others are `misses`",
+    "cache.rows": "row versions and index entries in the version cache; `bytes` is their size",
+    "cache.lent_bytes": "memory of rows that have no replica on the node; at most 32 MiB",
+    "cache.reads_lent": "reads by key, including SQL's, that were served under a follower read lease",
+    "cache.reads_asked": "such reads that were sent to the leaseholder",
     "capacity.cpu": "the share of the node's CPUs in use, from 0 to 1",
     "capacity.days_until_full": "NULL if the disk is not filling, or during the first hour",
     "capacity.trend_seconds": "the period that the peak and the trend cover",
     "cold_tables.prefix": "of the objects' names below `url`",
     "events.evidence": "details as a JSON object",
     "jobs.node": "the node that runs it",
-    "jobs.kind": "one of the [kinds of job](migrations.md#jobs); a backup is `create`",
+    "jobs.kind": "one of the [kinds of job](schema_changes.md#jobs); a backup is `create`",
     "jobs.state": "`running`, `paused`, `done`, `failed` or `cancelled`",
     "jobs.phase": "the current step as free text, or `retrying:` and the last error",
     "jobs.schedule": "the schedule that started it",
@@ -95,6 +99,7 @@ MEANINGS = {
     "subscriptions.lag": "the age of the publisher's state that has been applied",
     "transaction_records.state": "`pending`, `staging` (committing), `committed` or `aborted`",
 }
+SHORT_TYPES = {"timestamp with time zone": "timestamptz", "double precision": "float8"}
 CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
 KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
 SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)|tsvector_unnest|"
@@ -138,28 +143,44 @@ def options_of(help_text: str) -> list[str]:
     return items
 
 
-def commands(run: Run, words: list[str], common: list[str]) -> Iterator[str]:
+def commands(run: Run, words: list[str]) -> Iterator[tuple[str, str]]:
+    """The name and the help text of each command."""
     text = run.command([run.bin / "dbctl", *words, "--help"])
     children = re.findall(r"^  (\S+)", text.partition("\nSubcommands:\n")[2], re.M)
     for child in children:
-        yield from commands(run, [*words, child], common)
-    if children:
-        return
-    options = options_of(text)
-    connects = any("`--host " in item for item in options)
-    yield f"## dbctl {' '.join(words)}"
-    yield wrap(text.splitlines()[0] + "." + (" Takes the [common options](#common-options)." if connects else ""))
-    yield "\n".join(item for item in options if "--help`" not in item and not (connects and item in common))
-    yield textwrap.indent(text.partition("Examples:\n")[2].rstrip(), "  ")
+        yield from commands(run, [*words, child])
+    if not children:
+        yield " ".join(words), text
+
+
+def option_name(item: str) -> str:
+    return item.split("`")[1].split()[0]
 
 
 def dbctl_page(run: Run) -> Iterator[str]:
-    common = options_of(run.command([run.bin / "dbctl", "init", "--help"]))
+    texts = dict(commands(run, []))
+    common = options_of(texts["init"])
+    options = {name: [item for item in options_of(text) if item not in (common if "  --host " in text else common[:1])]
+               for name, text in texts.items()}
+    uses = collections.Counter(item for items in options.values() for item in items)
+    # Of the meanings that a name has, the most frequent one is shared.
+    shared = {option_name(item): item for item, count in reversed(uses.most_common())
+              if count > 2 and item.startswith("* `--")}
     yield wrap("`dbctl` administers a cluster. Its exit status is 0 for success, 1 for failure and 2 for incorrect "
-               "usage.")
-    yield "## Common options"
+               "usage. In the examples, replace the hosts, locations and numbers with yours.")
+    yield "## Common options\n\nAll commands marked with † connect to a node's node-to-node port, and take these:"
     yield "\n".join(common)
-    yield from commands(run, [], common)
+    yield "## Shared options\n\nThese have the same meaning in all commands that list them after \"Also\":"
+    yield "\n".join(sorted(shared.values()))
+    for name, text in texts.items():
+        also = names(option_name(item) for item in options[name] if item in shared.values())
+        usage, _, examples = text.partition("Examples:\n")
+        unknown = set(re.findall(OPTION, examples)) - set(re.findall(OPTION, usage))
+        check(not unknown, f"an example of dbctl {name} has the unknown options {unknown}")
+        yield f"## dbctl {name}"
+        yield wrap(text.splitlines()[0] + (".†" if "  --host " in text else ".") + (also and f" Also: {also}."))
+        yield "\n".join(item for item in options[name] if item not in shared.values())
+        yield examples and f"```text\n{textwrap.dedent(examples).rstrip()}\n```"
 
 
 def schema_page(session: Session) -> Iterator[str]:
@@ -175,7 +196,8 @@ def schema_page(session: Session) -> Iterator[str]:
         columns = session.rows("SELECT attname, format_type(atttypid, NULL) FROM pg_attribute "
                                f"WHERE attrelid = {oid} AND attnum > 0 ORDER BY attnum")
         yield f"### orrery.{name}\n\n{PURPOSES[name]}"
-        yield "\n".join(["| Column | Type |", "|---|---|", *(f"| `{column}` | {kind} |" for column, kind in columns)])
+        yield wrap("Columns: "
+                   + ", ".join(f"`{column}` {SHORT_TYPES.get(kind, kind)}" for column, kind in columns) + ".")
         yield "\n".join(f"* `{column}`: {text}." for column, _ in columns if (text := MEANINGS.get(f"{name}.{column}")))
     yield "## Functions"
     # pg_proc does not have the names of the arguments.
@@ -189,7 +211,8 @@ def schema_page(session: Session) -> Iterator[str]:
             defaults = ", ".join(f"`{argument} => '{value[1:-1]}'`" for argument, value
                                  in zip(arguments, (named[2] or "").split(", ")) if value.startswith('"'))
         yield f"### orrery.{name}\n\n{PURPOSES[name]}"
-        yield wrap(f"Arguments: `{types}`. Result: `{result}`." + (defaults and f" Defaults: {defaults}."))
+        yield wrap((types and f"Arguments: `{types}`. ") + f"Result: `{result}`."
+                   + (defaults and f" Defaults: {defaults}."))
 
 
 def functions(session: Session, condition: str) -> Iterator[str]:
@@ -234,37 +257,44 @@ def features_page(session: Session) -> Iterator[str]:
                                       "WHERE installed_version IS NULL ORDER BY 1"):
         session.query(f'CREATE EXTENSION "{name}"')
         parts = {"Types": names(types_of(session, new_type)), "Functions": names(functions(session, new_function))}
-        yield f"### {name}"
-        yield wrap(f"Version {version}." + "".join(f" {title}: {text}." for title, text in parts.items() if text))
+        lists = "".join(f" {title}: {text}." for title, text in parts.items() if text)
+        yield wrap(f"**{name}** {version}.{lists}")
         session.query(f'DROP EXTENSION "{name}"')
 
 
-def server_page(run: Run, node: LoneNode, session: Session) -> Iterator[str]:
-    yield "## Options\n\n[Server options](options.md) explains how to set and choose them."
-    yield "\n".join(options_of(run.command([run.bin / "dbserver", "start", "--help"])))
-    yield "## Settings\n\nEach is shown with its type and default. Some [have no effect](differences.md)."
+def settings_page(session: Session) -> Iterator[str]:
     settings = session.rows("SELECT name, vartype, coalesce(boot_val, '') || coalesce(' ' || unit, ''), short_desc "
                             "FROM pg_settings WHERE context IN ('user', 'superuser') OR name ~ '^orrery' "
                             "ORDER BY lower(name)")
-    # The descriptions of the others are in PostgreSQL's manual.
-    yield "\n".join(wrap(f"* `{name}` ({kind}, `{default or 2 * chr(39)}`)"
-                         + (f": {meaning}" if meaning and name.startswith("orrery.") else ""), "  ")
-                    for name, kind, default, meaning in settings)
-    yield "## Metrics\n\n[Metrics](metrics.md) explains their labels, and has those of TLS and the Redis port too."
-    connection = http.client.HTTPConnection(node.http)
-    connection.request("GET", "/metrics")
-    families = re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)", connection.getresponse().read().decode(), re.M)
-    check(families, "there are no metrics")
-    yield "\n".join(wrap(f"* `{name}` ({kind}): {meaning}", "  ") for name, meaning, kind in sorted(families))
+    yield "## Settings of OrreryDB\n\nEach is shown with its type and default."
+    yield "\n".join(wrap(f"* `{name}` ({kind}, `{default or 2 * chr(39)}`): {meaning}", "  ")
+                    for name, kind, default, meaning in settings if name.startswith("orrery."))
+    yield "## Settings of PostgreSQL"
+    yield wrap("These are accepted, and have the defaults in parentheses. PostgreSQL's manual describes them and their "
+               "types. Some [have no effect](differences.md#settings).")
+    yield wrap(", ".join(f"`{name}`" + (default and f" ({default})")
+                         for name, _, default, _ in settings if not name.startswith("orrery.")))
+
+
+def check_options(run: Run) -> None:
+    """The page on server options has each option with its default, and no other."""
+    page = (ROOT / "docs/guide/options.md").read_text(encoding="utf-8")
+    items = {option_name(item): item for item in options_of(run.command([run.bin / "dbserver", "start", "--help"]))[1:]}
+    different = set(re.findall(f"`({OPTION})", page)) ^ {*items, "--format"}
+    check(not different, f"options.md and dbserver start differ in {different}")
+    for name, item in items.items():
+        if default := re.search(r"Default:\s+`(.*)`", item):
+            check(re.search(rf"`{name}( [^`]+)?` \(`?{re.escape(default[1])}`?\)", page),
+                  f"options.md lacks the default {default[1]} of {name}")
 
 
 def test(run: Run) -> None:
+    check_options(run)
     node = LoneNode(run, "node")
     node.start()
     with Session(node.port, timeout=60) as session:
         for file, title, parts in (("dbctl.md", "dbctl", dbctl_page(run)),
-                                   ("server_reference.md", "Options, settings and metrics",
-                                    server_page(run, node, session)),
+                                   ("settings.md", "Settings", settings_page(session)),
                                    ("orrery_schema.md", "The schema orrery", schema_page(session)),
                                    ("functions.md", "Types, functions and extensions", features_page(session))):
             text = "\n\n".join([f"# {title}", f"<!-- Generated by {COMMAND} -->", *filter(None, parts)]) + "\n"

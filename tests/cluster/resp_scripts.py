@@ -206,7 +206,7 @@ def restore(run, cluster):
 
 
 def guide_names_commands(cluster):
-    supported, unsupported = (ROOT / "docs/guide/cache.md").read_text().split("### Unsupported commands")
+    supported, unsupported = (ROOT / "docs/guide/redis.md").read_text().split("### Unsupported commands")
     with connect(cluster, 0) as client:
         names = {command[0].decode().upper() for command in client("COMMAND")}
         same(names - set(re.findall(r"`([A-Z_]+)", supported)), set())

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The shop of docs/guide/cache.md, as written there: its page is right at once after each sale. And what a page takes
+"""The shop of docs/guide/redis.md, as written there: its page is right at once after each sale. And what a page takes
 when its rows come by SQL, by the port for Redis clients, and from a Redis with copies of them.
 
 `--seconds 10` measures for longer: the guide's figures are from that.
@@ -23,7 +23,7 @@ PRODUCTS = 10_000
 
 
 def blocks(language):
-    text = (ROOT / "docs" / "guide" / "cache.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "guide" / "redis.md").read_text(encoding="utf-8")
     section = text[text.index("## A shop's product page"):]
     return re.findall(rf"```{language}\n(.*?)```", section[:section.index("\n## ")], re.S)
 

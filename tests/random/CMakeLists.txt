@@ -1,4 +1,4 @@
-# Random statements and conversations, compared with a PostgreSQL 15 (docs/guide/random_sql.md). Debian's python3, no
+# Random statements and conversations, compared with a PostgreSQL 15 (docs/tests/random_sql.md). Debian's python3, no
 # packages of its own. The seeds are fixed, so that a run tells what changed; other seeds are for the hunt.
 set(random_environment "ORRERY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "PYTHONDONTWRITEBYTECODE=1")
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Reports over changing tables, with forced batches, spills, files and shuffles, against PostgreSQL 15.
 
-The values lie where the typed kernels change their representation or give up. See docs/guide/random_sql.md.
+The values lie where the typed kernels change their representation or give up. See docs/tests/random_sql.md.
 """
 
 import json

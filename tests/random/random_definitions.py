@@ -2,7 +2,7 @@
 """Random schema changes under objects that depend on what is changed, on two servers: after each change every dependent
 object is read, written through and shown. Names come from a small pool, so that they collide and change places.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import contextlib

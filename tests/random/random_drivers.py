@@ -2,7 +2,7 @@
 """Statements are sent as drivers send them: literals become parameters without a type, results are binary, and a
 prepared statement runs again after its tables, types, cursors or search path have changed.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import random

@@ -2,7 +2,7 @@
 """Each transaction of a script goes through a random node, and the clocks of the nodes differ. All results must equal
 those of the same sessions on one PostgreSQL.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import random

@@ -2,7 +2,7 @@
 """Two or three connections insert, save, upsert, delete and lock parents and children under READ COMMITTED. After each
 statement, OrreryDB and PostgreSQL must agree on who waits, who fails and what is returned.
 
-PostgreSQL runs first and determines the schedule. Manual: docs/guide/random_sql.md.
+PostgreSQL runs first and determines the schedule. Manual: docs/tests/random_sql.md.
 """
 
 import random

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Changes and queries under an execution seed, over odd names, domains, collations, casts, rules and large values.
 
-A second path through the server most easily forgets one of these. See docs/guide/random_sql.md.
+A second path through the server most easily forgets one of these. See docs/tests/random_sql.md.
 """
 
 import random

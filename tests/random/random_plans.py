@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""ORM-like queries that test the planner against PostgreSQL 15 (docs/guide/random_sql.md).
+"""ORM-like queries that test the planner against PostgreSQL 15 (docs/tests/random_sql.md).
 
 By default, each query must return PostgreSQL's rows under several plans forced by a seed, also under row security and
 behind security barriers. With --reads, the chosen plan must not read far more rows than PostgreSQL's.

@@ -2,7 +2,7 @@
 """Roles that read and write a table through privileges, policies and nested views, on two servers.
 
 Each statement runs in a transaction that is rolled back: its answer and the table's rows after it are compared.
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import random

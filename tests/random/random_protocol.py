@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Random conversations in PostgreSQL's protocol with two servers, compared message by message.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import itertools

@@ -2,7 +2,7 @@
 """Two sessions that want the same keys, unique or foreign ones, on two servers: outcomes and rows are compared.
 
 Session a changes rows in a block, b does so while that is open, then a commits or rolls back. At the end every index
-has to be what its table says. Manual: docs/guide/random_sql.md.
+has to be what its table says. Manual: docs/tests/random_sql.md.
 """
 
 import functools

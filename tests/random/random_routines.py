@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Random PL/pgSQL functions and triggers on two servers. Results, errors, notices and the tables' contents are compared
-after every statement. Manual: docs/guide/random_sql.md.
+after every statement. Manual: docs/tests/random_sql.md.
 
 The order in which a statement visits rows is not promised. So a statement changes one row, or inserts a list of rows.
 """

@@ -2,7 +2,7 @@
 """Random work on partitions, inheritance, exclusion constraints, text search and schema_extras.py, on two servers.
 A seed takes one subject, and ends with a dump in both directions and a backup.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import sys

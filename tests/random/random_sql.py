@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Random SQL on two servers: the one under test, and a PostgreSQL 15 that knows the answers.
 
-Manual: docs/guide/random_sql.md.
+Manual: docs/tests/random_sql.md.
 """
 
 import random

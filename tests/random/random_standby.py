@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """A standby follows the statements of random_schemas.py while nodes of both clusters are killed and paused. After each
-switchover, the dumps are equal and no sequence has repeated a value (W35). Manual: docs/guide/random_sql.md."""
+switchover, the dumps are equal and no sequence has repeated a value (W35). Manual: docs/tests/random_sql.md."""
 
 import contextlib
 import signal

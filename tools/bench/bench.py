@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""./dev bench NAME and ./dev profile NAME (docs/guide/benchmarks.md)."""
+"""./dev bench NAME and ./dev profile NAME (docs/tests/benchmarks.md)."""
 
 import importlib
 import pathlib

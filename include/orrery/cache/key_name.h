@@ -1,5 +1,5 @@
 // What a key means: `[database.]schema.table[@index]:part[:part…]` names a row, each piece percent-encoded
-// (docs/guide/cache.md). Pure functions.
+// (docs/guide/redis.md). Pure functions.
 #pragma once
 
 #include <cstddef>

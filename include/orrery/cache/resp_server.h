@@ -1,4 +1,4 @@
-// RespServer: the port where Redis clients read and write the rows of tables (docs/guide/cache.md). Each connection has
+// RespServer: the port where Redis clients read and write the rows of tables (docs/guide/redis.md). Each connection has
 // a SQL session of its own, which decides what it may and sees. Thread-safe.
 #pragma once
 

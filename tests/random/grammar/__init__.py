@@ -1,1 +1,1 @@
-"""What the random SQL generator knows of SQL. docs/guide/random_sql.md says how a feature joins."""
+"""What the random SQL generator knows of SQL. docs/tests/random_sql.md says how a feature joins."""

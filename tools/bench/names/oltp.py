@@ -1,7 +1,7 @@
 """pgbench's scripts on this server and on PostgreSQL 15, in turn, on this machine, with the same durability, both over TCP.
 
 Prints medians, their ratio with the spread over the pairs, latencies, CPU time of all server processes a statement, and log syncs
-a transaction. It judges nothing: only numbers of one run may be compared (docs/guide/benchmarks.md).
+a transaction. It judges nothing: only numbers of one run may be compared (docs/tests/benchmarks.md).
 """
 
 import time
