@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks that the links and repository paths in the tracked Markdown files exist.
+"""Checks that the links and repository paths in the tracked Markdown files exist, and that the guide is short.
 
 A relative link must lead to a tracked file or directory, and its #fragment to a heading of that page.
 
@@ -12,7 +12,7 @@ may leave out the extension of a source file.
 Not checked are code blocks, URLs, paths on a user's machine (/, ~ or ./ at the start, or any other first directory),
 words with placeholders, and build outputs (whatever .gitignore matches).
 
-Exit status: 0 if everything exists, 1 if something does not, 2 if the check could not run.
+Exit status: 0 if everything holds, 1 if something does not, 2 if the check could not run.
 """
 import argparse
 import dataclasses
@@ -26,6 +26,7 @@ import sys
 import urllib.parse
 from collections.abc import Iterator
 
+GUIDE_WORDS_MAX = 55_000  # as wc counts them
 BASES = ("", "src", "include/orrery")
 SOURCE_EXTENSIONS = (".h", ".cc", ".py", ".sh", ".md", ".proto", ".cmake", ".sqltest")
 
@@ -162,6 +163,7 @@ def main() -> int:
         repository = Repository(options.root)
         pages = sorted(name for name in repository.files if name.endswith(".md"))
         findings = check(repository, pages)
+        words = sum(len(page.read_bytes().split()) for page in (options.root / "docs/guide").glob("*.md"))
     except (OSError, UnicodeDecodeError, subprocess.CalledProcessError) as error:
         print(f"check_docs: cannot read the checkout {options.root}: {error}", file=sys.stderr)
         return 2
@@ -171,7 +173,9 @@ def main() -> int:
         for finding in findings:
             print(f"{finding.file}:{finding.line}: {finding.kind} does not exist: {finding.target}")
         print(f"pages: {len(pages)}, findings: {len(findings)}", file=sys.stderr)
-    return 1 if findings else 0
+    if words > GUIDE_WORDS_MAX:
+        print(f"docs/guide has {words} words, and may have {GUIDE_WORDS_MAX}", file=sys.stderr)
+    return 1 if findings or words > GUIDE_WORDS_MAX else 0
 
 
 if __name__ == "__main__":
