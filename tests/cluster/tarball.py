@@ -13,6 +13,14 @@ exec env -i "$(command -v chroot)" --userspec=65534:65534 "$0" "$@" """
 HOME = "some where"
 
 
+def unpack(run, root):
+    archive = run.folder / "orrery.tar.gz"
+    run.command([ROOT / "dev", "package", "--tarball", "--preset", "dev", "--output", archive], 240,
+                env={"ORRERY_BIN": str(run.bin)})
+    run.command(["tar", "-xf", archive, "-C", root / HOME])
+    return f"/{HOME}/orrery/bin"
+
+
 def test(run):
     if os.geteuid() != 0:
         run.say("skipped: changing the root directory needs root")
@@ -23,13 +31,10 @@ def test(run):
     for name in ("null", "urandom"):
         (root / "dev" / name).touch()
     (root / "tmp").chmod(0o1777)
-    archive = run.folder / "orrery.tar.gz"
-    run.command([ROOT / "dev", "package", "--tarball", "--preset", "dev", "--output", archive], 240,
-                env={"ORRERY_BIN": str(run.bin)})
-    run.command(["tar", "-xf", archive, "-C", root / HOME])
+    programs = "/usr/bin" if run.options.installed else unpack(run, root)
 
     def inside(program, *words):
-        return ["unshare", "--mount", "sh", "-c", ENTER, root, f"/{HOME}/orrery/bin/{program}", *words]
+        return ["unshare", "--mount", "sh", "-c", ENTER, root, f"{programs}/{program}", *words]
 
     nodes = LoneNode(run, "demo")
     nodes.spawn(inside("dbserver", "demo", "--base-port", nodes.port))
@@ -53,6 +58,7 @@ def test(run):
 
 def add_options(parser):
     parser.add_argument("--root", type=pathlib.Path, help="an existing root directory, such as one from debootstrap")
+    parser.add_argument("--installed", action="store_true", help="test the package that is installed there instead")
 
 
 main(test, "tarball", 400, add_options=add_options)
