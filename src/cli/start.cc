@@ -503,7 +503,8 @@ Status CheckObjectCredentials(const StartSettings& s) {
   return InvalidArgumentError("--s3-access-key and --s3-secret-key belong together, and one of them is missing");
 }
 
-int Run(StartSettings settings, JoinMode mode) {
+int Run(StartSettings settings) {
+  const JoinMode mode = settings.join.empty() ? JoinMode::kAlone : JoinMode::kJoin;
   if (const Status told = server::CheckTold(settings.cluster); !told.ok()) {
     Fail(told);
     return 2;
@@ -693,13 +694,11 @@ void AddStartCommand(CLI::App& app) {
   AddStartOptions(*start, *settings);
   start->callback([settings, start] {
     if (!TakeSettings(*start)) return SetExitCode(2);
-    SetExitCode(Run(*settings, settings->join.empty() ? JoinMode::kAlone : JoinMode::kJoin));
+    SetExitCode(Run(*settings));
   });
 }
 
-int RunSingleNode(CLI::App& app, const StartSettings& settings) {
-  return TakeSettings(app) ? Run(settings, JoinMode::kAlone) : 2;
-}
+int RunSingleNode(CLI::App& app, const StartSettings& settings) { return TakeSettings(app) ? Run(settings) : 2; }
 
 void AddVersionCommand(CLI::App& app, const char* program) {
   app.set_version_flag("--version", std::string(program) + " " + VersionText());

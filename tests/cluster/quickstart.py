@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 from harness import run as run_module, servers
+from harness.lone_node import LoneNode
 from harness.run import ROOT, check
 from harness.wire import ConnectionLost, NotConnected, ServerError, Session
 
@@ -84,7 +85,15 @@ def by_hand(run, words, port, what):
     run.say(f"{what}: answers, says how to connect, ends with status 0")
 
 
+def join_without_start(run):
+    node = LoneNode(run, "joiner")
+    node.spawn([word for word in node.command("--join", f"{node.rpc},127.0.0.1:{node.port + 101}") if word != "start"])
+    node.wait_logged("waiting for a cluster")
+    node.stop()
+
+
 def test(run):
+    join_without_start(run)
     follow_guide(run)
     port = run.free_port_block()
     by_hand(run, [run.bin / "dbserver"], port, "dbserver alone")
