@@ -264,6 +264,7 @@ ParsedExprPtr PostgresQueryTree::Function(const ::FuncCall* node) {
   auto out = std::make_unique<P>(P::Kind::kFunction, node->location);
   out->variadic = node->func_variadic;
   out->names = Strings(node->funcname);
+  out->integer = node->funcformat == COERCE_SQL_SYNTAX ? 1 : 0;  // whether it was written with keywords
   out->star = node->agg_star;
   out->distinct = node->agg_distinct;
   out->within_group = node->agg_within_group;

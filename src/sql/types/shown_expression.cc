@@ -377,10 +377,10 @@ class PhraseWriter {
 };
 
 // Only a plain call shows the implicit ones.
-void RemoveTextCasts(std::vector<Piece>& arguments) {
+void RemoveArgumentCasts(std::vector<Piece>& arguments) {
   for (Piece& phrase : arguments) {
-    if (phrase.parts.size() != 1 || phrase.parts[0].kind != PieceKind::kCast || phrase.parts[0].text != "text")
-      continue;
+    if (phrase.parts.size() != 1 || phrase.parts[0].kind != PieceKind::kCast) continue;
+    if (phrase.parts[0].text != "text" && phrase.parts[0].text != "integer") continue;
     const Piece operand = phrase.parts[0].parts[0];
     if (operand.kind == PieceKind::kGroup && operand.parts.size() == 1) phrase = operand.parts[0];
   }
@@ -397,7 +397,7 @@ void RemoveCallKeywords(Piece& piece) {
                                                                                  {"OVERLAY", "\"overlay\""}};
   for (Piece& part : piece.parts) RemoveCallKeywords(part);
   for (const auto& [keyword, function] : kFunctions)
-    if (piece.kind == PieceKind::kCall && piece.text == function) RemoveTextCasts(piece.parts);
+    if (piece.kind == PieceKind::kCall && piece.text == function) RemoveArgumentCasts(piece.parts);
   if (piece.kind != PieceKind::kCall || piece.parts.size() != 1 || piece.parts[0].parts.empty()) return;
   const bool is_trim = piece.text == "TRIM";
   const bool is_position = piece.text == "POSITION";
@@ -409,7 +409,7 @@ void RemoveCallKeywords(Piece& piece) {
       arguments.push_back(is_position && part.parts.size() == 1 ? part.parts[0]
                                                                 : Piece{PieceKind::kPhrase, "", {part}});
     }
-    RemoveTextCasts(arguments);
+    RemoveArgumentCasts(arguments);
     if (is_trim || is_position) std::ranges::reverse(arguments);
     piece = {PieceKind::kCall, std::string(function), std::move(arguments)};
     return;

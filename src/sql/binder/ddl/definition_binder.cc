@@ -239,7 +239,7 @@ std::string DefinitionBinder::StoredSql(const ExprPtr& expr) {
       text->args.clear();
       return text;
     }
-    const ExprPtr mapped = WithStoredType(MapChildren(WithoutVarcharCasts(e), bare));
+    const ExprPtr mapped = WithStoredType(MapChildren(WithoutArgumentCasts(e), bare));
     if (mapped->kind != Expr::Kind::kCast || e->cast->context == CastContext::kExplicit) return mapped;
     const auto written = std::make_shared<Expr>(*mapped);
     const auto cast = std::make_shared<CastPath>(*e->cast);

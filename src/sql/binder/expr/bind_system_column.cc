@@ -1,5 +1,5 @@
 // System columns (PostgreSQL documentation, "System Columns"), as far as there is something true to say of them;
-// docs/guide/postgresql.md says what clients may do with each.
+// docs/guide/system_columns.md says what clients may do with each.
 #include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/transaction_ids.h"

@@ -200,7 +200,8 @@ StatusOr<ExprPtr> FunctionResolver::ScalarCall(const ParsedExpr& expr, const Res
   // The grammar turns these words into calls that are qualified.
   if (expr.names.size() > 1 && expr.names.back() == "timezone") out->name = "AT TIME ZONE";
   if (expr.names.size() > 1 && expr.names.back() == "extract") out->name = "EXTRACT";
-  if (expr.names.size() == 2 && expr.names[0] == "pg_catalog" && !KeywordFormOf(*out).empty()) out->name = kKeywordCall;
+  const bool has_keywords = expr.integer != 0;
+  if (has_keywords && !KeywordFormOf(*out).empty()) out->name = kKeywordCall;
   ExprPtr call = coercer_.Fold(std::move(out));
   return BuildsUncheckedValues(*resolved.function) ? coercer_.Ruled(std::move(call))
                                                    : StatusOr<ExprPtr>(std::move(call));

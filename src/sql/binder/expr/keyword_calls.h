@@ -29,7 +29,7 @@ inline std::string_view KeywordFormOf(const Expr& call) {
       {"overlay", "OVERLAY(0 PLACING 1 FROM 2 FOR 3)"},
   };
   // PostgreSQL has no keywords for the substring that matches a POSIX pattern.
-  if (call.function->name == "substring" && call.args.size() > 1 && call.args[1]->type.oid != oid::kInt4)
+  if (call.function->name == "substring" && call.args.size() > 1 && call.function->arguments[1] != oid::kInt4)
     return call.args.size() == 3 ? "SUBSTRING(0 SIMILAR 1 ESCAPE 2)" : "";
   const auto is_argument = [](char c) { return c >= '0' && c <= '9'; };
   for (const auto& [name, form] : kForms)
@@ -37,14 +37,15 @@ inline std::string_view KeywordFormOf(const Expr& call) {
   return {};
 }
 
-// Unlike a plain call, one with keywords does not show the implicit casts of its arguments from varchar to text.
-inline ExprPtr WithoutVarcharCasts(const ExprPtr& expr) {
+// Unlike a plain call, one with keywords does not show the built-in implicit casts of its arguments.
+inline ExprPtr WithoutArgumentCasts(const ExprPtr& expr) {
+  static constexpr std::pair<Oid, Oid> kHidden[] = {
+      {oid::kVarchar, oid::kText}, {oid::kBpchar, oid::kText}, {oid::kName, oid::kText}, {oid::kInt2, oid::kInt4}};
   if (expr->kind != Expr::Kind::kFunction || expr->name != kKeywordCall) return expr;
   return MapChildren(expr, [](const ExprPtr& argument) {
-    const bool is_implicit = argument->kind == Expr::Kind::kCast && argument->cast->context != CastContext::kExplicit;
-    return is_implicit && argument->type.oid == oid::kText && argument->args[0]->type.oid == oid::kVarchar
-               ? argument->args[0]
-               : argument;
+    if (argument->kind != Expr::Kind::kCast || argument->cast->context == CastContext::kExplicit) return argument;
+    const std::pair<Oid, Oid> types(argument->args[0]->type.oid, argument->type.oid);
+    return std::ranges::count(kHidden, types) > 0 ? argument->args[0] : argument;
   });
 }
 
