@@ -12,6 +12,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
 #include "orrery/sql/catalog/schemas.h"
+#include "orrery/sql/catalog/sequence_holders.h"
 
 namespace orrery::backup {
 
@@ -362,6 +363,11 @@ Status RestoreJob::Publish(RestoreChange& change) {
     return change.txn().Run(context_, write);
   }));
   if (!command_.table.empty()) RETURN_IF_ERROR(CompleteTable(change));
+  std::vector<DescriptorId> sequences;
+  for (const StorageCopy& copy : copies_)
+    if (copy.storage.table->is_sequence()) sequences.push_back(copy.storage.to_storage);
+  RETURN_IF_ERROR(change.Run(
+      [&] { return sql::ClearSequenceHolders(context_, change.txn(), sequences, sql::HolderLeases::kNone); }));
   // Last, as others who restore read this record, too.
   RETURN_IF_ERROR(change.Run([&] { return progress_->Finish(context_, change.txn()); }));
   LogStep("ready to commit");

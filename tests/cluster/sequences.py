@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import processes, run as run_module, servers, suite
 from harness.run import PATIENCE, check
+from harness.zones import expect
 
 INSERT = "INSERT INTO log DEFAULT VALUES RETURNING id"
 ADVICE = "SELECT statement FROM orrery.advice WHERE kind = 'ordered sequence'"
@@ -81,6 +82,35 @@ def paused_gateway(run, cluster, session):
     check(len(values) == len(set(values)), "nextval has repeated a value")
 
 
+def paused_owner(cluster, session):
+    """A transaction that has altered the sequence loses its lock while its node is paused."""
+    session.query("CREATE SEQUENCE owned")
+    with cluster.session(1, 120) as paused:
+        paused.query("BEGIN; ALTER SEQUENCE owned OWNED BY NONE; SELECT nextval('owned')")
+        try:
+            cluster.signal(1, signal.SIGSTOP)
+            session.query("ALTER SEQUENCE owned MAXVALUE 1000000000")
+        finally:
+            cluster.signal(1, signal.SIGCONT)
+        expect(paused, "SELECT nextval('owned')", "40001")
+
+
+def switchover(run, cluster, session):
+    """After a crash, node 2 is the holder again, but has no descriptor lease."""
+    with cluster.session(2, 60) as holder:
+        holder.query("CREATE SEQUENCE served; SELECT nextval('served')")
+    cluster.kill(2)
+    cluster.up()
+    last = int(session.value("SELECT nextval('served')"))
+    standby = servers.Cluster(run, 1, "standby")
+    standby.up()
+    for command in "create", "switchover":
+        suite.dbctl(run, 0, "standby", command, "--primary", cluster.nodes[3].url, "--standby", standby.nodes[1].url)
+    with standby.session(1, 60) as promoted:
+        check(int(promoted.value("SELECT nextval('served')")) == last + 1, "a switchover leaves a gap")
+    standby.down()
+
+
 def planted_holder(run):
     os.environ["DBSERVER_TEST_PLANT"] = "sequence-past-lease"
     report = suite.dbctl(run, suite.FAILED, "faults", "run", "--nodes=3", "--workloads=sequence", "--faults=pause",
@@ -100,6 +130,8 @@ def test(run):
         advice(session)
         restored_ids(run, cluster, session)
         paused_gateway(run, cluster, session)
+        paused_owner(cluster, session)
+        switchover(run, cluster, session)
     cluster.down()
 
 

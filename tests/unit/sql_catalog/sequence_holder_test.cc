@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "orrery/runtime/sim/simulator.h"
+#include "orrery/sql/catalog/sequence_holders.h"
 #include "sql/catalog/sequences/sequence_counters.h"
 #include "support/fake_kv.h"
 
@@ -65,6 +66,34 @@ TEST(SequenceHolder, MovesToItsOnlyUserWithoutAGap) {
     int64_t last = n.Draw(n.one, {1, kOne}).run.first;
     while (last < 1000 && n.Draw(n.one, {1, kTwo}).holder == kOne) ++last;
     EXPECT_EQ(n.Draw(n.two, {1, kTwo}).run.first, last + 1);
+  });
+}
+
+TEST(SequenceHolder, ResignsFromManySequencesWithoutAGap) {
+  WithHolders([](TwoHolders& n) {
+    const auto draw_from_all = [&](SequenceCounters& node, NodeId gateway, int64_t expected) {
+      for (uint64_t storage = 20'000; storage < 20'100; ++storage) {
+        n.sequence.descriptor.storage = DescriptorId(storage);
+        EXPECT_EQ(n.Draw(node, {1, gateway}).run.first, expected);
+      }
+    };
+    draw_from_all(n.one, kOne, 1);
+    n.one.GiveBackAll(n.context);
+    draw_from_all(n.two, kTwo, 2);
+  });
+}
+
+TEST(SequenceHolder, NeitherServesNorWritesAfterItWasCleared) {
+  WithHolders([](TwoHolders& n) {
+    n.Draw(n.one, {1, kOne});
+    const auto clear = [&](kv::Txn& txn) {
+      return ClearSequenceHolders(n.context, txn, {&n.sequence.descriptor.storage, 1}, HolderLeases::kMayRun);
+    };
+    ASSERT_TRUE(n.database->RunTxn(n.context, "clear", clear).ok());
+    EXPECT_EQ(n.Draw(n.two, {1, kTwo}).run.first, 34);
+    EXPECT_EQ(n.Draw(n.one, {1, kOne}).holder, kTwo);
+    n.one.GiveBackAll(n.context);
+    EXPECT_EQ(n.Draw(n.two, {1, kTwo}).run.first, 35);
   });
 }
 

@@ -14,6 +14,7 @@
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/id_counter.h"
+#include "orrery/sql/catalog/sequence_holders.h"
 #include "sql/catalog/access/catalog_store.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
@@ -186,12 +187,19 @@ Status StandbyCatalog::AwaitWriters() const {
   const auto lock_all = [&](const DdlContext& ddl) -> Status {
     ddl.scope.ExchangeLocking({.mode = TableLockMode::kShare});
     ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl.lookup.ListAllTables(context_));
+    std::vector<TablePtr> sequences;
     for (const TablePtr& listed : relations) {
       if (listed->is_view() || listed->descriptor.temporary) continue;
       ASSIGN_OR_RETURN(const TablePtr relation, ddl.lookup.LoadById(context_, listed->id()));
       if (relation) RETURN_IF_ERROR(ddl.changes.LockOut(context_, *relation).Annotate("relation " + listed->name()));
+      if (relation && relation->is_sequence()) sequences.push_back(relation);
     }
-    return OkStatus();
+    // A holder that serves only other nodes has no descriptor lease, and would store its position on the standby.
+    CatalogImpl& catalog = ddl.scope.catalog();
+    ASSIGN_OR_RETURN(const std::vector<DescriptorId> held, catalog.sequences().ReleaseAll(context_, sequences));
+    return catalog.db().RunTxn(context_, "sequence holders", [&](kv::Txn& txn) {
+      return ClearSequenceHolders(context_, txn, held, HolderLeases::kMayRun);
+    });
   };
   return RunStandbyStep(context_, catalog_, lock_all, nullptr);
 }

@@ -10,6 +10,7 @@
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/runtime/probe.h"
+#include "orrery/sql/catalog/sequence_holders.h"
 
 namespace orrery::sql {
 
@@ -28,6 +29,8 @@ constexpr Duration kHolderPatience = 200ms;
 constexpr Duration kSuspicionLifetime = 10s;
 // A gateway that sends so many consecutive requests becomes the holder, which costs two writes.
 constexpr uint64_t kHandoverRequests = 256;
+constexpr size_t kReleaseTasksMax = 64;
+constexpr size_t kReleasesInTaskMin = 16;
 
 SequenceRecord InitialRecord(const Table& sequence) { return {.last = sequence.descriptor.sequence.start}; }
 
@@ -46,6 +49,23 @@ std::string SequenceKey(DescriptorId storage) {
   std::string key(kv::kTableDataStart);
   AppendIndexPrefix(key, storage.value(), 1);
   return key;
+}
+
+Status ClearSequenceHolders(const runtime::Context& context, kv::Txn& txn, std::span<const DescriptorId> storages,
+                            HolderLeases leases) {
+  kv::Batch write;
+  for (const DescriptorId storage : storages) {
+    kv::Batch read;
+    read.Get(SequenceKey(storage));
+    RETURN_IF_ERROR(txn.Run(context, read));
+    ASSIGN_OR_RETURN(std::optional<SequenceRecord> record, DecodeRecord(read));
+    if (!record || !record->holder) continue;
+    record->holder = {};
+    record->is_contested = leases == HolderLeases::kMayRun;
+    ++record->revision;
+    write.Put(SequenceKey(storage), wire::Encode(*record));
+  }
+  return write.requests.empty() ? OkStatus() : txn.Run(context, write);
 }
 
 StatusOr<SequenceBlock> NextBlock(const Table& sequence, const SequenceRecord& state, uint64_t wanted) {
@@ -266,10 +286,10 @@ Status SequenceCounters::Reserve(const runtime::Context& context, Counter& count
   const SequenceRecord found = record.value_or(InitialRecord(sequence));
   // A rest remains from before the cluster was upgraded.
   const SequenceRecord before = counter.rest.count > 0 ? counter.given : found;
+  RETURN_IF_ERROR(counter.AwaitContest(context, found, kHolderLeaseWait));
   ChooseSize(counter, sequence);
   ASSIGN_OR_RETURN(const SequenceBlock block, NextBlock(sequence, before, counter.block_size));
   counter.Discard();
-  RETURN_IF_ERROR(counter.AwaitContest(context, found, kHolderLeaseWait));
   const SequenceRecord after{found.epoch, block.last, true, self_, false, found.revision + 1};
   const MonoTime before_write = runtime_.clock().MonoNow();
   ASSIGN_OR_RETURN(const bool is_written, Replace(context, counter.storage, record, after));
@@ -416,7 +436,18 @@ void SequenceCounters::GiveBackAll(const runtime::Context& context) {
     for (const auto& [storage, counter] : counters_) storages.push_back(storage);
   }
   std::sort(storages.begin(), storages.end());
-  for (const uint64_t storage : storages) GiveBack(context, DescriptorId(storage));
+  // Concurrent writes share their syncs.
+  const size_t tasks = std::min(kReleaseTasksMax, 1 + storages.size() / kReleasesInTaskMin);
+  const auto give_back = [&](const runtime::Context& own, size_t first) {
+    for (size_t i = first; i < storages.size(); i += tasks) GiveBack(own, DescriptorId(storages[i]));
+  };
+  std::vector<std::unique_ptr<runtime::Task>> others;
+  for (size_t first = 1; first < tasks; ++first) {
+    others.push_back(runtime_.scheduler().Spawn(context, {.name = "sequence release"},
+                                                [&, first](const runtime::Context& own) { give_back(own, first); }));
+  }
+  give_back(context, 0);
+  for (const auto& task : others) task->Join();
 }
 
 }  // namespace orrery::sql

@@ -1,5 +1,6 @@
 #include "sql/catalog/sequences/sequence_router.h"
 
+#include <set>
 #include <utility>
 
 #include "orrery/base/wire.h"
@@ -189,6 +190,24 @@ Status SequenceRouter::Set(const runtime::Context& context, const Table& sequenc
       !Call(context, seen.holder, Request::For(Request::Kind::kRelease, sequence)).ok())
     ORRERY_PROBE(runtime_, "sequence: setval waits for a lease");
   return counters_.Set(context, sequence, state);
+}
+
+StatusOr<std::vector<DescriptorId>> SequenceRouter::ReleaseAll(const runtime::Context& context,
+                                                               std::span<const TablePtr> sequences) {
+  std::vector<DescriptorId> held;
+  std::set<NodeId> unreachable;
+  for (const TablePtr& sequence : sequences) {
+    ASSIGN_OR_RETURN(const SequenceCounters::Seen seen, counters_.Read(context, *sequence));
+    if (!seen.holder) continue;
+    held.push_back(sequence->descriptor.storage);
+    if (seen.holder == self_) {
+      GiveBack(context, held.back());
+    } else if (!unreachable.contains(seen.holder) &&
+               !Call(context, seen.holder, Request::For(Request::Kind::kRelease, *sequence)).ok()) {
+      unreachable.insert(seen.holder);
+    }
+  }
+  return held;
 }
 
 void SequenceRouter::GiveBack(const runtime::Context& context, DescriptorId storage) {

@@ -7,8 +7,10 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "sql/catalog/sequences/sequence_counters.h"
@@ -31,6 +33,9 @@ class SequenceRouter {
   void Return(const runtime::Context& context, const SequenceRun& unused);
   StatusOr<SequenceState> Read(const runtime::Context& context, const Table& sequence);
   Status Set(const runtime::Context& context, const Table& sequence, const SequenceState& state);
+  // Asks the holders to store their positions and resign. Returns the storage IDs of the sequences that had one.
+  // Precondition: no node has a right to these sequences.
+  StatusOr<std::vector<DescriptorId>> ReleaseAll(const runtime::Context& context, std::span<const TablePtr> sequences);
   // These concern only this node.
   void GiveBack(const runtime::Context& context, DescriptorId storage);
   void Forget(DescriptorId storage);

@@ -97,7 +97,12 @@ StatusOr<TablePtr> CatalogTxnImpl::OwnVersion(const runtime::Context& context, D
 StatusOr<SequenceRun> CatalogTxnImpl::NextValues(const runtime::Context& context, DescriptorId id, uint64_t count) {
   ASSIGN_OR_RETURN(const TablePtr own, OwnVersion(context, id));
   if (own && !own->is_sequence()) return NotASequence(*own);
-  if (own) return scope_.catalog().sequences().Next(context, *own, own, count);
+  if (own) {
+    ASSIGN_OR_RETURN(const SequenceRun run, scope_.catalog().sequences().Next(context, *own, own, count));
+    // The transaction's lock takes the place of the lease below, unless no other transaction knows the counter.
+    if (!changes_.IsNewStorage(*own, 0)) RETURN_IF_ERROR(scope_.txn()->ConfirmLocks(context).status());
+    return run;
+  }
   LeaseManager& leases = scope_.catalog().leases();
   while (true) {
     const Timestamp expiration_before = leases.expiration();

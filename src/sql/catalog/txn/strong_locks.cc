@@ -75,6 +75,12 @@ Status DescriptorChanges::Lock(const runtime::Context& context, const Table& tab
   StrongLock lock{table.id(), mode};
   if (table.descriptor.children.empty()) lock.storage = table.descriptor.storage;
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
+    if (table.is_sequence() && !table.descriptor.temporary) {
+      // It has no gate, and the write below may be buffered. Only a replicated lock can be confirmed by nextval.
+      kv::Batch durable;
+      durable.Get(DescriptorKey(table.id()), kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
+      RETURN_IF_ERROR(scope_.txn()->Run(limited, durable));
+    }
     if (mode == kAccessExclusive) {
       TableDescriptor next = own && *own ? (*own)->descriptor : table.descriptor;
       ++next.version;
