@@ -11,6 +11,9 @@ add_compile_options(
   -fclang-abi-compat=17  # Debian's Abseil has the older mangling of templates
   -fpch-instantiate-templates
   "SHELL:-Xclang -fno-pch-timestamp")
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options(-fsigned-char)  # as on x86-64, where the tests run
+endif()
 
 # libstdc++ 12 calls its own deprecated functions in std::stable_sort.
 set(ORRERY_WARNINGS -Wall -Wextra -Wthread-safety -Werror -Wno-missing-field-initializers -Wno-deprecated-declarations)
