@@ -93,6 +93,22 @@ def unreachable_gateway(cluster):
             owner.close()
 
 
+def early_commit(cluster):
+    """The writer commits below the reader's snapshot, but has taken its ID later, and after another session."""
+    with cluster.session(1, 60) as writer, cluster.session(1, 60) as reader, cluster.session(1, 60) as other:
+        writer.query("CREATE TABLE early (id xid8); CREATE TABLE unrelated ()")
+        writer.query("TABLE early")
+        writer.query("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE unrelated")
+        reader.query("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE unrelated")
+        running = other.value(f"BEGIN; {TAKE}")
+        ended = writer.value("INSERT INTO early VALUES (pg_current_xact_id()) RETURNING id")
+        writer.query("COMMIT")
+        expect(writer, ended, "committed", "an early commit")
+        for xid in running, ended:
+            check(reader.value(f"SELECT pg_visible_in_snapshot('{xid}', pg_current_snapshot()) = "
+                               f"EXISTS (SELECT FROM early WHERE id = '{xid}')") == "t", "snapshot and rows disagree")
+
+
 def test(run):
     postgres = servers.PostgresServer(run, 2, settings=["max_prepared_transactions=2"])
     postgres.up()
@@ -102,6 +118,7 @@ def test(run):
     cluster.up()
     cluster.wait_whole(60)
     committed = like_postgres(cluster)
+    early_commit(cluster)
     unreachable_gateway(cluster)
     cluster.kill_all()
     cluster.up()

@@ -160,6 +160,25 @@ StatusOr<OutcomeHorizon> ReadHorizon(const runtime::Context& context, kv::Txn& t
 // Drops the payload, so that the error of an internal transaction does not restart the client's.
 Status OutcomeError(const Status& status) { return ToSqlError(status).WithPayload(nullptr); }
 
+// A transaction can commit at a timestamp below that of its ID's assignment, so `then` may see its rows although the
+// counter had not reached the ID. Raises xmax above such IDs, and counts the others up to there as in progress.
+Status AddEarlyCommits(const runtime::Context& context, kv::Txn& then, TransactionSnapshot& snapshot) {
+  constexpr uint64_t kLaterIdsMax = 100'000;
+  const uint64_t end = snapshot.xmax + kLaterIdsMax;
+  kv::Batch batch;
+  batch.lock_timeout = kSnapshotLockTimeout;
+  batch.Scan({OutcomeKey(snapshot.xmax), OutcomeKey(end)});
+  const Status status = then.Run(context, batch);
+  if (kv::GetError<kv::LockConflictError>(status)) return OkStatus();  // committing or prepared
+  RETURN_IF_ERROR(status);
+  for (auto row = std::get<kv::ScanResponse>(batch.responses[0]).rows.Begin(); row.Next();) {
+    for (; OutcomeKey(snapshot.xmax) < row.key(); snapshot.xmax = IdAfter(snapshot.xmax))
+      snapshot.in_progress.push_back(snapshot.xmax);
+    snapshot.xmax = IdAfter(snapshot.xmax);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 AssignedId::~AssignedId() {
@@ -416,6 +435,7 @@ StatusOr<TransactionSnapshot> OutcomeLog::SnapshotAt(const runtime::Context& con
     }
     if (outcome == TransactionOutcome::kInProgress) snapshot.in_progress.push_back(id);
   }
+  if (slots->counter) RETURN_IF_ERROR(OutcomeError(AddEarlyCommits(context, *then, snapshot)));
   // As in PostgreSQL, xmax follows the latest ID that has ended.
   for (auto& running = snapshot.in_progress; !running.empty() && IdAfter(running.back()) == snapshot.xmax;
        running.pop_back())
