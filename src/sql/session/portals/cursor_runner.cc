@@ -146,6 +146,7 @@ Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStat
         .WithHint("Begin the transaction with BEGIN AS OF SYSTEM TIME.");
   }
   if (!RunsInPieces(*compiled) && compiled->command == "SELECT") {
+    RETURN_IF_ERROR(compiled->constant_errors.first);  // the query may have no plan
     return {Code::kUnimplemented, "0A000", "DECLARE CURSOR must not contain data-modifying statements in WITH"};
   }
   if (!RunsInPieces(*compiled)) return UnsupportedError("cursor for " + std::string(compiled->command));
