@@ -60,6 +60,8 @@ StatusOr<std::unique_ptr<DurabilityWitness>> DurabilityWitness::Open(runtime::Fi
   const StatusOr<std::string> contents = files.ReadFile(witness->path_);
   if (!contents.ok()) {
     if (contents.status().code() == Code::kNotFound) return witness;
+    if (contents.status().sqlstate() == "58030")  // an I/O error, unlike a lack of privileges or descriptors
+      return DataLossError(contents.status().message()).WithHint(kReplaceStore);
     return contents.status();
   }
   const std::string_view bytes = *contents;
