@@ -14,7 +14,8 @@ ROWS = 12_000
 STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "log": "engine/*.log",
                "manifest": "engine/MANIFEST*",
                "current": "engine/CURRENT", "options": "engine/OPTIONS*", "identity": "engine/IDENTITY",
-               "witness": "witness", "events": "events*", "columns": "columns/*", "peers": "known_nodes"}
+               "witness": "witness", "events": "events*", "columns": "columns/*", "peers": "known_nodes",
+               "metrics": "metrics/*"}
 OUTSIDE_FILES = {"backup manifest": "backups/backups/*", "backup object": "backups/data/**/*"}
 FAULTS = ("unopenable", "unreadable", "flipped", "truncated", "missing", "older")
 
