@@ -68,6 +68,9 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
   context.nesting().rule = {&none, ChangeUse::kRuns, &rows, FromOfCommand(node)};
   RuleCommand out;
   binder.queries().set_top_ctes(TopCtes(node));
+  if (const auto* const ctes = TopCtes(node);
+      ctes != nullptr && std::ranges::any_of(*ctes, [](const ParsedCte& cte) { return cte.change != nullptr; }))
+    outer.NeedVersion26();
   const auto* const insert = std::get_if<ParsedInsert>(&node);
   const ParsedSelect* query = insert != nullptr ? insert->source.get() : nullptr;
   if (const auto* const select = std::get_if<ParsedSelectPtr>(&node)) {
