@@ -12,7 +12,8 @@ namespace {
 
 class UnreadProjections {
  public:
-  // Returns false if the query changes data, whose expressions are not in the tree.
+  // Returns false if the query changes data, whose expressions are not in the tree. Likewise if it locks rows and
+  // has a security barrier, whose whole rows PostgreSQL then reads.
   bool Find(const Relation& root) {
     AddQuery(root);
     while (!relations_.empty() || !exprs_.empty()) {
@@ -27,7 +28,7 @@ class UnreadProjections {
         for (const ExprPtr& arg : expr->args) exprs_.push_back(arg.get());
       }
     }
-    return true;
+    return !(has_lock_ && has_barrier_);
   }
 
   void RemoveSubqueries(Requirements& required) const {
@@ -51,6 +52,8 @@ class UnreadProjections {
 
   void AddRelation(const Relation& relation) {
     using Kind = Relation::Kind;
+    has_lock_ = has_lock_ || relation.kind == Kind::kLock;
+    has_barrier_ = has_barrier_ || (relation.offset && relation.offset->guards);
     if (relation.kind != Kind::kProject) VisitExprs(relation, [this](const ExprPtr& e) { exprs_.push_back(e.get()); });
     for (size_t i = 0; relation.kind == Kind::kProject && i < relation.exprs.size(); ++i) {
       const ExprPtr& expr = relation.exprs[i];
@@ -75,6 +78,8 @@ class UnreadProjections {
   absl::flat_hash_set<const Relation*> visited_;
   std::set<ColumnId> read_;
   std::multimap<ColumnId, const ExprPtr*> unread_;
+  bool has_lock_ = false;
+  bool has_barrier_ = false;
 };
 
 }  // namespace
