@@ -340,9 +340,7 @@ StatusOr<ExprPtr> ExpressionBinder::Test(const ParsedExpr& expr, const Scope& sc
   }
   ASSIGN_OR_RETURN(ExprPtr arg, Bind(*expr.args[0], scope));
   const bool boolean = expr.kind == ParsedExpr::Kind::kBooleanTest;
-  // A stored test of a whole row also covers the columns that are added later.
-  const bool stays_whole = !context_.mode().folds && context_.mode().notes == nullptr && arg->name.ends_with(".*");
-  if (!boolean && !stays_whole && (arg->function == &WholeRow() || arg->function == &RecordConstructor())) {
+  if (!boolean && (arg->function == &WholeRow() || arg->function == &RecordConstructor())) {
     std::vector<ExprPtr> tests;
     const size_t first = arg->function == &WholeRow() ? 1 : 0;
     for (const ExprPtr& field : std::span(arg->args).subspan(first)) {

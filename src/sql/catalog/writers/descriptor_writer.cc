@@ -108,10 +108,6 @@ Status CheckWholeRowIndexes(const Table* before, const Table& after) {
       if (!column.hidden) columns.emplace_back(column.name, column.full_type());
     return columns;
   };
-  for (const CheckDescriptor& check : after.descriptor.checks) {
-    if (before == nullptr && check.only_inherited && !WholeRowIn(check.sql).empty())
-      return {Code::kUnimplemented, "0A000", "cannot convert whole-row table reference"};
-  }
   for (const IndexDescriptor& index : after.descriptor.indexes) {
     std::string row = WholeRowIn(index.predicate_sql);
     for (const IndexPart& part : index.parts)
