@@ -165,7 +165,9 @@ void AppendNumericBinary(const Numeric& n, std::string& out) {
   PutBig<uint16_t>(uint16_t(n.digits().size()), out);
   PutBig<int16_t>(int16_t(n.weight()), out);
   PutBig<uint16_t>(sign, out);
-  PutBig<uint16_t>(uint16_t(n.display_scale()), out);
+  constexpr uint16_t kInfinityScale = 32;  // meaningless, but PostgreSQL sends it
+  const bool is_infinite = sign == kWireInfinity || sign == kWireMinusInfinity;
+  PutBig<uint16_t>(is_infinite ? kInfinityScale : uint16_t(n.display_scale()), out);
   for (const int16_t digit : n.digits()) PutBig<int16_t>(digit, out);
 }
 
