@@ -51,7 +51,9 @@ PREPARED = [
     "INSERT INTO items (n, c) VALUES ({number}, {code}), (2, 'b') RETURNING c", "SELECT ARRAY[{code}]::code[]::text",
     "UPDATE items SET (v, c) = ({number}, {code}) WHERE n < 2 RETURNING v, c", "DELETE FROM items WHERE c = {code}",
     "MERGE INTO items USING (SELECT) s ON n = 7 WHEN NOT MATCHED THEN INSERT (n, c) VALUES ({number}, {code})",
-    "SELECT ('(1,items)'::span).source::text", "SELECT 'postgres=r/postgres'::aclitem::text",
+    "SELECT '-Infinity'::numeric",
+    # Not the temporary table: after it is dropped, PostgreSQL keeps its OID in a composite constant.
+    "SELECT ('(1,{s}.items)'::span).source::text", "SELECT 'postgres=r/postgres'::aclitem::text",
     "SELECT coalesce(n, {number}), CASE WHEN n > 1 THEN c ELSE {code} END FROM items",
 ]
 CHANGES = [
@@ -118,6 +120,15 @@ def described(reply: client.Reply) -> Answer:
     return found._replace(columns=found.columns + parameters, rows=tuple(map(without_null_flags, found.rows)))
 
 
+def without_planned_modifiers(ours: Answer, theirs: Answer) -> Answer:
+    """PostgreSQL describes a portal by its plan, where a parameter's value can reduce CASE or COALESCE to a branch
+    with a type modifier. The statement's own description, which has none, is compared at Parse."""
+    if len(ours.columns) != len(theirs.columns):
+        return theirs
+    return theirs._replace(columns=tuple(own if own == (*other[:2], -1) else other
+                                         for own, other in zip(ours.columns, theirs.columns)))
+
+
 class Driver:
     def __init__(self, pair: Pair, findings: Findings, seed: int) -> None:
         self.pair, self.findings, self.seed, self.rng = pair, findings, seed, random.Random(seed)
@@ -129,6 +140,8 @@ class Driver:
         self.script.append(f"-- {action} {prepared.name}: {prepared.statement.text} {prepared.arguments}")
         self.pair.statements += 1
         ours, theirs = (described(r[0]) for r in client.converse(self.pair.connections, [data], 3 * self.pair.seconds))
+        if action.startswith("Execute") and prepared.arguments and re.search("CASE|coalesce", prepared.statement.text):
+            theirs = without_planned_modifiers(ours, theirs)
         kind = difference(prepared.statement.whole, ours, theirs, prepared.statement.ordered)
         if ours.end or theirs.end:
             self.pair.recover()
