@@ -1,6 +1,7 @@
 // The routes of the node's HTTP port. None shows keys or values of rows without the login of a superuser.
 #include <array>
 #include <atomic>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -11,6 +12,20 @@
 #include "server/node.h"
 
 namespace orrery::server {
+namespace {
+
+struct CatchUpProgress {
+  size_t CountBehind(const StatusResponse& status, const kv::NodeDescriptor& self) {
+    const runtime::MutexLock lock(mutex);
+    return CountRangesBehind(status, self, targets);
+  }
+
+  std::atomic<bool> is_complete{false};
+  runtime::Mutex mutex{"catch_up"};
+  std::map<RangeId, uint64_t> targets ABSL_GUARDED_BY(mutex);
+};
+
+}  // namespace
 
 HttpResponse NodeImpl::Readiness() {
   constexpr std::array kReasons = {"starting", "waiting for a cluster: run dbctl init, or start the nodes to join",
@@ -59,15 +74,15 @@ void NodeImpl::RegisterHttp() {
   http_.Handle("/health", live);  // other databases' name for it
   http_.Handle("/readyz", [this](const Context&, const HttpRequest&) { return Readiness(); });
   // Checked only until it first succeeds, so that a later repair takes no node out of service.
-  const auto has_caught_up = std::make_shared<std::atomic<bool>>(false);
-  http_.Handle("/readyz/replicas", [this, has_caught_up](const Context& context, const HttpRequest&) {
-    if (*has_caught_up || phase_ != Phase::kReady) return Readiness();
-    const size_t behind = CountRangesBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
+  const auto progress = std::make_shared<CatchUpProgress>();
+  http_.Handle("/readyz/replicas", [this, progress](const Context& context, const HttpRequest&) {
+    if (progress->is_complete || phase_ != Phase::kReady) return Readiness();
+    const size_t behind = progress->CountBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
     if (behind > 0) {
       const nlohmann::json body{{"ready", false}, {"reason", "replicas are catching up"}, {"ranges", behind}};
       return HttpResponse{503, "application/json", body.dump() + "\n"};
     }
-    *has_caught_up = true;
+    progress->is_complete = true;
     return Readiness();
   });
   http_.Handle("/metrics", metrics);
