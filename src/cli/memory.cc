@@ -71,13 +71,23 @@ std::optional<uint64_t> CpuQuota(const std::filesystem::path& root) {
   std::optional<uint64_t> cpus;
   std::ifstream groups(root / "proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
-    if (!line.starts_with("0::")) continue;
-    std::filesystem::path group = root / "sys/fs/cgroup";
-    for (const std::filesystem::path& name : std::filesystem::path(line.substr(3))) {
+    const size_t first = line.find(':');
+    const size_t second = line.find(':', first + 1);
+    if (second == std::string::npos) continue;
+    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
+    const bool is_version_1 = controllers.find(",cpu,") != std::string::npos;
+    if (!is_version_1 && controllers != ",,") continue;
+    std::filesystem::path group = root / (is_version_1 ? "sys/fs/cgroup/cpu" : "sys/fs/cgroup");
+    for (const std::filesystem::path& name : std::filesystem::path(line.substr(second + 1))) {
       group /= name.relative_path();
-      uint64_t quota = 0, period = 0;
-      if (std::ifstream in(group / "cpu.max"); in >> quota >> period && period > 0)
-        cpus = std::min(cpus.value_or(kNoLimit), (quota + period - 1) / period);
+      int64_t quota = 0, period = 0;
+      if (is_version_1) {
+        std::ifstream(group / "cpu.cfs_quota_us") >> quota;
+        std::ifstream(group / "cpu.cfs_period_us") >> period;
+      } else {
+        std::ifstream(group / "cpu.max") >> quota >> period;
+      }
+      if (quota > 0 && period > 0) cpus = std::min(cpus.value_or(kNoLimit), uint64_t((quota + period - 1) / period));
     }
   }
   return cpus;

@@ -120,7 +120,7 @@ void ThreadsScheduler::StartThread(std::unique_ptr<Worker> worker) {
     nanosleep(&pause, nullptr);
   }
   pthread_attr_destroy(&attributes);
-  ORRERY_ASSERT(rc == 0, "the system gives no more threads");
+  ORRERY_ASSERT(rc == 0, "the system gives no more threads: raise --pids-limit, TasksMax or ulimit -u");
   worker.release();  // now the thread's own
 }
 

@@ -51,6 +51,15 @@ TEST_F(MemoryTest, TheLowestCpuQuotaCounts) {
   EXPECT_EQ(CpuQuota(root_), 2U);
 }
 
+TEST_F(MemoryTest, ACpuQuotaOfVersion1Counts) {
+  Write("proc/self/cgroup", "3:cpuset:/\n2:cpu,cpuacct:/docker/node\n");
+  Write("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+  Write("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+  EXPECT_EQ(CpuQuota(root_), std::nullopt);
+  Write("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "250000\n");
+  EXPECT_EQ(CpuQuota(root_), 3U);
+}
+
 // A container sees its own group as the root, and may be told of a path around it.
 TEST_F(MemoryTest, AContainersLimitIsFoundAtTheRoot) {
   Write("proc/self/cgroup", "3:cpu,cpuacct:/docker/1f\n2:memory:/docker/1f\n0::/docker/1f\n");
