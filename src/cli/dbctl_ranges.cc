@@ -63,7 +63,11 @@ std::vector<std::string> FindUpgradeObstacles(const server::StatusResponse& stat
     const auto add = [&](bool applies, const std::string& text) {
       if (applies) found.push_back("node " + ToString(node.node.node) + " " + text);
     };
-    add(!node.live, "is down");
+    // After a lost disk. The replicas that its successor still lacks count as under-replicated.
+    const bool is_replaced = std::ranges::any_of(status.nodes, [&](const server::NodeReport& other) {
+      return other.live && other.node.node > node.node.node && other.node.rpc_address == node.node.rpc_address;
+    });
+    add(!node.live && !is_replaced, "is down");
     add(node.live && !node.ready, "is not ready");
     add(node.retired, "is being decommissioned");
     add(node.unavailable_ranges > 0, "reports " + CountText(node.unavailable_ranges, "unavailable range"));
