@@ -30,7 +30,14 @@ int main(int argc, char** argv) {
   for (const char* const* file = authorities; *file != NULL; ++file)
     if (access(*file, R_OK) == 0) SetUnlessGiven("SSL_CERT_FILE", *file);
 
-  char* const first[] = {Join(bin, "orrery-loader"), "--library-path", Join(bin, "../lib/orrery"), "--argv0", name,
+  // Only this command needs them, and it starts no program of the system, whose C library could not use them.
+  if (argc > 1 && strcmp(argv[1], "import") == 0) {
+    SetUnlessGiven("GCONV_PATH", Join(bin, "../lib/gconv"));
+    SetUnlessGiven("LOCPATH", Join(bin, "../lib/locale"));
+  }
+
+  char* const loader = Join(Join(bin, "../libexec/loaders"), name);  // a link, which gives the process its name
+  char* const first[] = {loader, "--library-path", Join(bin, "../lib/orrery"), "--argv0", name,
                          Join(Join(bin, "../libexec"), name)};
   const size_t count = sizeof first / sizeof *first;
   char** const arguments = calloc(count + (size_t)argc + 1, sizeof *arguments);

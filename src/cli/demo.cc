@@ -4,12 +4,14 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 
 #include "cli/commands.h"
 #include "cli/memory.h"
 #include "cli/version.h"
 #include "orrery/base/containment.h"
 #include "orrery/observability/log.h"
+#include "orrery/runtime/rpc.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/server/node.h"
@@ -47,7 +49,8 @@ std::string MakeFolder() {
 
 Status StartNode(DemoNode& n, const DemoSettings& settings, uint64_t k, const std::string& folder,
                  std::function<void(const server::NodeReadyInfo&)> on_ready) {
-  n.runtime = runtime::ThreadsRuntime::Create({});
+  const auto rpc = std::make_shared<runtime::RpcPort>();
+  n.runtime = runtime::ThreadsRuntime::Create({.rpc = rpc});
   n.sink = observability::NewStderrSink();
   n.log = std::make_unique<observability::Logger>(n.runtime->clock(), *n.sink, observability::LogFormat::kText,
                                                   observability::LogLevel::kWarning);
@@ -59,6 +62,7 @@ Status StartNode(DemoNode& n, const DemoSettings& settings, uint64_t k, const st
   options.rpc_address = Address(settings.base_port + 100 + k);
   options.http_address = Address(settings.base_port + 200 + k);
   options.resp_address = Address(settings.base_port + 300 + k);
+  options.rpc = rpc;
   options.version = VersionText();
   options.cluster = kCluster;
   options.init_alone = settings.nodes == 1;
@@ -112,8 +116,8 @@ int Run(const DemoSettings& settings) {
   Status status;
   for (uint64_t k = 0; k < settings.nodes && status.ok(); ++k) {
     status = StartNode(nodes[k], settings, k, folder, [](const server::NodeReadyInfo& info) {
-      std::printf("node %s  psql postgresql://postgres@%s/postgres   http://%s\n", ToString(info.node).c_str(),
-                  info.sql_address.c_str(), info.http_address.c_str());
+      std::printf("node %s  psql postgresql://postgres@%s/postgres   http://%s   rpc %s\n", ToString(info.node).c_str(),
+                  info.sql_address.c_str(), info.http_address.c_str(), info.rpc_address.c_str());
       std::fflush(stdout);
     });
   }
@@ -131,16 +135,8 @@ int Run(const DemoSettings& settings) {
     if (n.task) n.task->Join();
     if (status.ok()) status = n.result;
   }
-  for (uint64_t k = 0; k < settings.nodes; ++k) {
-    if (!nodes[k].runtime) continue;
-    auto& files = nodes[k].runtime->file_system();
-    const std::string own = folder + "/node" + std::to_string(k);
-    if (auto names = files.List(own); names.ok()) {
-      for (const auto& name : *names) (void)files.Remove(own + "/" + name);
-    }
-    rmdir(own.c_str());
-  }
-  rmdir(folder.c_str());
+  std::error_code ignored;  // what remains is only temporary files
+  std::filesystem::remove_all(folder, ignored);
   if (status.ok()) return 0;
   std::fprintf(stderr, "dbserver: %s\n", std::string(status.message()).c_str());
   return 1;

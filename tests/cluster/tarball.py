@@ -6,7 +6,7 @@ import pathlib
 
 from harness import pgbench
 from harness.lone_node import LoneNode, attempt, succeeds
-from harness.run import ROOT, main
+from harness.run import ROOT, check, main
 
 ENTER = """mount -t proc proc "$0/proc" && for d in null urandom; do mount --bind /dev/$d "$0/dev/$d"; done &&
 exec env -i "$(command -v chroot)" --userspec=65534:65534 "$0" "$@" """
@@ -22,7 +22,7 @@ def unpack(run, root):
 
 
 def test(run):
-    if os.geteuid() != 0:
+    if os.geteuid() != 0 or attempt(["unshare", "--mount", "true"])[0] != 0:
         run.say("skipped: changing the root directory needs root")
         return
     root = run.options.root or run.folder / "root"
@@ -43,6 +43,11 @@ def test(run):
         run.say(f"three nodes serve after {took:.1f} s")
         succeeds(nodes.psql("SET timezone = 'US/Eastern'; SELECT timestamptz '2027-01-01 12:00Z'"), "07:00:00-05")
         succeeds(nodes.psql("""SELECT ('ä' < 'B' COLLATE "de-x-icu")::text"""), "true")
+        succeeds(attempt(["cat", f"/proc/{nodes.process.pid}/comm"]), "dbserver")
+        (root / "tmp/old.csv").write_text("Änderung,n\n€,1\n", encoding="windows-1252")
+        succeeds(attempt(inside("dbctl", "import", "/tmp/old.csv", "old", "--encoding=windows-1252",
+                                f"--url=postgresql://postgres@127.0.0.1:{nodes.port}/postgres")))
+        succeeds(attempt(inside("dbctl", "sql", "SELECT änderung FROM old", "--host", nodes.rpc)), "€")
         pgbench.initialise(run, nodes.port, 1, 120)
         succeeds(attempt(["pgbench", "-h127.0.0.1", "-Upostgres", f"-p{nodes.port + 1}", "-t20", "postgres"]), "20/20")
         location = f"file:///tmp/backup{run.seed}"
@@ -52,6 +57,7 @@ def test(run):
         succeeds(nodes.psql("SELECT count(*) FROM copy"), "20")
     finally:
         nodes.stop()
+    check(not list(root.glob("tmp/orrery-demo-*")), "the demo leaves files")
     succeeds(attempt(inside("dbctl", "faults", "run", "--nodes=3", "--faults=kill", "--workloads=set", "--duration=10",
                             f"--output=/tmp/faults{run.seed}")))
 

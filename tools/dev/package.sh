@@ -50,6 +50,10 @@ add_system_files() {
   install -D "$(awk '$1 ~ /^\/.*\/ld-linux/ { print $1; exit }' <<<"$needed")" "$usr/bin/orrery-loader"
   clang-19 -static -Os -s -Wall -Wextra -Werror -o "$usr/bin/dbserver" "$packaging/tarball/launcher.c"
   cp "$usr/bin/dbserver" "$usr/bin/dbctl"
+  mkdir "$usr/libexec/loaders" "$usr/lib/locale"
+  for program in dbserver dbctl; do ln -s ../../bin/orrery-loader "$usr/libexec/loaders/$program"; done
+  cp -a "$system_libraries/gconv" "$usr/lib/"
+  cp -aL /usr/lib/locale/C.utf8 "$usr/lib/locale/"
   cp -a /usr/share/zoneinfo "$usr/share/"
   rm -rf "$usr"/share/zoneinfo/{localtime,posix,right}
 }
