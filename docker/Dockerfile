@@ -18,10 +18,12 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
  && useradd --system --uid 999 --user-group --home-dir /var/lib/orrery --shell /usr/sbin/nologin orrery \
  && useradd --system --uid 999 --non-unique --gid orrery --home-dir /var/lib/orrery --shell /bin/bash postgres \
  && install -d -o orrery -g orrery -m 1777 /var/lib/orrery /var/backups/orrery \
+    /var/lib/postgresql /var/lib/postgresql/data \
  && install -d /docker-entrypoint-initdb.d \
  && ln -s entrypoint.sh /usr/local/bin/docker-entrypoint.sh \
  && printf '#!/bin/sh\nexec entrypoint.sh as-administrator /usr/bin/dbctl "$@"\n' >/usr/local/bin/dbctl \
- && chmod 755 /usr/local/bin/dbctl
+ && printf '#!/bin/sh\nexec entrypoint.sh postgres "$@"\n' >/usr/local/bin/postgres \
+ && chmod 755 /usr/local/bin/dbctl /usr/local/bin/postgres
 COPY --from=unpacked /tree/usr /usr
 COPY entrypoint.sh /usr/local/bin/
 ENV ORRERY_STORE=/var/lib/orrery/store \

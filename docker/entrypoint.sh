@@ -7,23 +7,29 @@ set -euo pipefail
 
 readonly INIT_FOLDER=/docker-entrypoint-initdb.d
 readonly ACCOUNT_HOME=/var/lib/orrery
-readonly POSTGRES_HOME=/var/lib/postgresql  # not in the image: it exists only if a volume is mounted there
+readonly POSTGRES_HOME=/var/lib/postgresql
 readonly RUN_FOLDER=/dev/shm/orrery  # writable also under --read-only, and for any --user
 readonly PASSWORD_FILE=$RUN_FOLDER/pgpass
-readonly THREAD_LIMIT_FILE=/sys/fs/cgroup/pids.max
+readonly CONTROL_GROUP=/sys/fs/cgroup
 readonly THREADS_MIN=256
 # An explicit ORRERY_STORE and an existing store take precedence over the directories of the `postgres` image.
 if [ "$ORRERY_STORE" = "$ACCOUNT_HOME/store" ] && [ ! -e "$ORRERY_STORE/engine" ]; then
-  if [ -n "${PGDATA:-}" ] || [ -d "$POSTGRES_HOME" ]; then export ORRERY_STORE=${PGDATA:-$POSTGRES_HOME/data}/store; fi
+  if [[ ${PGDATA:-} || -d $POSTGRES_HOME/data/store ]] || grep -qE " $POSTGRES_HOME(/data)? " /proc/self/mountinfo; then
+    export ORRERY_STORE=${PGDATA:-$POSTGRES_HOME/data}/store
+  fi
 fi
 readonly DATA=${ORRERY_STORE%/*}
 # Exists until the database is prepared. Empty until the first step begins; then it names the current step.
 readonly PREPARING=$DATA/preparing
 # Exists in volumes that began with --require-login. Those of earlier releases keep their rules.
 readonly REQUIRES_LOGIN=$DATA/require-login
+# Exists in volumes that began as a single container, whose SQL clients need no TLS. Earlier volumes still require it.
+readonly OPTIONAL_TLS=$DATA/optional-tls
 # The names of the settings that the last start took from its command line.
 readonly APPLIED_SETTINGS=$DATA/settings
+if [[ ${PGPORT:-} && $ORRERY_SQL_ADDR == *:5432 ]]; then export ORRERY_SQL_ADDR=${ORRERY_SQL_ADDR%:*}:$PGPORT; fi
 PORT=${ORRERY_SQL_ADDR##*:}
+node_host=127.0.0.1
 settings=()
 
 say() { printf 'entrypoint: %s\n' "$*" >&2; }
@@ -44,6 +50,9 @@ take() {
 
 # libpq's variables select the role and the database.
 run_psql() { psql -X -w -q -v ON_ERROR_STOP=1 "$@"; }
+
+# Sourced init scripts may call this function of the `postgres` image.
+docker_process_sql() { run_psql "$@"; }
 
 begin_step() {
   say "$1"
@@ -123,10 +132,12 @@ read_initdb_arguments() {
 # Lets `docker exec … psql` log in. Only root and the node's account can read the file.
 write_password_file() {
   [ -O "$RUN_FOLDER" ] || return 0
-  local user
-  for user in postgres "$POSTGRES_USER"; do
-    printf '127.0.0.1:%s:*:' "$PORT"
-    printf '%s\n' "$user" "$POSTGRES_PASSWORD" | sed 's/[\\:]/\\&/g' | paste -sd:
+  local host user
+  for host in 127.0.0.1 localhost; do
+    for user in postgres "$POSTGRES_USER"; do
+      printf '%s:%s:*:' "$host" "$PORT"
+      printf '%s\n' "$user" "$POSTGRES_PASSWORD" | sed 's/[\\:]/\\&/g' | paste -sd:
+    done
   done | (umask 077 && cat >"$PASSWORD_FILE")
 }
 
@@ -183,18 +194,32 @@ set_default() {
 SELECT format('ALTER ROLE ALL SET %I = %s', :'name', string_agg(quote_literal(trim(part, ' "')), ', '))
 FROM regexp_split_to_table(:'value', CASE :'name' WHEN 'search_path' THEN ',' ELSE '\n' END) part \gexec
 SQL
-  ) && [ -z "$answer" ] || say "the setting $1 has no effect: ${answer%%$'\n'*}"
+  ) && [ -z "$answer" ] || say "the setting $1 has no effect: $(sed -E '1!d; s/^[A-Z]+: +//' <<<"$answer")"
+}
+
+# A setting that had no effect has no default either.
+reset_default() {
+  run_psql -v name="$1" <<'SQL'
+SELECT format('ALTER ROLE ALL RESET %I', :'name') FROM pg_db_role_setting, unnest(setconfig) setting
+WHERE setdatabase = 0 AND setrole = 0 AND starts_with(lower(setting), :'name' || '=') \gexec
+SQL
 }
 
 # As in PostgreSQL, a setting lasts only while it is on the command line.
 apply_settings() {
-  local setting name
+  local setting name names
+  # The defaults of the last start must not prevent their own removal.
+  local -x PGOPTIONS='-c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0'
   if [ -e "$APPLIED_SETTINGS" ]; then
-    while read -r name; do
-      [[ " ${settings[*]}" == *" $name="* ]] || run_psql -v name="$name" <<<'ALTER ROLE ALL RESET :"name"' ||
-        say "the setting $name was not reset"
-    done <"$APPLIED_SETTINGS"
-    rm "$APPLIED_SETTINGS"
+    mapfile -t names <"$APPLIED_SETTINGS"
+    : >"$APPLIED_SETTINGS.kept"
+    for name in "${names[@]}"; do
+      [[ " ${settings[*]}" != *" $name="* ]] || continue
+      reset_default "$name" && continue
+      say "the setting $name was not reset; the next start tries again"
+      echo "$name" >>"$APPLIED_SETTINGS.kept"
+    done
+    mv "$APPLIED_SETTINGS.kept" "$APPLIED_SETTINGS"
   fi
   for setting in "${settings[@]}"; do
     echo "${setting%%=*}" >>"$APPLIED_SETTINGS"
@@ -202,11 +227,11 @@ apply_settings() {
   done
 }
 
-# Test frameworks wait for this line: twice at the first start, and once at later ones.
+# Test frameworks wait for this line: on stdout before the init scripts, and on stderr when the node is ready.
 say_ready() { say "database system is ready to accept connections"; }
 
 await_node() {
-  export PGHOST=127.0.0.1 PGPORT=$PORT PGUSER=postgres PGDATABASE=postgres PGPASSWORD=${POSTGRES_PASSWORD:-}
+  export PGHOST=$node_host PGPORT=$PORT PGUSER=postgres PGDATABASE=postgres PGPASSWORD=${POSTGRES_PASSWORD:-}
   until pg_isready -q; do pause_while_node_runs; done
 }
 
@@ -215,9 +240,9 @@ prepare_database() {
   if is_new_cluster; then
     [ -z "${TZ:-}" ] || set_default timezone "${TZ#:}"
     apply_settings
-    say_ready
+    say_ready 2>&1
     [ "$POSTGRES_USER/$POSTGRES_DB" = postgres/postgres ] || create_user_and_database
-    export PGUSER=$POSTGRES_USER PGDATABASE=$POSTGRES_DB
+    export PGUSER=$POSTGRES_USER PGDATABASE=$POSTGRES_DB PGDATA=${PGDATA:-$DATA}
     set +u  # scripts written for the `postgres` image may read unset variables
     local file
     for file in "$INIT_FOLDER"/*; do run_file "$file"; done
@@ -236,8 +261,9 @@ Correct the cause and remove the volume (in a cluster, those of all nodes). To k
 # no outside clients meanwhile, and is then stopped for its real start. Only in that case does the function return.
 start_and_prepare() {
   [ ! -d "$INIT_FOLDER" ] || ls "$INIT_FOLDER" >/dev/null  # an unreadable folder must not pass for an empty one
-  local node status=0 address=$ORRERY_SQL_ADDR starts_again=""
-  [ -n "${ORRERY_JOIN:-}" ] || address=127.0.0.1:$PORT starts_again=yes
+  local node status=0 address=$ORRERY_SQL_ADDR starts_again="" node_host=$node_host
+  # Not 127.0.0.1, where test frameworks probe for the real start.
+  [ -n "${ORRERY_JOIN:-}" ] || node_host=127.0.0.2 address=127.0.0.2:$PORT starts_again=yes
   ORRERY_SQL_ADDR=$address setpriv --pdeathsig KILL "$@" &
   node=$!
   trap 'starts_again=""; kill -TERM "$node" 2>/dev/null || true' TERM INT
@@ -254,7 +280,7 @@ start_and_prepare() {
   refuse_half_prepared
   trap - TERM INT HUP
   [ -n "$starts_again" ] && [ "$status" = 0 ] && [ ! -e "$PREPARING" ] || exit "$status"
-  say "PostgreSQL init process complete; ready for start up."
+  say "PostgreSQL init process complete; ready for start up." 2>&1
 }
 
 announce() {
@@ -265,8 +291,8 @@ announce() {
 }
 
 check_thread_limit() {
-  local limit=max
-  [ ! -r "$THREAD_LIMIT_FILE" ] || limit=$(<"$THREAD_LIMIT_FILE")
+  local limit=max file
+  for file in "$CONTROL_GROUP"/{,pids/}pids.max; do [ ! -r "$file" ] || limit=$(<"$file"); done
   [ "$limit" = max ] || [ "$limit" -ge "$THREADS_MIN" ] ||
     say "WARNING: --pids-limit allows only $limit threads. An idle node has about 100, and ends if it cannot start more."
 }
@@ -318,7 +344,17 @@ start_node() {
     read_postgres_arguments "${@:2}"
     set -- dbserver start --store "$ORRERY_STORE"
   fi
-  local name
+  local name words=()
+  while [ $# -gt 0 ]; do  # this script has to know the SQL address, and changes it for the init scripts
+    case $1 in
+      --sql-addr) ORRERY_SQL_ADDR=${2:?--sql-addr needs a value}; shift ;;
+      --sql-addr=*) ORRERY_SQL_ADDR=${1#*=} ;;
+      *) words+=("$1") ;;
+    esac
+    shift
+  done
+  set -- "${words[@]}"
+  PORT=${ORRERY_SQL_ADDR##*:}
   for name in ORRERY_{SQL,RPC,HTTP,RESP}_ADDR; do  # Kubernetes probes the pod's own address
     if [[ ${POD_IP:-} == *:* && ${!name:-} == 0.0.0.0:* ]]; then export "$name=[::]:${!name##*:}"; fi
   done
@@ -341,12 +377,17 @@ Add -e POSTGRES_PASSWORD=… to \`docker run\`; or, only in a trusted network, -
     fi
     if is_new_store; then : >"$REQUIRES_LOGIN"; fi
     if [ -e "$REQUIRES_LOGIN" ]; then export ORRERY_REQUIRE_LOGIN=${ORRERY_REQUIRE_LOGIN:-true}; fi
-    # Passwords travel encrypted. A single node can be its own authority.
+    # A single node can be its own authority.
     if [ -z "${ORRERY_CERTS:-}" ]; then
       [ -z "${ORRERY_JOIN:-}" ] || die "nodes of a cluster need certificates of one authority: set ORRERY_CERTS (dbctl cert --help)"
       make_authority "$DATA/authority"
       make_node_certificate "$DATA/authority" "$DATA/certs" "$HOSTNAME"
       export ORRERY_CERTS=$DATA/certs
+      if is_new_store; then : >"$OPTIONAL_TLS"; fi
+      # Clients of the `postgres` image use no TLS. Without --require-login, this option would trust them.
+      if [[ -e $OPTIONAL_TLS && ${ORRERY_REQUIRE_LOGIN:-} == true && $* != *--require-login=* ]]; then
+        export ORRERY_INSECURE_LISTEN=${ORRERY_INSECURE_LISTEN:-true}
+      fi
     fi
   fi
   if [ -n "${ORRERY_JOIN:-}" ]; then export ORRERY_AUTO_INIT=${ORRERY_AUTO_INIT:-true}; fi
@@ -379,9 +420,9 @@ case ${1:-} in
     [ ! -r "$RUN_FOLDER/certs-folder" ] || export ORRERY_CERTS=${ORRERY_CERTS:-$(<"$RUN_FOLDER/certs-folder")}
     exec "$@" ;;
   -[cNpBF]*) set -- postgres "$@" ;;
-  -*) set -- dbserver start "$@" ;;
+  -*) if [[ ${1%%=*} == *_* ]]; then set -- postgres "$@"; else set -- dbserver start "$@"; fi ;;
 esac
-if [ "$*" = "postgres --version" ]; then exec dbserver version; fi
+if [[ $* == "postgres --version" || $* == "postgres -V" ]]; then exec dbserver version; fi
 if [[ $1 != postgres && ($1 != dbserver || (${2:-start} != start && ${2:-} != -*)) ]]; then exec "$@"; fi
 if is_new_store && [ -e "$DATA/PG_VERSION" ]; then
   die "$DATA contains a PostgreSQL data directory. Use an empty volume, and move the data with pg_dump."

@@ -12,6 +12,8 @@ from harness.run import ROOT, Run, check, main
 
 NOBODY = pwd.getpwnam("nobody")
 ACCOUNT = {"user": NOBODY.pw_uid, "group": NOBODY.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+OUTSIDE = "192.0.2.1"  # in the network of the test
+FIRST_NETWORK = os.readlink("/proc/self/ns/net")
 SNAPSHOT = ["UPDATE pg_database SET datistemplate = FALSE WHERE datname = 'saved'", "DROP DATABASE IF EXISTS saved",
             "CREATE DATABASE saved WITH TEMPLATE shop OWNER postgres", "ALTER DATABASE saved WITH is_template = TRUE",
             "UPDATE pg_database SET datallowconn = 't' WHERE datname = 'saved'",
@@ -107,7 +109,7 @@ def postgres_conventions(run: Run) -> None:
     check("PGHOST" in inside, "clients would look for a Unix socket")
     inside["PGPORT"] = str(container.port)
     succeeds(attempt(["pg_isready"], inside))
-    succeeds(attempt(["psql", "-XwAt", "-U", "postgres", "-c", "SELECT max(x) FROM t", "shop"], inside), "Z")
+    succeeds(attempt(["psql", "-XwAt", "-h", "localhost", "-c", "SELECT max(x) FROM t", "shop"], inside), "Z")
     container.stop()
     # The data is now where a volume of the `postgres` image would be.
     del container.env["PGDATA"], container.env["POSTGRES_PASSWORD"]
@@ -121,13 +123,13 @@ def postgres_conventions(run: Run) -> None:
 def stands_in(run: Run) -> None:
     """The steps of Testcontainers, and what users do with `docker exec`."""
     ready = "database system is ready to accept connections"
-    script = 'if pg_isready -h 127.0.0.2; then echo "outside clients are served"; false; fi'
+    script = 'for host in 127.0.0.1 127.0.0.3; do if pg_isready -h $host; then false; fi; done; test -w "$PGDATA"'
     container = Container(run, "standin", {"1.sh": script}, POSTGRES_DB="shop", TZ="Europe/Berlin")
     container.env["ORRERY_SQL_ADDR"] = f"0.0.0.0:{container.port}"
     (container.folder / "pids.max").write_text("60", encoding="ascii")
     container.launch("postgres", "-c", "fsync=off", "--search-path=a,public", "-clock_timeout=7s")
     run.wait_until(lambda: container.log().count(ready) == 2, 120, "the line is logged twice")
-    succeeds(attempt(["pg_isready", "-h", "127.0.0.2", "-p", container.port]))
+    succeeds(attempt(["pg_isready", "-h", "127.0.0.3", "-p", container.port]))
     shown = "SHOW TimeZone; SHOW search_path; SHOW lock_timeout"
     succeeds(container.psql(shown, "secret"), "Europe/Berlin\na, public\n7s\n")
     for text in ("fsync has no effect", "--pids-limit allows only 60"):
@@ -137,11 +139,47 @@ def stands_in(run: Run) -> None:
     succeeds(attempt(["bash", container.entrypoint, "as-administrator", "dbctl", "sql", "SELECT 6 * 7", "--host",
                       container.rpc], container.env), "42")
     container.stop()
-    container.up("-c", "max_connections=200")
+    container.up("-c", "default_transaction_read_only=on", "-c", "lock_timeout=3s")
+    succeeds(container.psql("SHOW transaction_read_only; SHOW lock_timeout", "secret"), "on\n3s")
+    container.stop()
+    container.up("--max_connections=200")
     succeeds(container.psql(shown, "secret"), 'Europe/Berlin\n"$user", public\n0\n')
-    succeeds(attempt(["grep", "-qz", "^ORRERY_MAX_CONNECTIONS=200$", f"/proc/{container.process.pid}/environ"]))
+    succeeds(container.psql("SHOW transaction_read_only; SHOW max_connections", "secret"), "off\n200")
     container.stop()
     run.say("the command line and the log lines of the postgres image")
+
+
+def streams(run: Run) -> None:
+    """Some frameworks wait for the line on each stream. The port comes from the command."""
+    container = Container(run, "streams", {}, ORRERY_SQL_ADDR="127.0.0.1:1")
+    container.spawn(["sh", "-c", 'exec bash "$@" >stdout', "sh", container.entrypoint, "--store", container.store,
+                     "--sql-addr", f"127.0.0.1:{container.port}"], container.env, cwd=container.folder, **ACCOUNT)
+    container.wait_logged("ready to accept connections")
+    succeeds(container.psql("SELECT 1", "secret"))
+    succeeds(attempt(["grep", "-c", "ready to accept connections", container.folder / "stdout"]), "1")
+    container.stop()
+
+
+def outside_clients(run: Run) -> None:
+    if os.geteuid() != 0 or os.readlink("/proc/self/ns/net") == FIRST_NETWORK:
+        run.say("skipped: an address other than loopback needs a network of the test's own")
+        return
+    run.command(["ip", "address", "add", f"{OUTSIDE}/32", "dev", "lo"])
+    container = Container(run, "outside", {})
+    container.env["ORRERY_SQL_ADDR"] = f"0.0.0.0:{container.port}"
+    container.up()
+    plain = ["psql", "-Xw", f"postgresql://postgres@{OUTSIDE}:{container.port}/?sslmode=disable", "-c", "SELECT"]
+    succeeds(attempt(plain, {"PGPASSWORD": "secret"}))
+    fails(attempt(plain, {"PGPASSWORD": "wrong"}), "password authentication failed")
+    check(container.dbctl("node", "status")[0] != 0, "the node-to-node port needs no TLS")
+    container.stop()
+    for requires_login in "false", "true":  # then as in a volume of an earlier release
+        container.env["ORRERY_REQUIRE_LOGIN"] = requires_login
+        container.up()
+        fails(attempt(plain, {"PGPASSWORD": "secret"}), "no encryption")
+        container.stop()
+        (container.folder / "optional-tls").unlink(missing_ok=True)
+    run.say("outside clients of a new volume need a password, but no TLS")
 
 
 def refusals(run: Run) -> None:
@@ -208,6 +246,8 @@ def copy_programs(run):
 def test(run):
     copy_programs(run)
     stands_in(run)
+    streams(run)
+    outside_clients(run)
     failing_scripts(run)
     user_and_database(run)
     postgres_conventions(run)
