@@ -71,9 +71,16 @@ services:
       ORRERY_CERTS: /secrets/node1
       POSTGRES_PASSWORD_FILE: /secrets/password
       LOCATION: s3://backups/compose?endpoint=http://s3:9000
-    command: [as-administrator, sh, -c, 'dbctl archive start "$$LOCATION" && dbctl backup create --incremental "$$LOCATION"']
+    # It stays, because `up --wait` fails if a container exits.
+    command:
+      - as-administrator
+      - sh
+      - -c
+      - >-
+        dbctl archive start "$$LOCATION" && dbctl backup create --incremental "$$LOCATION" &&
+        echo ready to restore | tee "$$HOME/ready" && exec sleep infinity
     volumes: ["secrets1:/secrets:ro"]
-    healthcheck: {disable: true}
+    healthcheck: {test: 'test -e "$$HOME/ready"'}
 
   balancer:
     profiles: [balancer]

@@ -105,7 +105,8 @@ spec:
             - {name: POSTGRES_PASSWORD_FILE, value: /secrets/password}
             - name: POD_IP  # the node listens on IPv6 if the pod has such an address
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - {name: ORRERY_CPUS, value: "1"}
+            - name: ORRERY_CPUS  # rounded up
+              valueFrom: {resourceFieldRef: {resource: requests.cpu}}
             - {name: ORRERY_DRAIN_WAIT, value: "45"}
           resources:
             # The node sizes itself by the limit, and pods that use more than their request are evicted first.

@@ -36,6 +36,7 @@ jobs:
         with: {name: packages, path: packages}
       - name: Build and test the image
         run: |
+          helm lint --strict kubernetes/chart
           cp packages/*.deb docker/orrery.deb
           docker build --tag orrerydb --tag "$IMAGE" docker
           docker compose -f docker/docker-compose.yml up -d --wait node1 node2 node3

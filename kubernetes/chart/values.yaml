@@ -3,7 +3,7 @@ image: orrerydb:latest
 imagePullSecrets: []
 replicas: 3  # at least 3
 secretName: ""  # has ca.crt, node.crt, node.key and password; the default is the release's name
-cpu: 1  # the request, in whole CPUs, which also sizes the pools of threads
+cpu: 1  # the request, which also sizes the pools of threads
 memory: 4Gi  # the request and the limit
 storage: 20Gi
 storageClassName: ""

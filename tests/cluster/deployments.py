@@ -93,7 +93,9 @@ def compose(run):
                           "--user", "postgres", "SET", "key", "1"], {"REDISCLI_AUTH": password}), "OK")
     succeeds(nodes[0].psql("CREATE TABLE t AS SELECT 42", password))
     for _ in range(2):
-        execute(named["archive"], *commands["archive"])
+        named["archive"].launch(*commands["archive"])
+        named["archive"].wait_logged("ready to restore")
+        named["archive"].process.terminate()
     shared = f"file://{(nodes[0].folder / 'var/backups/orrery').resolve()}"
     dbctl(nodes[0], "backup", "create", shared)
     for copy, location in (("from_s3", named["archive"].env["LOCATION"]), ("from_volume", shared)):
@@ -111,6 +113,7 @@ def rolling_update(run):
     stateful_set = next(document["spec"] for document in documents if document["kind"] == "StatefulSet")
     specification = stateful_set["template"]["spec"]
     variables = {entry["name"]: entry.get("value", "") for entry in specification["containers"][0]["env"]}
+    variables["ORRERY_CPUS"] = specification["containers"][0]["resources"]["requests"]["cpu"]
     probe = specification["containers"][0]["readinessProbe"]["httpGet"]["path"]
     pods = [Container(run, f"orrery-{k}", {}) for k in range(stateful_set["replicas"])]
     execute(pods[0], "make-secrets", pods[0].folder, "secrets")
@@ -133,6 +136,8 @@ def rolling_update(run):
         run.say(f"{pod.name} is ready after {took:.1f} s")
         counts = [node["ranges"] for node in json.loads(fetch(pod, "/api/nodes"))["nodes"] if node["ready"]]
         check(counts == counts[:1] * len(pods), f"{pod.name} is ready while the nodes have {counts} replicas")
+    upgrade_check = ["bash", pod.entrypoint, "as-administrator", "dbctl", "upgrade", "check", "--host", pod.rpc]
+    run.wait_until(lambda: attempt(upgrade_check, pod.env, **ACCOUNT)[0] == 0, 60, "the lost volume is no obstacle")
     for pod in pods:
         pod.stop()
     run.say("Kubernetes: a rolling update with an emptied volume keeps every majority")

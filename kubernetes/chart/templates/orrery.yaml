@@ -107,7 +107,8 @@ spec:
             - {name: POSTGRES_PASSWORD_FILE, value: /secrets/password}
             - name: POD_IP  # the node listens on IPv6 if the pod has such an address
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - {name: ORRERY_CPUS, value: {{ .Values.cpu | quote }}}
+            - name: ORRERY_CPUS  # rounded up
+              valueFrom: {resourceFieldRef: {resource: requests.cpu}}
             - {name: ORRERY_DRAIN_WAIT, value: {{ sub .Values.terminationGracePeriodSeconds 15 | max 0 | quote }}}
             {{- range .Values.env }}
             - {{ toJson . }}
