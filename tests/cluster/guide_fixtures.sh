@@ -88,7 +88,6 @@ before_disaster_recovery() {
 before_disaster_recovery_4() {
   holds 'count(*) = 1 FROM saved' -p 15432
   stop_nodes
-  rm recovery-plan.json
   ./dev up --nodes 1 --dir new --base-port 17432
 }
 before_disaster_recovery_5() { holds 'count(*) = 1 FROM saved' -p 17432; ./dev down --dir new; }

@@ -180,7 +180,7 @@ def dbctl_page(run: Run) -> Iterator[str]:
         yield f"## dbctl {name}"
         yield wrap(text.splitlines()[0] + (".†" if "  --host " in text else ".") + (also and f" Also: {also}."))
         yield "\n".join(item for item in options[name] if item not in shared.values())
-        yield examples and f"```text\n{textwrap.dedent(examples).rstrip()}\n```"
+        yield from (f"Example: `{example.strip()}`" for example in examples.strip().splitlines())
 
 
 def schema_page(session: Session) -> Iterator[str]:

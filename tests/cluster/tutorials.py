@@ -36,6 +36,8 @@ STAND_INS = ((r"s3://(\w+)/[^']*", r"file://HOME/\1"), (r"/(etc|var/lib)/orrery|
              (r"faults run\n", "faults run --nodes 3 --faults kill --workloads set --duration 10\n"))
 # These take long, and work in a new directory.
 PASTED_ONCE = re.compile("dbctl (faults run|dr drill)|dbserver sim")
+# The blocks of tutorials that start something or wait, and are pasted twice too.
+PASTED_TWICE = re.compile(r"dbserver start|archive start|for attempt|orrery\.schedule_")
 END = "--- end of block ---"
 PSQL = "psql postgresql://postgres@127.0.0.1:16432/postgres -q -v ON_ERROR_STOP=1"
 # Changes of repeatable blocks that the test must detect: a wrong command, a wrong statement and a wrong result.
@@ -84,6 +86,11 @@ def with_fixture(page: str, steps: list[Step], home: str) -> list[Step]:
             script += f"(\n{script}) || true\n"
         result.append(Step(step.place, f"hook before_{name}_{len(result)}\n{script}", step.output))
     return [*result, Step(f"the final check of {page}", f"hook after_{name}\n")]
+
+
+def with_repetitions(steps: list[Step]) -> list[Step]:
+    return [Step(step.place, f"{step.script}{{\n{step.script}}} >&2 || true\n", step.output)
+            if PASTED_TWICE.search(step.script) else step for step in steps]
 
 
 def matches(shown: str, printed: str) -> bool:
@@ -143,7 +150,8 @@ def test(run: Run) -> None:
     for page in run.options.pages or groups[run.options.group]:
         steps = read_steps(page)
         check(steps, f"{page} has no commands")
-        script = steps if page in (*TUTORIALS, STANDBY) else with_fixture(page, steps, str(checkout.directory))
+        is_tutorial = page in (*TUTORIALS, STANDBY)
+        script = with_repetitions(steps) if is_tutorial else with_fixture(page, steps, str(checkout.directory))
         faults.append(checkout.first_fault(script))
         run.say(faults[-1] or f"{page}: blocks run: {len(steps)}")
     check(not any(faults), "some pages have failed")
