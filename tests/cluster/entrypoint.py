@@ -2,10 +2,13 @@
 """docker/entrypoint.sh outside of a container, under an unprivileged account: the variables of the `postgres` image,
 init scripts that fail, and which volumes get --require-login."""
 
+import json
 import os
 import pwd
 import re
 import shutil
+import socket
+import ssl
 
 from harness.lone_node import READY, LoneNode, attempt, fails, succeeds
 from harness.run import ROOT, Run, check, main
@@ -160,16 +163,40 @@ def streams(run: Run) -> None:
     container.stop()
 
 
+def refuses_strangers(container: Container) -> None:
+    """HTTP and Redis from outside: only the password over TLS is accepted."""
+    context = ssl.create_default_context(cafile=container.folder / "certs/ca.crt")
+
+    def reply(offset: int, request: str, uses_tls: bool) -> bytes:
+        raw = socket.create_connection((OUTSIDE, container.port + offset), 60)
+        with context.wrap_socket(raw, server_hostname="localhost") if uses_tls else raw as connection:
+            connection.sendall(request.encode())
+            return connection.recv(4096)
+
+    for uses_tls in False, True:
+        check(reply(300, "GET k\r\n", uses_tls).startswith(b"-"), "Redis clients need no password")
+        for password in "", "secret":
+            body = json.dumps({"user": "postgres", "password": password, "database": "postgres"})
+            login = (f"POST /api/console/login HTTP/1.1\r\nHost: {OUTSIDE}\r\nContent-Type: application/json\r\n"
+                     f"Content-Length: {len(body)}\r\n\r\n{body}")
+            for offset, request, success in (200, login, b"HTTP/1.1 200"), (300, f'AUTH "{password}"\r\n', b"+OK"):
+                got = reply(offset, request, uses_tls)
+                check(got.startswith(success) == (uses_tls and bool(password)), f"TLS {uses_tls}, {request}: {got!r}")
+
+
 def outside_clients(run: Run) -> None:
     if os.geteuid() != 0 or os.readlink("/proc/self/ns/net") == FIRST_NETWORK:
         run.say("skipped: an address other than loopback needs a network of the test's own")
         return
     run.command(["ip", "address", "add", f"{OUTSIDE}/32", "dev", "lo"])
     container = Container(run, "outside", {})
-    container.env["ORRERY_SQL_ADDR"] = f"0.0.0.0:{container.port}"
+    for name, offset in ("SQL", 0), ("HTTP", 200), ("RESP", 300):
+        container.env[f"ORRERY_{name}_ADDR"] = f"0.0.0.0:{container.port + offset}"
     container.up()
+    refuses_strangers(container)
     plain = ["psql", "-Xw", f"postgresql://postgres@{OUTSIDE}:{container.port}/?sslmode=disable", "-c", "SELECT"]
     succeeds(attempt(plain, {"PGPASSWORD": "secret"}))
+    fails(attempt(plain, {"PGPASSWORD": ""}), "no password supplied")
     fails(attempt(plain, {"PGPASSWORD": "wrong"}), "password authentication failed")
     check(container.dbctl("node", "status")[0] != 0, "the node-to-node port needs no TLS")
     container.stop()
