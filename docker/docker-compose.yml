@@ -60,7 +60,7 @@ services:
   archive:
     profiles: [s3]
     image: orrerydb
-    restart: on-failure
+    restart: on-failure:10
     depends_on:
       s3: {condition: service_started}
       node1: {condition: service_healthy}
