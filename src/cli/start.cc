@@ -551,6 +551,17 @@ void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--test-restless", s.test_restless)->group("");
 }
 
+void AddRedisOptions(CLI::App& app, StartSettings& s) {
+  app.add_option("--resp-addr", s.resp_address, "Redis clients connect here (default: nowhere)");
+  app.add_option("--resp-namespace", s.resp_namespace,
+                 "Table (schema.table) that stores plain Redis keys; see dbctl cache namespace (default: redis.keys, "
+                 "created on demand)");
+  app.add_flag("--resp-cluster", s.resp_cluster, "Present the nodes to Redis clients as a Redis Cluster");
+  s.resp_own_slots = true;
+  const auto list_all = [&s](int64_t count) { s.resp_own_slots = count <= 0; };
+  app.add_flag_function("--resp-all-slots", list_all, "With --resp-cluster, list the keys of all nodes' slots");
+}
+
 }  // namespace
 
 int ExitCode() { return exit_code; }
@@ -604,12 +615,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
     return url.empty() || url.starts_with("http://") || url.starts_with("https://") ? ""
                                                                                     : "must be an HTTP or HTTPS URL";
   });
-  app.add_option("--resp-addr", s.resp_address, "Redis clients connect here (default: nowhere)");
-  app.add_option("--resp-namespace", s.resp_namespace,
-                 "Table (schema.table) that stores plain Redis keys; see dbctl cache namespace (default: redis.keys, "
-                 "created on demand)");
-  app.add_flag("--resp-cluster", s.resp_cluster, "Present the nodes to Redis clients as a Redis Cluster");
-  app.add_flag("--resp-own-slots", s.resp_own_slots, "With --resp-cluster, list only the keys of this node's slots");
+  AddRedisOptions(app, s);
   app.add_option("--advertise-addr", s.advertise_address,
                  "Host or host:port at which other nodes reach this node (default: --rpc-addr)");
   app.add_flag("--insecure-listen", s.insecure_listen,

@@ -59,7 +59,7 @@ def same_in_all_forms(port):
 
 
 def test(run):
-    os.environ.update(ORRERY_RESP_NAMESPACE="public.cache", ORRERY_RESP_CLUSTER="on", ORRERY_RESP_OWN_SLOTS="on")
+    os.environ.update(ORRERY_RESP_NAMESPACE="public.cache", ORRERY_RESP_CLUSTER="on")
     cluster = servers.Cluster(run)
     run.say(f"cluster ready after {cluster.up():.1f} s")
     run.command([run.bin / "dbctl", "cache", "namespace", "public.cache", "--url", cluster.nodes[1].url])
@@ -87,7 +87,7 @@ def test(run):
     run.wait_until(know(2), 20, "the others take its slots")
     after = owners(ports[1])
     check(all(after[slot] == node for slot, node in before.items() if node != ports[3]), "no other slot has moved")
-    del os.environ["ORRERY_RESP_OWN_SLOTS"]
+    os.environ["ORRERY_RESP_ALL_SLOTS"] = "on"
     cluster.up()
     with resp.Client(ports[3]) as client:
         check(len(client("KEYS py*")) == 200, "by default, a plain client does not see all keys")
