@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/backup/corrected_entries.h"
 #include "orrery/base/hash.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/exec/table_audit.h"
@@ -14,21 +15,14 @@
 namespace orrery::audit {
 namespace {
 
-// The latest cluster version that has changed the result of an immutable expression.
-constexpr kv::Feature kLatestResults = kv::Feature::kOrderedCounters;
-constexpr std::string_view kCorrectedEntries = "corrected_entries";
+using backup::CorrectedEntries;
+using backup::kCorrectedEntries;
+using backup::kLatestResults;
+
 constexpr uint64_t kCorrectedRowsMax = 512;
 constexpr int kCorrectionAttemptsMax = 12;
 // The first pass frees unique keys, the second takes them, and the third finds only duplicates.
 constexpr int kCorrectionPasses = 3;
-
-struct CorrectedEntries {
-  uint32_t version = 0;  // kLatestResults when all tables were last visited
-  template <class V>
-  void Visit(V& v) {
-    v(1, version);
-  }
-};
 
 // Whether the error is that of an index expression, which another attempt would raise again.
 bool IsLastingError(const Status& error) {

@@ -5,11 +5,13 @@
 #include <optional>
 #include <set>
 
+#include "backup/cluster_records.h"
 #include "backup/exporter.h"
 #include "backup/extent.h"
 #include "backup/lineage.h"
 #include "backup/row_counter.h"
 #include "backup/unfinished.h"
+#include "orrery/backup/corrected_entries.h"
 #include "orrery/backup/objects.h"
 #include "orrery/backup/service.h"
 #include "orrery/kv/client/held_protection.h"
@@ -95,6 +97,8 @@ Status Creation::Begin(const Context& context, const Manifest* parent) {
   manifest_.starts_archive = options_.starts_archive;
   manifest_.started_wall_ns = deps_.runtime.clock().WallNowNs();
   ASSIGN_OR_RETURN(manifest_.timeline, ReadTimeline(context, deps_.database));
+  ASSIGN_OR_RETURN(const auto corrected, ReadRecord<CorrectedEntries>(context, deps_.database, kCorrectedEntries));
+  manifest_.entries_version = corrected.version;
   // All that was committed before the call is in it. Whole milliseconds: the moment can be said in SQL.
   constexpr int64_t kMillisecond = 1'000'000;
   manifest_.to = {(deps_.database.Now().wall_ns / kMillisecond + 1) * kMillisecond, 0};

@@ -7,6 +7,7 @@
 
 #include "backup/last_presence.h"
 #include "orrery/backup/archive.h"
+#include "orrery/backup/corrected_entries.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
@@ -325,7 +326,9 @@ Status RestoreJob::CheckResult(RestoreChange& change) {
     if (!deps_.check_table) continue;
     ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context_));
     if (const auto* const home = access->FindDatabase(copy.storage.database)) change.catalog().SetDatabase(home->id);
-    RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table));
+    const bool may_be_stale = std::ranges::none_of(
+        chain_, [](const Manifest& manifest) { return manifest.entries_version >= uint32_t(kLatestResults); });
+    RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table, may_be_stale));
   }
   return OkStatus();
 }

@@ -116,9 +116,11 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
         .clock_offset_max = options_.store.max_clock_offset,
         .survey = ChangeSurvey(),
         .is_stopping = [this] { return phase_ == Phase::kDraining; },
-        .check_table = [this](const Context& c, sql::CatalogTxn& catalog, const sql::TablePtr& table) -> Status {
+        .check_table = [this](const Context& c, sql::CatalogTxn& catalog, const sql::TablePtr& table,
+                              bool may_be_stale) -> Status {
+          const auto computed = may_be_stale ? sql::ComputedEntries::kRecompute : sql::ComputedEntries::kCheck;
           kv::Database& database = client_->database();
-          RETURN_IF_ERROR(sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table));
+          RETURN_IF_ERROR(sql::CheckIndexes(c, database, *functions_, time_zones_.get(), catalog, table, computed));
           return sql::CheckForeignKeys(c, database, catalog, table);
         },
         .workers = &jobs_->workers()};

@@ -79,6 +79,7 @@ struct Manifest {
   // What created the backup, which determines what may delete it. A manual backup has neither.
   std::string schedule = {};
   bool starts_archive = false;
+  uint32_t entries_version = 0;  // CorrectedEntries::version when the backup began
   template <class V>
   void Visit(V& v) {
     v(1, format);
@@ -101,6 +102,7 @@ struct Manifest {
     v(18, key_check);
     v(19, schedule);
     v(20, starts_archive);
+    v(21, entries_version);
   }
 };
 

@@ -118,8 +118,9 @@ struct ServiceDeps {
   // Whether the node is going down: then another one goes on with what is not finished. None: it never does.
   std::function<bool()> is_stopping = nullptr;
   // Whether indexes and foreign keys of a restored table, which is not committed yet, hold for its rows: that takes the
-  // layers above. None: only the numbers of entries are compared.
-  std::function<Status(const runtime::Context&, sql::CatalogTxn&, const sql::TablePtr&)> check_table = nullptr;
+  // layers above. None: only the numbers of entries are compared. `may_be_stale`: an older release computed them.
+  std::function<Status(const runtime::Context&, sql::CatalogTxn&, const sql::TablePtr&, bool may_be_stale)>
+      check_table = nullptr;
   jobs::SpanWorkers* workers = nullptr;  // null: this node does all the work
 };
 

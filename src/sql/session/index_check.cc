@@ -12,7 +12,8 @@
 namespace orrery::sql {
 
 Status CheckIndexes(const runtime::Context& context, kv::Database& database, const FunctionCatalog& functions,
-                    const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table) {
+                    const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table,
+                    ComputedEntries computed) {
   if (table->indexes.size() < 2) return OkStatus();
   EvalContext eval;
   eval.format.time_zones = time_zones;
@@ -24,7 +25,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   RETURN_IF_ERROR(job.status());
   auto found = FindIndexFaults(context, database, *job->plan, eval, 1);
   const auto is_stale = [&](const IndexDescriptor& index) {
-    return index.name == found->front().index && HasComputedEntries(index);
+    return computed == ComputedEntries::kRecompute && index.name == found->front().index && HasComputedEntries(index);
   };
   if (found.ok() && !found->empty() && std::ranges::any_of(table->descriptor.indexes, is_stale)) {
     const Status recomputed = RecomputeEntries(context, database, *job->plan, eval);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "backup/restore_job.h"
+#include "orrery/backup/corrected_entries.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/sql/session/index_check.h"
@@ -82,9 +83,10 @@ class Cluster {
             .node = NodeId(1),
             .lost_after = 3s,  // a busy machine renews late
             .noted_every = 1ms,
-            .check_table = [this](const runtime::Context& context, sql::CatalogTxn& catalog,
-                                  const sql::TablePtr& table) -> Status {
-              RETURN_IF_ERROR(CheckIndexes(context, *db_, *functions_, nullptr, catalog, table));
+            .check_table = [this](const runtime::Context& context, sql::CatalogTxn& catalog, const sql::TablePtr& table,
+                                  bool may_be_stale) -> Status {
+              const auto computed = may_be_stale ? sql::ComputedEntries::kRecompute : sql::ComputedEntries::kCheck;
+              RETURN_IF_ERROR(CheckIndexes(context, *db_, *functions_, nullptr, catalog, table, computed));
               return CheckForeignKeys(context, *db_, catalog, table);
             }};
   }
@@ -503,6 +505,9 @@ TEST_F(RestoreTest, IndexesAreComparedWithTheirTables) {
   erase.Delete(last.key());
   ASSERT_TRUE(from_.db().Begin({})->RunAndCommit(context_, erase).ok());
   backup_.Take(context_, from_.db());
+  Cluster upgraded(context_);
+  EXPECT_TRUE(Restore(upgraded, {}).ok());  // an older release may have evaluated the predicate differently
+  backup_.manifest().entries_version = uint32_t(kLatestResults);
   Cluster to(context_);
   EXPECT_EQ(Told(Restore(to, {})).substr(0, 58), "XX001 index orders_by_total of table public.orders: Key (i");
   EXPECT_TRUE(Restore(to, {.verify = false}).ok());
