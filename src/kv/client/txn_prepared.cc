@@ -1,5 +1,7 @@
 // Two-phase commit: a transaction that waits for its end without a client, a session or a node of its own
 // (docs/design/transactions.md, "Two-phase commit").
+#include <algorithm>
+
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
@@ -113,6 +115,8 @@ StatusOr<std::unique_ptr<Txn>> TxnCoordinator::FindPrepared(const runtime::Conte
 Status TxnCoordinator::RollBackPrepared(const runtime::Context& context) {
   BatchRequest end;
   end.header.txn = txn();
+  // T18: a range takes read_ts for a lower bound of the commit, but another session may have committed earlier.
+  end.header.txn->read_ts = std::min(txn().read_ts, txn().meta.min_ts);
   end.requests.emplace_back(EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = locks_.Normalised()});
   const BatchResponse response = env_.sender.Route(context, end, DistSender::Pieces::kOne);
   if (response.error) return ToStatus(*response.error);
