@@ -124,6 +124,7 @@ class WatchedImage final : public SpanImage {
     if (watch_.upper != storage::KeyPrefix(span_.end)) return AbortedError("another image of the span has begun");
     if (snapshot.sources.empty()) return false;  // an older version, which did not check its scans, has written it
     sources_ = snapshot.sources;
+    range_start_ = snapshot.range_start;
     snapshot_ts_ = newest_ = snapshot.ts;
     storage::MvccReadOptions committed;
     committed.lock_policy = storage::LockPolicy::kInconsistent;
@@ -174,7 +175,8 @@ class WatchedImage final : public SpanImage {
   }
 
   bool HasSourcesIn(const RangeDescriptor& range) const {
-    if (std::ranges::any_of(sources_, [&](ReplicaId source) { return range.FindReplica(source) == nullptr; }))
+    if (range.start < range_start_ ||
+        std::ranges::any_of(sources_, [&](ReplicaId source) { return range.FindReplica(source) == nullptr; }))
       has_lost_source_ = true;
     return !has_lost_source_;
   }
@@ -234,6 +236,7 @@ class WatchedImage final : public SpanImage {
   size_t keys_;
   storage::SpanWatches::Handle watch_;
   std::vector<ReplicaId> sources_;  // of the snapshot
+  std::string range_start_;         // likewise
   mutable std::atomic<bool> has_lost_source_{false};
   Timestamp newest_;
   Timestamp snapshot_ts_;                         // zero: the rows were copied while the watch was active

@@ -73,6 +73,7 @@ struct SpanSnapshot {
   std::string first_key;
   std::string last_key;
   std::vector<ReplicaId> sources = {};  // those that may have served the scan; it is void once one has left the range
+  std::string range_start = {};         // a merge into the left neighbour gives these IDs to other replicas
   template <class V>
   void Visit(V& v) {
     v(1, span);
@@ -81,6 +82,7 @@ struct SpanSnapshot {
     v(4, first_key);
     v(5, last_key);
     v(6, sources);
+    v(7, range_start);
   }
 };
 

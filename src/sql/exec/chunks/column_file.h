@@ -72,7 +72,10 @@ class ColumnFileWriter {
  public:
   // Precondition: there are rows.
   ColumnFileWriter(const kv::Span& span, Timestamp ts, const KvBlock& rows, uint64_t hash);
-  void AddSource(ReplicaId replica) { header_.snapshot.sources.push_back(replica); }
+  void AddSource(const std::string& range_start, ReplicaId replica) {
+    header_.snapshot.range_start = range_start;
+    header_.snapshot.sources.push_back(replica);
+  }
   void AddColumn(std::string identity, const Vector& packed);
   std::string Finish() const;
 

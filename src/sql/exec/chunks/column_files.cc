@@ -192,9 +192,10 @@ Status ColumnFiles::CheckSource(const runtime::Context& context, const FileOrder
   std::erase_if(counted_, [&](const auto& census) { return now - census.second > kCensusLife; });
   ASSIGN_OR_RETURN(const kv::RangeLocation location, node_.sender.Locate(context, order.span.start));
   const kv::RangeDescriptor& range = *location.descriptor;
-  if (counted_.contains(range.range)) return OkStatus();
+  const std::tuple source(range.range, range.generation, location.leaseholder);
+  if (counted_.contains(source)) return OkStatus();
   RETURN_IF_ERROR(kv::CheckCounts(context, node_.database, {{range.start, range.end}}));
-  counted_[range.range] = now;
+  counted_[source] = now;
   return OkStatus();
 }
 
@@ -218,6 +219,8 @@ Status ColumnFiles::Build(const runtime::Context& context, const FileOrder& orde
 // Shortens the span to that of the file. Returns the file's contents, or nothing if there are no rows.
 StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, const FileOrder& order,
                                             const kv::RangeDescriptor& range, kv::Span& span) {
+  const auto before = node_.sender.cache().Find(span.start);
+  const bool was_leaseholder = before && before->leaseholder == node_.node;
   ASSIGN_OR_RETURN(const kv::ScanResponse page, ScanForFile(context, node_.sender, order, {.span = span}));
   if (page.resume) span.end = page.resume->start;
   if (span.end <= span.start) return InternalError("a scan made no progress");
@@ -230,7 +233,8 @@ StatusOr<std::string> ColumnFiles::BuildOne(const runtime::Context& context, con
   const auto location = node_.sender.cache().Find(span.start);
   const bool is_leaseholder = location && location->leaseholder == node_.node;
   for (const kv::ReplicaDescriptor& replica : range.replicas)
-    if (!is_leaseholder || replica.node == node_.node) writer.AddSource(replica.replica);
+    if (!was_leaseholder || !is_leaseholder || replica.node == node_.node)
+      writer.AddSource(range.start, replica.replica);
   AddFileColumns(page.rows, order, OrdinalsForFile(order), writer);
   std::string contents = writer.Finish();
   ASSIGN_OR_RETURN(const ColumnFilePtr file, Write(contents));

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "orrery/runtime/sync.h"
@@ -75,7 +76,7 @@ class ColumnFiles {
   std::atomic<bool> is_loaded_{false};
   std::string swept_to_;  // only Maintain uses these three
   uint64_t pieces_seen_ = 0;
-  std::map<RangeId, MonoTime> counted_;  // when each range recently passed a census
+  std::map<std::tuple<RangeId, RangeGeneration, NodeId>, MonoTime> counted_;  // when each leaseholder passed a census
 
   runtime::Mutex mutex_{"column files"};
   runtime::CondVar changed_;
