@@ -50,6 +50,11 @@ bool HasAllOf(const Manifest& manifest, const kv::Span& span) {
 
 std::string Counted(uint64_t rows) { return std::to_string(rows) + " rows"; }
 
+bool MayHaveStaleEntries(const std::vector<Manifest>& chain) {
+  return std::ranges::none_of(chain,
+                              [](const Manifest& one) { return one.entries_version >= uint32_t(kLatestResults); });
+}
+
 }  // namespace
 
 // ---- what there is to read
@@ -292,7 +297,7 @@ Status RestoreJob::CheckSource() const {
     if (manifest.to == to_ && !manifest.tables.empty()) known = &manifest;
   for (const StorageCopy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;
-    RETURN_IF_ERROR(CheckEntryCounts(table, copy.read));
+    RETURN_IF_ERROR(CheckEntryCounts(table, copy.read, MayHaveStaleEntries(chain_)));
     if (known == nullptr || table.is_sequence()) continue;
     const auto is_it = [&](const TableTotals& totals) { return totals.id == copy.storage.from.value(); };
     const auto totals = std::find_if(known->tables.begin(), known->tables.end(), is_it);
@@ -326,9 +331,7 @@ Status RestoreJob::CheckResult(RestoreChange& change) {
     if (!deps_.check_table) continue;
     ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context_));
     if (const auto* const home = access->FindDatabase(copy.storage.database)) change.catalog().SetDatabase(home->id);
-    const bool may_be_stale = std::ranges::none_of(
-        chain_, [](const Manifest& manifest) { return manifest.entries_version >= uint32_t(kLatestResults); });
-    RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table, may_be_stale));
+    RETURN_IF_ERROR(deps_.check_table(context_, change.catalog(), copy.storage.table, MayHaveStaleEntries(chain_)));
   }
   return OkStatus();
 }

@@ -47,10 +47,11 @@ bool StorageTotals::AddCounted(std::string_view prefix, uint64_t count, uint64_t
   return true;
 }
 
-Status CheckEntryCounts(const sql::Table& table, const StorageTotals& totals) {
+Status CheckEntryCounts(const sql::Table& table, const StorageTotals& totals, bool may_be_stale) {
   for (size_t i = 1; i < table.indexes.size(); ++i) {
     const sql::IndexDescriptor& index = table.indexes[i].descriptor;
     if (!index.predicate_sql.empty() || sql::IsInverted(index)) continue;
+    if (may_be_stale && std::ranges::count(index.parts, 0U, &sql::IndexPart::column_id) > 0) continue;
     const uint64_t entries = totals.indexes()[i].count;
     if (entries == totals.rows().count) continue;
     return DataLossError("index " + index.name + " of table " + table.schema_name + "." + table.name() + " has " +

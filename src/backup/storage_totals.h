@@ -39,6 +39,7 @@ class StorageTotals {
 };
 
 // DataLoss if an index that has one entry of each row has another number of them.
-Status CheckEntryCounts(const sql::Table& table, const StorageTotals& totals);
+// If entries may be stale, expression indexes are skipped.
+Status CheckEntryCounts(const sql::Table& table, const StorageTotals& totals, bool may_be_stale);
 
 }  // namespace orrery::backup

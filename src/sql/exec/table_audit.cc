@@ -86,6 +86,13 @@ class TableAudit {
     return OkStatus();
   }
 
+  // A row whose expression fails keeps its entries. A correction that stopped there would leave earlier rows with two.
+  bool SkipsRow(const Status& status) const {
+    constexpr std::string_view kClasses[] = {"22", "23", "2F", "42", "54", "P0"};
+    const auto is_class = [&](std::string_view prefix) { return status.sqlstate().starts_with(prefix); };
+    return recomputes_ && !status.ok() && std::ranges::any_of(kClasses, is_class);
+  }
+
   Status CompareRows(const KvBlock& page) {
     std::vector<Entry> entries;
     std::vector<Datum> row(table_.columns().size());
@@ -95,8 +102,10 @@ class TableAudit {
         if (table_.indexes[i].descriptor.is_pending()) continue;
         if (recomputes_ && !HasComputedEntries(table_.indexes[i].descriptor)) continue;
         std::string value;
-        ASSIGN_OR_RETURN(const std::vector<std::string> keys, writer_.entries(i).KeysOf(expr_, row, value));
-        for (const std::string& key : keys) entries.push_back({i, std::string(at.key()), key, value});
+        const StatusOr<std::vector<std::string>> keys = writer_.entries(i).KeysOf(expr_, row, value);
+        if (SkipsRow(keys.status())) continue;
+        RETURN_IF_ERROR(keys.status());
+        for (const std::string& key : *keys) entries.push_back({i, std::string(at.key()), key, value});
       }
       if (entries.size() >= kAuditedEntriesMax) RETURN_IF_ERROR(FindEntries(std::exchange(entries, {})));
     }
@@ -148,7 +157,9 @@ class TableAudit {
       const std::string& row_key = std::get<kv::GetRequest>(look.requests[i]).key;
       RETURN_IF_ERROR(ReadRow(row_key, *stored, row));
       std::string unused;
-      ASSIGN_OR_RETURN(const std::vector<std::string> keys, entries.KeysOf(expr_, row, unused));
+      StatusOr<std::vector<std::string>> computed = entries.KeysOf(expr_, row, unused);
+      if (SkipsRow(computed.status())) continue;
+      ASSIGN_OR_RETURN(const std::vector<std::string> keys, std::move(computed));
       if (is_sampling_) one_in = 1 + keys.size() / kKeysOfUnsampledRow;
       if (std::find(keys.begin(), keys.end(), at.key()) != keys.end()) continue;
       if (recomputes_) corrections_.Delete(at.key());
