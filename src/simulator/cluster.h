@@ -33,6 +33,7 @@ struct SimClusterOptions {
   bool has_twins = false;                // nodes may find that they run elsewhere, and end
   bool disks_lie = false;                // crashes lose what RememberDisks has not seen, synced or not
   bool clocks_may_fail = false;          // a node may stop itself, its clock being beyond the bound
+  bool leases_may_overlap = false;       // a monotonic clock may stand still
   bool print_logs = false;
   uint64_t version_cache_bytes = 512 << 10;  // little, so that keys leave it, too
   runtime::SimulatorOptions simulator;

@@ -36,6 +36,7 @@ constexpr FaultEvidence kFaultEvidence[] = {
     {"move", &FaultPlan::moves, 4, {"moves to a node without a replica"}},
     {"stop", &FaultPlan::stops, 1, {"graceful stops"}},
     {"pause", &FaultPlan::pauses, 1, {"pauses"}},
+    {"suspend", &FaultPlan::suspensions, 1, {"suspensions"}},
     {"replicas", &FaultPlan::replica_changes, 3, {"replicas moved", "replicas taken away"}},
     {"lying-disk", &FaultPlan::lying_disk, 1, {"crashes"}},
     {"old-copy", &FaultPlan::old_copy, 3, {"old copies put back"}},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "simulator/range_faults.h"
 #include "simulator/workloads/growth.h"
 
@@ -46,6 +47,7 @@ constexpr std::string_view kLyingDisk = "lying-disk";
 constexpr std::string_view kOldCopy = "old-copy";
 constexpr std::string_view kOtherNode = "other-node";
 constexpr std::string_view kOneLink = "link";
+constexpr std::string_view kSuspend = "suspend";
 constexpr std::string_view kTwin = "twin";
 constexpr std::string_view kBadBlocks = "bad-blocks";
 constexpr FaultName kFaultNames[] = {
@@ -68,6 +70,7 @@ constexpr FaultName kFaultNames[] = {
     {"move", &FaultPlan::moves},
     {"stop", &FaultPlan::stops},
     {"pause", &FaultPlan::pauses},
+    {kSuspend, &FaultPlan::suspensions},
     {"replicas", &FaultPlan::replica_changes},
     {kLyingDisk, &FaultPlan::lying_disk},
     {kOldCopy, &FaultPlan::old_copy},
@@ -98,7 +101,7 @@ std::optional<FaultPlan> ParseFaults(std::string_view text) {
   if (text == "all") {
     for (const auto& [name, member] : kFaultNames) {
       plan.*member = name != kLyingDisk && name != kOldCopy && name != kTwin && name != kBadBlocks &&
-                     name != kOtherNode && name != kOneLink;
+                     name != kOtherNode && name != kOneLink && name != kSuspend;
     }
     return plan;
   }
@@ -143,6 +146,7 @@ class Nemesis {
     add(plan.starvation, &Nemesis::Starve);
     add(plan.stops, &Nemesis::Stop);
     add(plan.pauses, &Nemesis::Pause);
+    add(plan.suspensions, &Nemesis::Suspend);
     add(plan.bad_blocks, &Nemesis::DamageBlock);
     add(wires && plan.other_node, &Nemesis::LoseOtherNode);
   }
@@ -298,6 +302,17 @@ class Nemesis {
     const Duration pause = rng_.Percent(40) ? rng_.Between(5ms, 600ms) : rng_.Between(600ms, plan_.pause_max);
     sim_.PauseNode(victim, pause);
     if (rng_.Percent(70)) (void)Sleep(pause).ok();
+  }
+  // The wall clock is corrected on waking, or a little later by the time server.
+  void Suspend() {
+    const NodeId victim = Victim();
+    if (!cluster_.IsUp(victim)) return;
+    cluster_.report().Count("suspensions");
+    const Duration pause = rng_.Between(5ms, plan_.pause_max);
+    sim_.SuspendNode(victim, pause);
+    sim_.SetWallClock(victim, -pause, 0);
+    IgnoreError(Sleep(pause + (rng_.Percent(50) ? rng_.Between(1ms, 2s) : Duration(0))), "the run is over");
+    sim_.SetWallClock(victim, Duration(0), 0);
   }
   // One at a time: as long as somebody has damage, met or not, all others are sound.
   void DamageBlock() {

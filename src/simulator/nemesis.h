@@ -36,6 +36,9 @@ struct FaultPlan {
   bool stops = false;          // graceful: nothing is lost
   bool pauses = false;         // the process stands still for a while and does not know it (B52)
   Duration pause_max = 4s;
+  // A node pauses with its clocks, so its leases outlast their time. Isolation must hold, real time need not. Chosen
+  // only by name.
+  bool suspensions = false;
   // Data on one node's disk cannot be read any more. Chosen by name alone, not part of "all".
   bool bad_blocks = false;
   // Crashes lose what was synced a moment ago. No database survives that: a run with it must fail, which proves

@@ -64,7 +64,7 @@ class Run {
       case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
     }
-    const bool broken = result_.faults.clocks_broken || result_.faults.clock_leaps;
+    const bool broken = result_.faults.clocks_broken || result_.faults.clock_leaps || result_.faults.suspensions;
     const ClockPromise clocks = broken ? ClockPromise::kBroken : ClockPromise::kWithinBound;
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
@@ -121,7 +121,8 @@ class Run {
       cluster.version_cache_bytes = 4 << 10;  // nearly all is read from the store
       cluster.store.audit_interval = Rng(options.seed, "audits").Between(200ms, 5s);
     }
-    cluster.clocks_may_fail = faults.clocks || faults.clocks_broken || faults.clock_leaps;
+    cluster.clocks_may_fail = faults.clocks || faults.clocks_broken || faults.clock_leaps || faults.suspensions;
+    cluster.leases_may_overlap = faults.suspensions;
     cluster.clients_per_node = 1 + rng.Below(4);
     // Without relays, Raft itself meets the partitions in which some node reaches both sides.
     cluster.simulator.relays =
@@ -257,7 +258,7 @@ class Run {
   // Load goes on for a while: recovery happens under it. And until the run has something to prove.
   void Recover(const Context& context) {
     // A node that gives itself up for its clock serves on while it hands its leases over, and is gone only then.
-    const bool may_stop = result_.faults.clocks || result_.faults.clocks_broken;
+    const bool may_stop = result_.faults.clocks || result_.faults.clocks_broken || result_.faults.suspensions;
     const MonoTime earliest = cluster_.sim().now() + (may_stop ? kHandOverTimeMax : 1s);
     const MonoTime latest = cluster_.sim().now() + kLivenessLimit;
     while (cluster_.sim().now() < earliest || (OperationsDone() < kOperationsMin && cluster_.sim().now() < latest)) {

@@ -35,6 +35,8 @@ sim_test(mixed 1..10 200 --workload=mixed)
 sim_test(mixed_late 1..6 200 --workload=mixed --nemesis=late,split,merge,lease-transfer)
 sim_test(mixed_link 1..3 100 --workload=mixed --nemesis=link,split,lease-transfer --pace=200)
 sim_test(mixed_bystander 1..3 100 --workload=mixed --nemesis=other-node,late,split,lease-transfer,clock)
+sim_test(bank_suspended 1..4 100 --workload=bank --nemesis=suspend,split,lease-transfer)
+sim_test(mixed_suspended 1..2 100 --workload=mixed --nemesis=suspend,split,lease-transfer)
 sim_test(reports 1..8 20 --workload=reports)
 
 # Online schema changes and the consumers of changes, under writes.

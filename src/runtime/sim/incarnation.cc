@@ -23,7 +23,7 @@ uint64_t IncarnationSeed(const World& world, uint64_t id) {
 class Incarnation::NodeClock final : public Clock {
  public:
   NodeClock(Incarnation& self, WallClock& wall) : self_(self), wall_(wall) {}
-  MonoTime MonoNow() const override { return self_.loop().now(); }
+  MonoTime MonoNow() const override { return self_.loop().NowOf(self_.id()); }
   int64_t WallNowNs() const override {
     const MonoTime now = self_.loop().now();
     const int64_t drift = (now - wall_.drift_since).count() / 1'000'000 * wall_.drift_ppm;
@@ -55,14 +55,14 @@ class Incarnation::TaskScheduler final : public Scheduler {
   Status SleepUntil(const Context& context, MonoTime when) override {
     self_.loop().CheckHoldsNothing("a sleep");
     RETURN_IF_ERROR(context.Check());
-    if (when <= self_.loop().now()) {
+    if (when <= self_.loop().NowOf(self_.id())) {
       self_.loop().Yield();
       return context.Check();
     }
     WaitQueue nobody;
     const Status woken = nobody.Wait(self_.loop(), context.WithDeadline(when), "a sleep");
     if (context.cancelled()) return woken;
-    return self_.loop().now() >= when ? OkStatus() : context.Check();
+    return self_.loop().NowOf(self_.id()) >= when ? OkStatus() : context.Check();
   }
   void Yield() override { self_.loop().Yield(); }
 

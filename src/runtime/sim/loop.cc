@@ -7,6 +7,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
+#include "orrery/runtime/runtime.h"
 #include "runtime/cancel_scope.h"
 
 namespace orrery::runtime::sim {
@@ -62,7 +63,7 @@ Status WaitQueue::Wait(Loop& loop, const Context& context, std::string reason) {
   Append(waiter);
   CancelScope* scope = CancelScope::Of(context);
   const bool registered = scope && scope->Register(cancel);
-  loop.Block(std::move(reason), context.deadline());
+  loop.Block(std::move(reason), loop.DeadlineOf(context));
   if (registered) scope->Unregister(cancel);
   const bool woken = !waiter.listed;
   Remove(waiter);
@@ -223,10 +224,33 @@ void Loop::Freeze(uint64_t owner, MonoTime until) {
   At(until, [this, owner] { Thaw(owner); });
 }
 
+void Loop::FreezeWithClock(uint64_t owner, Duration duration) {
+  if (frozen_.contains(owner)) return;
+  Freeze(owner, now_ + duration);
+  standstills_[owner] = {standstills_[owner].lost + duration, now_ + duration};
+  for (auto before = std::exchange(timers_, {}); !before.empty(); before.pop()) {
+    Timer timer = before.top();
+    if (timer.task && tasks_.contains(timer.block_count >> 32) && timer.task->owner == owner)
+      timer.when = timer.when + duration;
+    timers_.push(std::move(timer));
+  }
+}
+
+MonoTime Loop::NowOf(uint64_t owner) const {
+  const auto it = standstills_.find(owner);
+  return it == standstills_.end() ? now_ : MonoTime{std::max(now_, it->second.until).ns - it->second.lost.count()};
+}
+
+MonoTime Loop::DeadlineOf(const Context& context) const {
+  if (standstills_.empty() || context.deadline() == MonoTime::Infinite()) return context.deadline();
+  return now_ + (context.deadline() - context.runtime().clock().MonoNow());
+}
+
 void Loop::Thaw(uint64_t owner) {
   const auto it = frozen_.find(owner);
   if (it == frozen_.end()) return;
   Trace("thaw", owner);
+  if (standstills_.contains(owner)) standstills_[owner] = {now_ - NowOf(owner), now_};
   ready_.insert(ready_.end(), it->second.begin(), it->second.end());
   frozen_.erase(it);
 }

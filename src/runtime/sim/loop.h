@@ -105,6 +105,12 @@ class Loop {
   // all others: a process that is stopped. Not of the current task. Thaw ends it early.
   void Freeze(uint64_t owner, MonoTime until);
   void Thaw(uint64_t owner);
+  // As Freeze, but the owner's monotonic clock and its timers stand still too.
+  void FreezeWithClock(uint64_t owner, Duration duration);
+  // The owner's monotonic clock: the loop's, less the time for which it has stood still.
+  MonoTime NowOf(uint64_t owner) const;
+  // The context's deadline by the loop's clock.
+  MonoTime DeadlineOf(const Context& context) const;
   struct Starvation {
     uint64_t owner = 0;
     MonoTime until;
@@ -140,6 +146,11 @@ class Loop {
     }
   };
 
+  struct Standstill {
+    Duration lost{0};  // in all, once the latest standstill is over
+    MonoTime until;
+  };
+
   void MakeReady(SimTask& task);
   void Step();
   // Fires what is due; when nothing is ready, jumps to what is next. False: there is none.
@@ -162,6 +173,7 @@ class Loop {
   std::map<uint64_t, std::unique_ptr<SimTask>> tasks_;  // living ones, by id
   std::vector<SimTask*> ready_;
   std::map<uint64_t, std::vector<SimTask*>> frozen_;  // owners, and which of their tasks would be ready
+  std::map<uint64_t, Standstill> standstills_;        // by owner
   std::priority_queue<Timer, std::vector<Timer>, Later> timers_;
   std::map<std::string, std::set<std::string>, std::less<>> lock_order_;  // held → taken after it
 };

@@ -124,6 +124,12 @@ void Simulator::PauseNode(NodeId node, Duration duration) {
   impl_->world.loop.Freeze(impl_->Node(node).running->id(), now() + duration);
 }
 
+void Simulator::SuspendNode(NodeId node, Duration duration) {
+  impl_->AssertInDriver();
+  ORRERY_ASSERT(IsRunning(node), "SuspendNode: the node is running");
+  impl_->world.loop.FreezeWithClock(impl_->Node(node).running->id(), duration);
+}
+
 void Simulator::StarveNode(NodeId node, Duration duration, Duration delay_max) {
   ORRERY_ASSERT(IsRunning(node), "StarveNode: the node is running");
   impl_->world.loop.Starve({impl_->Node(node).running->id(), now() + duration, delay_max});

@@ -103,7 +103,7 @@ Status SimSync::CondVarWait(void* state, const Context& context, void* mutex_sta
   CancelScope* scope = CancelScope::Of(context);
   const bool registered = scope && scope->Register(cancel);
   Release(mutex_state);
-  loop_.Block("a condition under mutex \"" + std::string(mutex_name) + "\"", context.deadline());
+  loop_.Block("a condition under mutex \"" + std::string(mutex_name) + "\"", loop_.DeadlineOf(context));
   if (registered) scope->Unregister(cancel);
   const bool notified = !waiter.listed;
   queue.Remove(waiter);

@@ -76,7 +76,7 @@ StatusOr<std::string> SimTransport::Call(const Context& context, NodeId to, Meth
   if (address == addresses_.end()) return UnavailableError("the address of node " + ToString(to) + " is not known");
   FrameHeader header{FrameKind::kCall, method, 0, 0};
   if (context.deadline() != MonoTime::Infinite())
-    header.timeout_ms = uint64_t((context.deadline() - self_.loop().now()).count() / 1'000'000 + 1);
+    header.timeout_ms = uint64_t((self_.loop().DeadlineOf(context) - self_.loop().now()).count() / 1'000'000 + 1);
   return self_.world().exchange.Call(context, self_, to, address->second, method, Pack(identity_, header, request));
 }
 
@@ -85,7 +85,7 @@ StatusOr<std::string> SimTransport::CallAddress(const Context& context, std::str
   RETURN_IF_ERROR(context.Check());
   FrameHeader header{FrameKind::kCall, method, 0, 0};
   if (context.deadline() != MonoTime::Infinite())
-    header.timeout_ms = uint64_t((context.deadline() - self_.loop().now()).count() / 1'000'000 + 1);
+    header.timeout_ms = uint64_t((self_.loop().DeadlineOf(context) - self_.loop().now()).count() / 1'000'000 + 1);
   return self_.world().exchange.Call(context, self_, NodeId(), std::string(address), method,
                                      Pack(NodeId(), header, request));
 }

@@ -94,6 +94,8 @@ void Watcher::LookOnce() {
     for (const auto& [range, holder] : Holders(node)) {
       const auto [it, fresh] = first.try_emplace(range, holder);
       if (fresh || !StillHolds(it->second, range)) continue;
+      cluster_.report().Count("overlapping leases");
+      if (cluster_.options().leases_may_overlap) continue;
       cluster_.report().Violate(kLeaseRule, "range " + ToString(range) + ": node " + ToString(it->second.node) + " (lease " +
                                                 ToString(it->second.lease.sequence) + ") and node " + ToString(holder.node) +
                                                 " (lease " + ToString(holder.lease.sequence) + ")");

@@ -101,6 +101,8 @@ class Simulator {
   // Its tasks stand still for a while, as those of a process that is stopped: clocks go on, messages pile up. A crash
   // or a stop ends it. Precondition: the node is running.
   void PauseNode(NodeId node, Duration duration);
+  // The same, but its monotonic clock stands still too, as that of a virtual machine which its host has paused.
+  void SuspendNode(NodeId node, Duration duration);
   // For a while, its tasks wait up to `delay_max` whenever they are preempted, as on a machine with too few CPUs.
   // Precondition: the node is running.
   void StarveNode(NodeId node, Duration duration, Duration delay_max);
