@@ -109,6 +109,8 @@ inline constexpr Row kTable[] = {
     {"mvcc.bulk_walk_keys_min", 2048, 2, kNever},
 
     // ---- The engine and its caches.
+    // With 0, the results of the caches are compared with the stored data, and a difference fails an assertion.
+    {"engine.trusts_caches", 1, 0, 1},
     {"engine.bulk_seek_steps_max", 1024, 1, kNever},
     {"engine.tracked_erasures_max", 256, 2, 4096},
     // Beyond this, a shard of the version cache sweeps all its entries. The shards vary it up to twice as many.

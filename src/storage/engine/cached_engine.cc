@@ -17,12 +17,13 @@
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/storage/load.h"
-#include "storage/engine/absent_keys.h"
+#include "storage/engine/caches/absent_keys.h"
+#include "storage/engine/caches/cache_check.h"
 #include "storage/engine/key_groups.h"
 #include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
 #include "storage/engine/rocksdb_options.h"
-#include "storage/engine/scan_cache.h"
+#include "storage/engine/caches/scan_cache.h"
 
 namespace orrery::storage {
 
@@ -399,6 +400,7 @@ class CachedEngine::LoadByShard {
 CachedEngine::CachedEngine(Engine& base, uint64_t bytes_max, uint64_t scan_bytes_max)
     : base_(base), shards_(new Shard[kShards]), scans_(std::make_unique<ScanCache>(scan_bytes_max)),
       absent_(std::make_unique<AbsentKeys>()), deleted_(std::make_unique<DeletedRuns>()), groups_(std::make_unique<KeyGroups>()) {
+  if (!Knob<bool>("engine.trusts_caches")) check_ = std::make_unique<CacheCheck>(base);
   for (size_t i = 0; i < kShards; ++i) {
     shards_[i].bytes_max = bytes_max / kShards;
     shards_[i].groups = groups_.get();
@@ -418,6 +420,17 @@ CachedEngine::Shard& CachedEngine::ShardOf(uint64_t hash) const { return shards_
 StatusOr<bool> CachedEngine::SeekInPrefix(ColumnFamily cf, std::string_view target, size_t prefix_bytes,
                                           std::string& key, std::string& value) const {
   if (cf != ColumnFamily::kMvcc) return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);
+  if (!check_) return SeekVersion(target, prefix_bytes, key, value);
+  const std::string sought(target);  // `target` may point into `key`
+  const uint64_t ticket = check_->BeginRead();
+  ASSIGN_OR_RETURN(const bool found, SeekVersion(target, prefix_bytes, key, value));
+  check_->EndSeek(ticket, sought, prefix_bytes, found ? std::optional(CacheCheck::Version{key, value}) : std::nullopt);
+  return found;
+}
+
+StatusOr<bool> CachedEngine::SeekVersion(std::string_view target, size_t prefix_bytes, std::string& key,
+                                         std::string& value) const {
+  const ColumnFamily cf = ColumnFamily::kMvcc;
   const std::string_view prefix = target.substr(0, prefix_bytes);
   ORRERY_ASSERT(TerminatedBytes(prefix) == prefix_bytes, "a version is sought by its whole user key");
   const Probe probe = ProbeOf(prefix);
@@ -479,6 +492,7 @@ Status CachedEngine::Write(const WriteBatch& batch, SyncMode sync) {
   const MvccOps ops(batch);
   const ShardSet shards(ops);
   if (shards.list().empty()) return base_.Write(batch, sync);
+  const CacheCheck::Write writing(check_.get());
   BeginWrite(ops, shards);
   const uint64_t began = scans_->BeginWrite();
   const Status status = base_.Write(batch, sync);
@@ -561,6 +575,7 @@ class CachedEngine::LoadMarks {
 
 // The caches forget the interval afterwards: marking it for the whole time would disable them for all other keys.
 Status CachedEngine::IngestStaged(uint64_t id, const IteratorOptions& bounds) {
+  const CacheCheck::Write writing(check_.get());
   Status status = base_.IngestStaged(id, bounds);
   WriteBatch interval;
   interval.DeleteRange(ColumnFamily::kMvcc, bounds.lower, bounds.upper);
@@ -582,6 +597,7 @@ Status CachedEngine::Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad
   const std::string_view first = versions.first;
   const std::string_view last = versions.last;
   if (first.empty()) return base_.Ingest(rows, std::move(prepared));
+  const CacheCheck::Write writing(check_.get());
   const MvccOps ops(rows);
   absent_->BeginWrite(ops);
   LoadMarks marks(*this, ops, first, last);
@@ -599,6 +615,7 @@ Status CachedEngine::Ingest(const WriteBatch& rows, std::unique_ptr<PreparedLoad
 }
 
 NewestEntries::Walked CachedEngine::Walk(std::string_view lower, std::string_view upper, Visitor& visitor) const {
+  if (check_) return check_->Walk(*scans_, {std::string(lower), std::string(upper)}, visitor);
   return scans_->Walk(lower, upper, visitor);
 }
 // First their shards, then where the table has them, then the entries themselves. A shard's table may move as soon as

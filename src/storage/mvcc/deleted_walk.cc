@@ -1,8 +1,10 @@
 #include "storage/mvcc/deleted_walk.h"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
+#include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
 #include "storage/mvcc/internal.h"
 
@@ -93,6 +95,21 @@ StatusOr<std::string> WalkDeleted(const Reader& reader, DeletedRuns& runs, std::
   runs.End(ticket, status.ok() ? walk.found() : std::vector<DeletedRun>(), ts);
   RETURN_IF_ERROR(status);
   return std::move(walk.reached());
+}
+
+void CheckDeletedRun(const Reader& reader, const DeletedRun& run, const IteratorOptions& bounds, Timestamp ts) {
+  if (Knob<bool>("engine.trusts_caches")) return;
+  const auto it =
+      reader.NewIterator(ColumnFamily::kMvcc, {std::max(run.begin, bounds.lower), std::min(run.end, bounds.upper)});
+  for (it->SeekToFirst(); it->Valid();) {
+    std::string_view prefix;
+    Timestamp written;
+    VersionValue version;
+    if (!SplitVersionKey(it->key(), prefix, written) || !DecodeVersionValue(it->key(), it->value(), version).ok())
+      return;  // corruption is no fault of the run
+    ORRERY_ASSERT(written > ts || version.tombstone, "a run of deleted keys hides no row");
+    written > ts ? it->Next() : it->Seek(internal::BehindVersions(prefix));
+  }
 }
 
 }  // namespace orrery::storage

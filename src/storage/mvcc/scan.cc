@@ -88,6 +88,7 @@ class Scanner final : private NewestEntries::Visitor {
       if (HasPassedMany()) RETURN_IF_ERROR(PassDeleted(at));
       const auto deleted = newest_->deleted_runs().Next(at, bounds_.upper, ts_);
       if (deleted && deleted->begin <= at) {
+        CheckDeletedRun(reader_, *deleted, {bounds_.lower, bounds_.upper}, ts_);
         at = GoBehind(*deleted);
         continue;
       }

@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "storage/engine/absent_keys.h"
+#include "storage/engine/caches/absent_keys.h"
 #include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
 #include "support/repetitions.h"

@@ -1,5 +1,5 @@
 // What the scan cache knows of an interval is what the engine has there.
-#include "storage/engine/scan_cache.h"
+#include "storage/engine/caches/scan_cache.h"
 
 #include <functional>
 #include <vector>

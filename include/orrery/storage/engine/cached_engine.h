@@ -5,8 +5,8 @@
 // none: a fact of the engine alone. MVCC's rules are applied to it as to any other answer, so leases, intents,
 // splits, snapshots and collected garbage need no care here. All writes of the store must go through this engine.
 // Reads take keys in, and drive others out by a clock's hand; writes drive out only what was not read lately.
-// Of intervals that were scanned it keeps the same, in order (NewestEntries; src/storage/engine/scan_cache.h), and where
-// tables grow, what is not there (src/storage/engine/absent_keys.h).
+// Of intervals that were scanned it keeps the same, in order (NewestEntries; src/storage/engine/caches/scan_cache.h), and where
+// tables grow, what is not there (src/storage/engine/caches/absent_keys.h).
 //
 // Invariant: an entry equals what the engine below answers, at every moment at which no write of its key is under way;
 // while one is, it neither answers nor learns. Thread safety: as Engine.
@@ -40,6 +40,7 @@ struct CachedEngineMetrics {
 };
 
 class AbsentKeys;
+class CacheCheck;
 class KeyGroups;
 class MvccOps;
 class ScanCache;
@@ -106,6 +107,7 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks, pu
   class LoadMarks;
 
   Shard& ShardOf(uint64_t hash) const;
+  StatusOr<bool> SeekVersion(std::string_view target, size_t prefix_bytes, std::string& key, std::string& value) const;
   void BeginWrite(const MvccOps& ops, const ShardSet& shards);
   void EraseInterval(std::string_view begin, std::string_view end);
   void EndWrite(const MvccOps& ops, const ShardSet& shards, bool written);
@@ -118,6 +120,7 @@ class CachedEngine : public Engine, public NewestEntries, public SuffixWalks, pu
   const std::unique_ptr<DeletedRuns> deleted_;
   const std::unique_ptr<KeyGroups> groups_;
   SpanWatches watches_;
+  std::unique_ptr<CacheCheck> check_;  // null in production
 };
 
 }  // namespace orrery::storage

@@ -1,6 +1,9 @@
 #include "orrery/kv/api/export.h"
 
+#include <algorithm>
+
 #include "kv/replica/eval/eval.h"
+#include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/export.h"
 
@@ -25,6 +28,19 @@ Status Check(const Evaluation& e, const ExportRequest& request) {
 Timestamp StartOf(const Evaluation& e, const ExportRequest& request) {
   if (e.view.planted != PlantedBug::kSkipsChangedFiles || request.from.IsZero()) return request.from;
   return {request.from.wall_ns + (e.read_ts.wall_ns - request.from.wall_ns) / 2, 0};
+}
+
+// Asserts the invariant of RecentWrites by searching the span without its list of keys.
+void CheckRecentKeys(const Evaluation& e, const Span& span, storage::MvccExportOptions options) {
+  if (!options.keys) return;
+  const std::vector<std::string> keys = std::move(*options.keys);
+  options.keys.reset();
+  bool is_complete = true;
+  const auto look_up = [&](std::string_view key, Timestamp /*ts*/, std::optional<std::string_view> /*value*/) {
+    is_complete = is_complete && std::binary_search(keys.begin(), keys.end(), key);
+  };
+  if (storage::MvccExport(e.reader, span.start, span.end, options, look_up).ok())
+    ORRERY_ASSERT(is_complete, "the recent writes of a range include every version above their floor");
 }
 
 }  // namespace
@@ -53,6 +69,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
   const bool passes_by = e.view.planted == PlantedBug::kExportsPastIntents;
   if (passes_by && rest.status().payload<storage::LockConflictError>()) rest = std::optional<std::string>();
   if (!rest.ok()) return rest.status();
+  if (!Knob<bool>("engine.trusts_caches")) CheckRecentKeys(e, request.span, options);
   if (*rest) response.resume = Span{std::move(**rest), request.span.end};
   return Response(std::move(response));
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "orrery/base/assert.h"
 #include "orrery/base/kv_block.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -172,8 +173,9 @@ Status PendingWrites::SendRows(const runtime::Context& context, ExecEnv& env, co
   return Send(context, env, writer, batch_);
 }
 
-// Precondition: their rows have been sent.
 Status PendingWrites::SendEntries(const runtime::Context& context, ExecEnv& env, const Table& table) {
+  ORRERY_ASSERT(batch_.requests.empty(), "index entries follow the requests of their rows");
+  ORRERY_ASSERT(rows_.empty(), "index entries follow the blocks of their rows");
   const auto order = rows_.has_blocks_in_flight() ? SortedWrites::LockOrder::kKept : SortedWrites::LockOrder::kAny;
   const Status started = entries_.Start(context, env, table, order);
   const Status of_rows = rows_.Await(context, table);

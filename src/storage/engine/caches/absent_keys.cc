@@ -1,4 +1,4 @@
-#include "storage/engine/absent_keys.h"
+#include "storage/engine/caches/absent_keys.h"
 
 #include <algorithm>
 #include <utility>

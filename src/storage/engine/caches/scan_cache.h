@@ -49,7 +49,9 @@ class ScanCache {
   struct Block {
     Block(std::string_view from, std::string_view to, EntryRun entries)
         : lower(from), upper(to), run(std::move(entries)), bytes(BytesOf()) {}
-    uint64_t BytesOf() const { return sizeof(Block) + 2 * lower.size() + upper.size() + run.bytes(); }
+    uint64_t BytesOf() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+      return sizeof(Block) + 2 * lower.size() + upper.size() + run.bytes();
+    }
 
     const std::string lower;
     const std::string upper;

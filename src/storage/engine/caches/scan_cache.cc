@@ -1,4 +1,4 @@
-#include "storage/engine/scan_cache.h"
+#include "storage/engine/caches/scan_cache.h"
 
 #include <algorithm>
 #include <cstring>
