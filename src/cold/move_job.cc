@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "orrery/backup/restore_change.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/protection.h"
@@ -45,7 +46,7 @@ void MoveJob::Run(const runtime::Context& node) {
   Report("");
   const std::optional<jobs::Job::Outcome> outcome = job_.OutcomeOf(node, status);
   if (!outcome || !ReleaseUnused(node).ok()) return;
-  (void)kv::EndProtection(node, sources_.database, ProtectionName()).ok();  // or it lapses
+  IgnoreError(kv::EndProtection(node, sources_.database, ProtectionName()), "the protection lapses");
   if (job_.Conclude(node, *outcome) && outcome->state == jobs::State::kFailed)
     sources_.log.Error("a table could not be moved", {{"job", job_.record().id}, {"cause", status}});
 }

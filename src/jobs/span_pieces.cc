@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/jobs/span_work.h"
 #include "orrery/jobs/span_workers.h"
 
@@ -166,10 +167,11 @@ void SpanCoordinator::Spread(const runtime::Context& context, const kv::Span& sp
   std::ranges::sort(keys);
   for (size_t i = 0; i < keys.size(); i += keys.size() / kSplitsMax + 1)
     if (span.Contains(keys[i])) split(keys[i]);
-  if (is_split) (void)admin(limited, {RangeAction::kScatter, span}).ok();
+  if (is_split) IgnoreError(admin(limited, {RangeAction::kScatter, span}), "only speed depends on the placement");
   // Now, because pins that a lost coordinator left would keep the ranges from ever being merged.
-  (void)admin(context.Detached().WithTimeout(kSurveyTimeout), {RangeAction::kUnsplit, {span.start, span.end + '\0'}})
-      .ok();
+  IgnoreError(
+      admin(context.Detached().WithTimeout(kSurveyTimeout), {RangeAction::kUnsplit, {span.start, span.end + '\0'}}),
+      "the ranges only stay smaller");
 }
 
 std::vector<std::vector<NodeId>> SpanCoordinator::Locate(const runtime::Context& context,

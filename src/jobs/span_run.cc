@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "jobs/span_attempt.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/jobs/span_work.h"
 #include "orrery/runtime/probe.h"
@@ -207,7 +208,9 @@ void SpanRun::End(Attempt& attempt, const StatusOr<std::string>& result) {
   {
     const MutexLock lock(mutex_);
     attempt.is_closed = true;
-    while (attempt.notes > 0) (void)changed_.Wait(Context(scope_.context.runtime()), mutex_).ok();
+    while (attempt.notes > 0)
+      IgnoreError(changed_.Wait(Context(scope_.context.runtime()), mutex_),
+                  "the wait has no deadline and cannot be cancelled");
     FailLocked(scope_.context.Check());
     is_of_helper = !result.ok() && attempt.node != self_ && failure_.ok();
   }
@@ -242,7 +245,9 @@ std::vector<std::shared_ptr<SpanRun::Attempt>> SpanRun::Review(std::vector<Runni
                                                                std::vector<Context::Cancellable>& expired) {
   const Context detached = scope_.context.Detached();
   const MutexLock lock(mutex_);
-  if (!has_news_) (void)changed_.Wait(Context(detached.runtime()).WithTimeout(kRunTick), mutex_).ok();
+  if (!has_news_)
+    IgnoreError(changed_.Wait(Context(detached.runtime()).WithTimeout(kRunTick), mutex_),
+                "the timeout begins the next round");
   has_news_ = false;
   FailLocked(scope_.context.Check());
   if (!failure_.ok()) expired.push_back(scope_);

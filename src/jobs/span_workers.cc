@@ -4,6 +4,7 @@
 
 #include "jobs/span_attempt.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/runtime.h"
 
@@ -74,7 +75,9 @@ StatusOr<std::string> SpanWorkers::RunAttempt(const runtime::Context& context, N
 void SpanWorkers::Stop(const runtime::Context& context) {
   const runtime::MutexLock lock(mutex_);
   is_stopped_ = true;
-  while (running_ > 0) (void)ended_.Wait(runtime::Context(context.runtime()), mutex_).ok();
+  while (running_ > 0)
+    IgnoreError(ended_.Wait(runtime::Context(context.runtime()), mutex_),
+                "the wait has no deadline and cannot be cancelled");
 }
 
 std::map<std::string, SpanWorkers::Counts> SpanWorkers::counts() const {

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/rpc.h"
 
 namespace orrery::runtime {
@@ -52,7 +53,7 @@ void RpcPort::Close(const Context& context) {
   for (const auto& [number, call] : calls) call.Cancel();
   const MutexLock lock(mutex_);
   const auto is_idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return calls_.empty(); };
-  (void)WaitUntil(context, mutex_, idle_, is_idle).ok();
+  IgnoreError(WaitUntil(context, mutex_, idle_, is_idle), "the drain ends at its deadline");
 }
 
 RpcEnd RpcPort::Serve(const Context& context, RpcCall& call) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/transport.h"
 #include "orrery/server/admin_messages.h"
 
@@ -49,7 +50,7 @@ std::vector<ClockGate::Other> ClockGate::Ask(const runtime::Context& context, No
       return OkStatus();
     });
   }
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "a node that does not respond has no reading");
   std::sort(others.begin(), others.end(), [](const Other& a, const Other& b) { return a.address < b.address; });
   return others;
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/runtime.h"
 
@@ -76,7 +77,8 @@ void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql
     // A failure is made up for in time, and a protection that is no longer renewed lapses.
     if (oldest > 2 * interval && has_room()) {
       const Timestamp since{now - (oldest + interval).count(), 0};
-      (void)kv::Protect(context, database_, owner, since, std::clamp<Duration>(oldest, 1min, 10min)).ok();
+      IgnoreError(kv::Protect(context, database_, owner, since, std::clamp<Duration>(oldest, 1min, 10min)),
+                  "the next round renews it in time");
       is_protected = true;
     } else if (is_protected) {
       is_protected = !kv::EndProtection(context, database_, owner).ok();
@@ -94,8 +96,8 @@ void HistoryKeeper::Run(const Context& context) {
            }).ok())
         return;
     }
-    (void)sql::ClearKeptStorages(context, database_, sql::Room::kShort).ok();  // or the next time
-    (void)context.runtime().scheduler().SleepFor(context, kClearInterval).ok();
+    IgnoreError(sql::ClearKeptStorages(context, database_, sql::Room::kShort), "the next round retries");
+    IgnoreError(context.runtime().scheduler().SleepFor(context, kClearInterval), "the loop checks for cancellation");
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/transport.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/storage/store_records.h"
@@ -191,8 +192,8 @@ void IncarnationKeeper::SavePeers(Save save) {
       for (const auto& [id, memory] : peers_) record.peers.push_back(memory);
       storage::PutLocalRecord(batch, kPeersName, wire::Encode(record));
     }
-    // Where the disk fails the node ends anyhow.
-    (void)engine_.Write(batch, save == Save::kNow ? storage::SyncMode::kSync : storage::SyncMode::kNoSync).ok();
+    IgnoreError(engine_.Write(batch, save == Save::kNow ? storage::SyncMode::kSync : storage::SyncMode::kNoSync),
+                "a failing disk ends the node");
   }
 }
 
@@ -223,7 +224,7 @@ void IncarnationKeeper::AskAll(const Context& context, std::vector<Peer>& peers,
       return OkStatus();
     });
   }
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "each task records its own result");
   for (const Peer& peer : peers) Learn(peer.response);
 }
 

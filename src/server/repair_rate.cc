@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/services/cluster_records.h"
 
@@ -29,7 +30,7 @@ RepairRate::RepairRate(kv::Database& database, uint64_t cpus)
     : database_(database), default_mib_(std::clamp<uint64_t>(8 * cpus, 32, 256)), mib_(default_mib_) {}
 
 uint64_t RepairRate::BytesPerSecond() {
-  (void)used_.TrySend(true);
+  used_.TrySend(true);
   return mib_ << 20;
 }
 
@@ -41,7 +42,7 @@ StatusOr<uint64_t> RepairRate::ReadMib(const runtime::Context& context) {
 
 void RepairRate::Run(const runtime::Context& context) {
   while (used_.Receive(context).ok()) {
-    (void)ReadMib(context.WithTimeout(10s)).ok();  // the last known rate stays
+    IgnoreError(ReadMib(context.WithTimeout(10s)), "the last known rate stays");
     if (!context.runtime().scheduler().SleepFor(context, 1s).ok()) return;
   }
 }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/storage/mvcc.h"
@@ -42,7 +43,9 @@ class RangeShuffler {
   const T& Choose(const std::vector<T>& items) {
     return items[Below(items.size())];
   }
-  void Try(const kv::RangeCommand& command) { (void)store_.RunCommand(context_.WithTimeout(10s), command).ok(); }
+  void Try(const kv::RangeCommand& command) {
+    IgnoreError(store_.RunCommand(context_.WithTimeout(10s), command), "changes of ranges may refuse each other");
+  }
 
   // At a stored key soon after one that was requested.
   void Split(const kv::RangeActivity& range) {
@@ -72,7 +75,7 @@ class RangeShuffler {
     batch.header.range = range.range;
     batch.header.generation = range.generation;
     batch.requests.emplace_back(kv::AdminTransferLeaseRequest{Choose(range.replicas).node});
-    (void)store_.Send(context_.WithTimeout(10s), batch);
+    store_.Send(context_.WithTimeout(10s), batch);
   }
 
   const runtime::Context& context_;

@@ -1,6 +1,7 @@
 // StoreOutages: the object store of a simulated cluster, which is away now and then, for seconds. One a run.
 #pragma once
 
+#include "orrery/base/ignore_error.h"
 #include "simulator/cluster.h"
 
 namespace orrery::cli {
@@ -20,7 +21,8 @@ class StoreOutages {
     runtime::SimObjectStoreWeather away = usual_;
     away.outage = true;
     sim_.SetObjectStoreWeather(away);
-    (void)env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(100ms, longest)).ok();
+    IgnoreError(env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(100ms, longest)),
+                "the run is over");
     sim_.SetObjectStoreWeather(usual_);
     is_away_ = false;
     report_.Count("outages of the object store");

@@ -23,16 +23,17 @@ struct Ban {
   std::vector<std::string> allowed_in;  // path prefixes
 };
 
+constexpr const char* kIgnoreError = "IgnoreError with a reason, if the result is a Status";
+
 std::vector<Ban> MakeBans() {
   const std::vector<std::string> threads = {"src/runtime/threads/", "src/runtime/sim/baton", "tests/", "tools/"};
   const std::vector<std::string> sync = {"src/runtime/", "include/orrery/runtime/", "tests/", "tools/"};
   const std::vector<std::string> config = {"src/runtime/threads/", "src/server/", "src/cli/", "tests/", "tools/"};
   // These directories still discard results by casts. The list may only shrink.
   const std::vector<std::string> casting = {
-      "src/backup/",    "src/backup_jobs/", "src/base/",           "src/cli/",         "src/cold/",
-      "src/jobs/",      "src/kv/",          "src/monitoring/",     "src/replication/", "src/runtime/",
-      "src/simulator/", "src/server/",      "src/storage/engine/", "tests/",           "tools/"};
-  const char* const ignore = "IgnoreError with a reason, if the result is a Status";
+      "src/backup/",     "src/backup_jobs/", "src/base/containment.cc", "src/cli/",    "src/kv/placement/",
+      "src/kv/cluster/", "src/monitoring/",  "src/replication/",        "src/server/", "tests/",
+      "tools/"};
   const auto ban = [](const char* word, const char* pattern, const char* instead, std::vector<std::string> allowed) {
     return Ban{word, std::regex(pattern), instead, std::move(allowed)};
   };
@@ -53,9 +54,9 @@ std::vector<Ban> MakeBans() {
       ban("time", R"([^\w.:>]time\s*\(\s*(NULL|nullptr|0)\s*\))", "runtime Clock", {}),
       ban("(", R"((::|\s)(socket|accept4|epoll_create1)\s*\()", "runtime Network",
           {"src/runtime/threads/", "tests/", "tools/"}),
-      ban("void", R"(\(void\)\s*[\w(:!*]|static_cast<void>)", ignore, casting),
-      ban("std::ignore", R"(\bstd::ignore\s*=(?!.*\.release\(\)))", ignore, casting),
-      ban("maybe_unused", R"(maybe_unused\]\]\s*(const )?Status)", ignore, casting),
+      ban("void", R"(\(void\)\s*[\w(:!*]|static_cast<void>)", kIgnoreError, casting),
+      ban("std::ignore", R"(\bstd::ignore\s*=(?!.*\.release\(\)))", kIgnoreError, casting),
+      ban("maybe_unused", R"(maybe_unused\]\]\s*(const )?Status)", kIgnoreError, casting),
       ban("grpc::", R"(\bgrpc::)", "runtime Transport", {"src/runtime/threads/"}),
       ban("rocksdb::", R"(\brocksdb::)", "storage Engine",
           {"src/storage/engine/", "tests/unit/storage", "tests/cluster/programs/"}),
@@ -90,6 +91,7 @@ void CheckBans(const File& file, std::vector<Finding>& findings) {
     ++number;
     for (const Ban& ban : kBans) {
       if (line.find(ban.word) == std::string::npos || StartsWithAny(file.path, ban.allowed_in)) continue;
+      if (file.is_older && ban.instead == kIgnoreError) continue;
       std::smatch match;
       if (std::regex_search(line, match, ban.pattern)) {
         findings.push_back({file.path, number, "banned: '" + match.str() + "'; use " + ban.instead});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -55,14 +56,14 @@ ClaimsByNode SurveyClaims(const runtime::Context& context, const PeerList& peers
   for (bool waits = true; waits && context.Check().ok();) {
     const std::vector<PeerSilence> now = peers();
     const runtime::MutexLock lock(mutex);
-    (void)runtime::WaitUntil(context.WithTimeout(KnobTime("client.claims_poll")), mutex, changed, [&] {
-      return pending.empty();
-    }).ok();
+    IgnoreError(runtime::WaitUntil(context.WithTimeout(KnobTime("client.claims_poll")), mutex, changed,
+                                   [&] { return pending.empty(); }),
+                "the loop checks for cancellation");
     waits = std::ranges::any_of(
         now, [&](const PeerSilence& peer) { return pending.contains(peer.node) && peer.silence < kGatewaySilenceMax; });
   }
   calls.Cancel();
-  (void)calls.Join().ok();
+  IgnoreError(calls.Join(), "a gateway that does not respond has no claims");
   return answers;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/keys.h"
@@ -35,7 +36,7 @@ bool ClockSurvey::IsAlone() {
 StatusOr<std::string> ClockSurvey::Serve(std::string_view request) {
   Reading reading;
   RETURN_IF_ERROR(wire::Decode(request, reading));
-  (void)deps_.clock.Update(reading.now).ok();  // the response is valid without it
+  IgnoreError(deps_.clock.Update(reading.now), "the response is valid without it");
   reading = {.now = deps_.clock.Peek()};
   for (const PeerSilence& peer : deps_.peers()) {
     if (IsSilent(peer)) reading.silent.push_back(peer.node);
@@ -83,7 +84,7 @@ Status ClockSurvey::RunRound(const runtime::Context& context) {
   // Isolation does not need this, but a node that lags would place later commits below the snapshot.
   const int64_t lagging = clock.Peek().wall_ns - (context.runtime().clock().MonoNow() - begun + 1ms).count();
   if (std::ranges::any_of(*readings, [&](const Reading& reading) { return reading.now.wall_ns < lagging; }))
-    (void)Exchange(limited, asked).ok();
+    IgnoreError(Exchange(limited, asked), "isolation does not depend on it");
   return OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include "kv/client/cold_reads.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
@@ -266,14 +267,14 @@ Status ConcurrentBlocks::DrainTo(const runtime::Context& context, size_t count) 
 }
 
 Status ConcurrentBlocks::Await(const runtime::Context& context) {
-  (void)DrainTo(context, 0).ok();
+  IgnoreError(DrainTo(context, 0), "it returns failure_");
   return std::exchange(failure_, OkStatus());
 }
 
 void ConcurrentBlocks::Abandon() {
   for (const auto& block : std::exchange(started_, {})) {
     block->task.Cancel();
-    (void)block->task.Join().ok();
+    IgnoreError(block->task.Join(), "the block was cancelled");
   }
 }
 

@@ -54,7 +54,7 @@ void DistSender::Borrow(const runtime::Context& context, BatchRequest& read) {
   read.header.gateway = options_.node;
   read.header.may_borrow = uint8_t(BorrowerOf(*location->descriptor));
   const NodeId holder = location->leaseholder;
-  (void)Ask(LimitAttempt(context, options_, holder, read), holder, read);  // takes the loan, if there is one
+  Ask(LimitAttempt(context, options_, holder, read), holder, read);  // takes the loan, if there is one
 }
 
 size_t DistSender::lent_bytes() const { return rows_->bytes(); }

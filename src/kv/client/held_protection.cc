@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -26,7 +27,8 @@ StatusOr<std::unique_ptr<HeldProtection>> HeldProtection::Begin(const Context& c
 }
 
 void HeldProtection::Renew(const Context& context, Duration interval) {
-  while (context.runtime().scheduler().SleepFor(context, interval).ok()) (void)Check(context).ok();  // it is noted
+  while (context.runtime().scheduler().SleepFor(context, interval).ok())
+    IgnoreError(Check(context), "Check records a loss");
 }
 
 void HeldProtection::Leave() {
@@ -39,9 +41,9 @@ HeldProtection::~HeldProtection() {
   renewer_->Join();
   if (is_left_) return;
   // If nobody can be told, it lapses.
-  (void)EndProtection(scope_.context.Detached().WithTimeout(KnobTime("client.end_protection_timeout")), database_,
-                      owner_)
-      .ok();
+  IgnoreError(EndProtection(scope_.context.Detached().WithTimeout(KnobTime("client.end_protection_timeout")), database_,
+                            owner_),
+              "the protection lapses");
 }
 
 Status HeldProtection::Check(const Context& context) {

@@ -1,5 +1,6 @@
 #include "kv/client/large_batch.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 
 namespace orrery::kv {
@@ -40,7 +41,8 @@ Status RunInParts(const runtime::Context& context, Txn& txn, Batch& batch) {
     if (error.request_index) *error.request_index += uint32_t(first);
     status = ToStatus(error);
   }
-  if (!status.ok()) (void)txn.RollbackTo(context, before, SavepointUse::kStatement).ok();  // or it cannot commit at all
+  if (!status.ok())
+    IgnoreError(txn.RollbackTo(context, before, SavepointUse::kStatement), "the transaction then cannot commit");
   txn.ReleaseSavepoint(before);
   return status;
 }

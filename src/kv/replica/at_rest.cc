@@ -1,5 +1,7 @@
 #include "kv/replica/at_rest.h"
 
+#include "orrery/base/ignore_error.h"
+
 namespace orrery::kv {
 
 using runtime::MutexLock;
@@ -44,7 +46,7 @@ std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
 }
 
 void Replica::AtRest::RequestPromise(const runtime::Context& context, Timestamp to) {
-  (void)replica_.WaitForPromise(context.WithTimeout(Duration(0)), to).ok();
+  IgnoreError(replica_.WaitForPromise(context.WithTimeout(Duration(0)), to), "it only requests the bound");
 }
 
 bool Replica::AtRest::BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out) {

@@ -4,6 +4,7 @@
 
 #include "kv/replica/active_request.h"
 #include "kv/replica/local_keys.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 
@@ -140,7 +141,7 @@ void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
   storage::WriteBatch batch;
   PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(replica_.range_),
             LocalReplicaRecord{replica_.id_, health});
-  (void)replica_.host_.engine().Write(batch, storage::SyncMode::kSync).ok();  // a store that fails ends the next cycle
+  IgnoreError(replica_.host_.engine().Write(batch, storage::SyncMode::kSync), "a failing disk ends the node");
   {
     MutexLock lock(replica_.mutex_);
     replica_.borrowed_until_ns_.store(0, std::memory_order_release);

@@ -62,7 +62,7 @@ CommittedTerms Replica::Joint::Tell() const {
     const auto term = replica_.log_.Term(i);
     if (!term.ok()) break;
     told.last = {i, *term};
-    (void)told.terms.Note({*term, i});
+    told.terms.Note({*term, i});
   }
   return told;
 }

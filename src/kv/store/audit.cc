@@ -117,7 +117,7 @@ void ConsistencyQueue::RunAudits(const runtime::Context& context) {
     for (const auto& replica : store().AllReplicas()) {
       if (context.cancelled()) return;
       if (!IsAuditDue(*replica, Now())) continue;
-      (void)AuditUnlessProven(context, replica, INT64_MAX).ok();  // what has come to nothing is tried in its next turn
+      IgnoreError(AuditUnlessProven(context, replica, INT64_MAX), "the range's next turn retries");
       MutexLock lock(mutex_);
       audited_[replica->range()] = Now();
     }
@@ -267,7 +267,7 @@ StatusOr<RangeDigest> StoreImpl::Digest(RangeId range) const {
   return digest;
 }
 
-void StoreImpl::MakeDigest(AuditJob job) { (void)digests_wanted_->TrySend(std::move(job)); }
+void StoreImpl::MakeDigest(AuditJob job) { digests_wanted_->TrySend(std::move(job)); }
 
 void ConsistencyQueue::RunDigests(const runtime::Context& context, runtime::Channel<AuditJob>& jobs) {
   for (;;) {

@@ -6,6 +6,7 @@
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
 
@@ -70,7 +71,8 @@ void ClosedTimestamps::Run(const runtime::Context& context) {
     }
     const runtime::MutexLock lock(mutex_);
     const auto is_due = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !is_eager && began < wanted_until_; };
-    (void)runtime::WaitUntil(context.WithDeadline(began + interval), mutex_, wanted_, is_due).ok();
+    IgnoreError(runtime::WaitUntil(context.WithDeadline(began + interval), mutex_, wanted_, is_due),
+                "the deadline begins the next round");
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -66,7 +67,7 @@ void StoreImpl::RunVerification(const runtime::Context& context) {
     const uint64_t met = deps_.engine.DamageMet();
     if (met == seen || mono_clock().MonoNow() < next) continue;
     for (const auto& replica : AllReplicas()) {
-      if (replica->initialised()) (void)Digest(replica->range()).ok();
+      if (replica->initialised()) IgnoreError(Digest(replica->range()), "reading marks a corrupt replica");
       if (context.cancelled()) return;
     }
     const bool again = std::exchange(seen, met) != 0;

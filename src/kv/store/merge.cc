@@ -7,6 +7,7 @@
 #include "kv/replica/replica_merge.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -37,7 +38,7 @@ Status RangeChanger::Merge(const runtime::Context& context, const ReplicaPtr& le
   if (!BeginChange(command.right)) return AbortedError("another change of the range is under way");
   const auto awake = std::pair(left->KeepAwake(), right->KeepAwake());
   const Status status = RunMerge(context, left, right, command.force);
-  if (!status.ok()) (void)ResolveFreeze(context, right).ok();  // the queue tries again
+  if (!status.ok()) IgnoreError(ResolveFreeze(context, right), "the queue retries");
   EndChange(command.right);
   return status;
 }

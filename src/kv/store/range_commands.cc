@@ -8,6 +8,7 @@
 
 #include "kv/replica/replica_merge.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -100,8 +101,9 @@ Status RangeCommands::Relocate(const runtime::Context& context, const ReplicaPtr
   if (best.second) return store().changer().AdminChangeReplicas(context, replica, change);
   const auto successor = std::ranges::find_if(voters, is_present);
   if (successor == voters.end()) return FailedPreconditionError("the only replica of a range cannot move");
-  // It is refused while the last replica change is still being applied; the caller repeats the command.
-  (void)store().changer().AdminTransferLease(context, replica, successor->node, LeaseMove::kPutOff).ok();
+  // It is refused while the last replica change is still being applied.
+  IgnoreError(store().changer().AdminTransferLease(context, replica, successor->node, LeaseMove::kPutOff),
+              "the caller repeats the command");
   return OkStatus();
 }
 

@@ -4,6 +4,7 @@
 
 #include "kv/replica/at_rest.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::kv {
 
@@ -18,7 +19,7 @@ std::vector<LedAtRest> RestSurvey::EndWrites(const runtime::Context& context, st
     for (const ReplicaPtr& replica : candidates) {
       if (const auto closing = end(*replica, out)) at_rest->push_back({replica, replica->descriptor(), *closing});
     }
-    out.after.push_back([found, at_rest, &out] { (void)found->TrySend(out.failed ? Found() : std::move(*at_rest)); });
+    out.after.push_back([found, at_rest, &out] { found->TrySend(out.failed ? Found() : std::move(*at_rest)); });
   });
   store().driver().Nudge();
   auto received = found->Receive(context);
@@ -53,7 +54,7 @@ void RestSurvey::KeepConfirmed(const runtime::Context& context, Timestamp to, st
   const auto is_over = [&] {
     return answers.size() > questions.size() || std::ranges::none_of(ranges, lacks_majority);
   };
-  (void)WaitUntil(context, mutex_, answered_, is_over).ok();
+  IgnoreError(WaitUntil(context, mutex_, answered_, is_over), "a range without a response is not at rest");
   std::erase_if(ranges, lacks_majority);
   under_way_.erase(survey);
 }

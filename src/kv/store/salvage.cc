@@ -50,7 +50,7 @@ StatusOr<SurvivingReplica> SurveyReplica(const storage::Engine& engine, RangeId 
   const Status read =
       VisitLogTail(engine, range, log.last.index, [&](const raft::Entry& entry, const Command& command) {
         log.last = {entry.index, entry.term};
-        (void)log.terms.Note({entry.term, entry.index});
+        log.terms.Note({entry.term, entry.index});
         replica.newest_write.Forward(command.write_ts);
         return OkStatus();
       });

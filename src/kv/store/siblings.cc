@@ -3,6 +3,7 @@
 // everywhere.
 #include "kv/replica/joint.h"
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 
@@ -73,7 +74,8 @@ void StoreImpl::RunSiblingQuestions(const runtime::Context& context) {
       MutexLock lock(mutex_);
       siblings.swap(to_ask_about_);
     }
-    for (const auto& [range, sibling] : siblings) (void)AskOtherStores(context, sibling).ok();  // or asked again
+    for (const auto& [range, sibling] : siblings)
+      IgnoreError(AskOtherStores(context, sibling), "the next round retries");
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/store/store_impl.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 #include "orrery/runtime/activity.h"
@@ -128,7 +129,7 @@ Status WriteAdmission::WaitLocked(const runtime::Context& context, const Write& 
     const runtime::ScopedWait waiting(context, runtime::WaitEvent::kReplication);
     const Duration pause(int64_t(1e9 * std::clamp(-queue.tokens / rate, 0.001, kPauseSecondsMax)));
     ++queued_;
-    (void)turn.Wait(is_first ? context.WithTimeout(pause) : context, mutex_).ok();
+    IgnoreError(turn.Wait(is_first ? context.WithTimeout(pause) : context, mutex_), "the loop checks for cancellation");
     --queued_;
     waited_us_ += uint64_t((Now() - now) / 1us);
     status = context.Check();

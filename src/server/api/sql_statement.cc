@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::server {
@@ -57,7 +58,7 @@ Status Run(const runtime::Context& context, sql::ClientSession& session, std::st
   if (described.returns_rows) answers.SetColumns(described.columns);
   ASSIGN_OR_RETURN(const sql::Progress progress, session.Execute(context, "", 0, sql::AfterExecute::kSync, answers));
   if (progress != sql::Progress::kCopyIn) return OkStatus();
-  (void)session.CopyFail(context, "this API cannot send COPY data").ok();
+  IgnoreError(session.CopyFail(context, "this API cannot send COPY data"), "it returns the error that it was given");
   return UnsupportedError("COPY through this API");
 }
 

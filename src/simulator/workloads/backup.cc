@@ -5,6 +5,7 @@
 #include <map>
 
 #include "orrery/backup/service.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/observability/log.h"
 #include "orrery/sql/catalog/catalog.h"
@@ -98,7 +99,7 @@ void BackupWorkload::Write(ClientEnv& env, const std::vector<kv::Batch>& writes,
   }
   if (status.ok() && env.rng.Percent(10)) status = AbortedError("rolled back on purpose");
   if (status.ok()) status = txn->Commit(context);
-  if (!status.ok()) (void)txn->Rollback(env.context).ok();
+  if (!status.ok()) IgnoreError(txn->Rollback(env.context), "an abandoned transaction expires");
   if (!env.life->fenced) report_.Count(std::string(what) + (status.ok() ? "s committed" : "s not committed"));
 }
 

@@ -73,7 +73,10 @@ class FeedWorkload final : public Workload {
   void Apply(const Json& change) {
     const std::string operation = change.at("op");
     report_.Count("feed messages: " + operation);
-    if (operation == "resolved") return (void)resolved_.emplace(change.at("ts"), tables_);
+    if (operation == "resolved") {
+      resolved_.emplace(change.at("ts"), tables_);
+      return;
+    }
     auto& rows = tables_[change.at("table")];
     if (!change.contains("key")) return rows.clear();
     const Json& key = change.at("key");

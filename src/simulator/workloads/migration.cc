@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
@@ -48,7 +49,7 @@ class MigrationWorkload final : public Workload {
 
   void Step(ClientEnv& env) override {
     SqlClient client(env);
-    if (env.rng.Percent(8)) return (void)Audit(client).ok();
+    if (env.rng.Percent(8)) return IgnoreError(Audit(client), "faults may interrupt it");
     if (env.rng.Percent(2)) return Judge(env, client.Run(std::string(kCancelJobs)), "cancellations");
     if (migrations_ > (env.rng.Percent(3) ? 1 : 0)) return Judge(env, Write(env, client), "operations");
     ++migrations_;

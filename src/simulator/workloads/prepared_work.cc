@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 
 namespace orrery::cli {
@@ -75,7 +76,7 @@ bool PreparedWork::End(ClientEnv& env, uint64_t id, Left& left) {
 bool PreparedWork::EndAll(ClientEnv& env) {
   for (int round = 0; round < kRoundsMax && !left_.empty() && !env.context.cancelled(); ++round) {
     EndOne(env);
-    if (!left_.empty()) (void)env.context.runtime().scheduler().SleepFor(env.context, 500ms).ok();
+    if (!left_.empty()) IgnoreError(env.context.runtime().scheduler().SleepFor(env.context, 500ms), "the run is over");
   }
   return left_.empty();
 }

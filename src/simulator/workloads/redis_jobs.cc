@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "simulator/redis_client.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
@@ -92,7 +93,8 @@ class RedisJobsWorkload final : public Workload {
   void Push(ClientEnv& env) {
     const int64_t job = ++last_job_;
     if (env.rng.Percent(10))
-      (void)SqlClient(env).Run("BEGIN; " + AsSql({"RPUSH", "jobs", std::to_string(-job)}) + "; ROLLBACK").ok();
+      IgnoreError(SqlClient(env).Run("BEGIN; " + AsSql({"RPUSH", "jobs", std::to_string(-job)}) + "; ROLLBACK"),
+                  "it has no effect either way");
     else if (Run(env, {"RPUSH", "jobs", std::to_string(job)})) pushed_.push_back(job);
   }
 

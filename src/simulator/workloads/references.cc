@@ -1,5 +1,6 @@
 #include "simulator/workloads/references.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/errors.h"
 
@@ -31,7 +32,7 @@ void References::Step(ClientEnv& env) {
   auto txn = env.database.Begin({.isolation = kv::IsolationLevel::kReadCommitted, .name = "reference"});
   Status status = Run(env, context, *txn, kind, row);
   if (status.ok()) status = txn->Commit(context);
-  if (!status.ok()) (void)txn->Rollback(env.context).ok();
+  if (!status.ok()) IgnoreError(txn->Rollback(env.context), "an abandoned transaction expires");
   if (!env.life->fenced) report_.Count(status.ok() ? "steps with references" : "steps with references that failed");
 }
 

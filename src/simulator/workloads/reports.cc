@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
@@ -64,7 +65,8 @@ class ReportsWorkload final : public Workload {
     report_.Count(status.ok() ? "operations committed" : "operations that ended with " + state);
     if (state.starts_with("XX") || state.starts_with("42") || state.starts_with("2"))
       report_.Violate("a statement ends with an error that it may have", status.ToString());
-    (void)env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(0ms, 200ms));
+    IgnoreError(env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(0ms, 200ms)),
+                "the run is over");
   }
 
   std::string SplitKey(Rng& rng) const override {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "orrery/backup_jobs/backup_messages.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "simulator/sql_client.h"
 #include "simulator/workloads/workload.h"
@@ -60,7 +61,7 @@ class SpansWorkload final : public Workload {
       Judge(env, client.Run(std::string(kIndexChanges[env.rng.Below(std::size(kIndexChanges))])), "index changes");
     else Judge(env, BackUpAndRestore(env), "restores");
     --jobs_;
-    (void)Audit(env).ok();
+    IgnoreError(Audit(env), "faults may interrupt it");
   }
 
   bool Finish(ClientEnv& env) override {

@@ -71,12 +71,12 @@ class AnnouncingFile final : public rocksdb::FSRandomAccessFile {
 
   rocksdb::IOStatus Prefetch(uint64_t offset, size_t size, const rocksdb::IOOptions&,
                              rocksdb::IODebugContext*) override {
-    (void)posix_fadvise(descriptor_, off_t(offset), off_t(size), POSIX_FADV_WILLNEED);
+    posix_fadvise(descriptor_, off_t(offset), off_t(size), POSIX_FADV_WILLNEED);
     return rocksdb::IOStatus::OK();
   }
 
   void Hint(AccessPattern pattern) override {
-    (void)posix_fadvise(descriptor_, 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+    posix_fadvise(descriptor_, 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
   }
 
  private:

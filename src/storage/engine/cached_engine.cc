@@ -19,11 +19,11 @@
 #include "orrery/storage/load.h"
 #include "storage/engine/caches/absent_keys.h"
 #include "storage/engine/caches/cache_check.h"
+#include "storage/engine/caches/scan_cache.h"
 #include "storage/engine/key_groups.h"
 #include "storage/engine/key_intervals.h"
 #include "storage/engine/mvcc_ops.h"
 #include "storage/engine/rocksdb_options.h"
-#include "storage/engine/caches/scan_cache.h"
 
 namespace orrery::storage {
 

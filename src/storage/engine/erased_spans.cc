@@ -7,6 +7,7 @@
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "rocksdb/experimental.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
@@ -105,7 +106,7 @@ void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) 
   rocksdb::FlushOptions flush;
   flush.wait = false;
   flush.allow_write_stall = true;
-  if (needs_flush) (void)db.Flush(flush, family).ok();  // the engine's listener is told of errors
+  if (needs_flush) IgnoreError(db.Flush(flush, family), "the listener is notified");
   const runtime::MutexLock lock(mutex_);
   std::ranges::move(remaining, std::back_inserter(spans_));
 }

@@ -8,6 +8,7 @@
 
 #include "rocksdb/threadpool.h"
 #include "storage/engine/bulk/table_writer.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
@@ -68,7 +69,7 @@ bool OverlapsLargeMemtables(rocksdb::DB& db, const LoadTable& table) {
 void FlushAndWait(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   rocksdb::FlushOptions options;
   options.allow_write_stall = true;
-  (void)db.Flush(options, family).ok();  // the listener is notified of errors
+  IgnoreError(db.Flush(options, family), "the listener is notified");
 }
 
 }  // namespace

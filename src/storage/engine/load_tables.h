@@ -10,6 +10,7 @@
 #include "orrery/storage/engine/write_batch.h"
 #include "orrery/storage/load.h"
 #include "rocksdb/db.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 
@@ -26,7 +27,7 @@ class LoadFiles final : public PreparedLoad {
  public:
   explicit LoadFiles(rocksdb::Env& env) : env_(env) {}
   ~LoadFiles() override {
-    for (const File& file : files_) (void)env_.DeleteFile(file.path).ok();
+    for (const File& file : files_) IgnoreError(env_.DeleteFile(file.path), "a leftover only takes space");
   }
   struct File {
     ColumnFamily cf;

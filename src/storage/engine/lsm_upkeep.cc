@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -142,7 +143,7 @@ void RunEngineUpkeep(const runtime::Context& context, Engine& engine) {
     if (second % 10 == 0 || second < hurries_until) store->ReclaimErased();
   }
   store->db().DisableManualCompaction();  // which interrupts the task
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "the listener is notified of errors");
 }
 
 }  // namespace orrery::storage

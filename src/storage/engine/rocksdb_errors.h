@@ -5,9 +5,13 @@
 #include <string_view>
 #include <system_error>
 
+#include "orrery/base/ignore_error.h"
 #include "rocksdb/status.h"
 
 namespace orrery::storage {
+
+using orrery::IgnoreError;
+inline void IgnoreError(const rocksdb::Status& /*status*/, std::string_view /*reason*/) {}
 
 // RocksDB keeps only the text of most error numbers, at the end of its message.
 inline bool HasErrno(const rocksdb::Status& status, int number) {

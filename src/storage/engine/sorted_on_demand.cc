@@ -17,7 +17,7 @@ void SortedOnDemand::SortUpTo(size_t added) {
   size_t sorted = sorted_.load(std::memory_order_relaxed);
   for (; sorted < added; ++sorted) {
     if (sorted + kFetchedAhead < added) SortedList::Prefetch(ring_[(sorted + kFetchedAhead) % kWaitingMax]);
-    (void)list_.Insert(ring_[sorted % kWaitingMax]);
+    list_.Insert(ring_[sorted % kWaitingMax]);
   }
   sorted_.store(sorted, std::memory_order_release);
   is_sorting_.store(0);

@@ -4,6 +4,7 @@
 
 #include "orrery/runtime/kernel_wait.h"
 #include "rocksdb/sst_file_writer.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
@@ -59,7 +60,7 @@ rocksdb::Status StagedFiles::Ingest(uint64_t id) const {
   const runtime::KernelWait wait;
   // RocksDB removes the name of a file that it moves, and the staged one must remain.
   const std::string path = StagedPath(db_, id), link = path + ".link";
-  (void)db_.GetEnv()->DeleteFile(link).ok();
+  IgnoreError(db_.GetEnv()->DeleteFile(link), "the link may not exist");
   rocksdb::IngestExternalFileOptions options;
   options.move_files = db_.GetEnv()->LinkFile(path, link).ok();
   options.write_global_seqno = false;
@@ -76,10 +77,11 @@ rocksdb::Status StagedFiles::Ingest(uint64_t id) const {
 
 void StagedFiles::Drop(std::optional<uint64_t> id) const {
   const runtime::KernelWait wait;
-  if (id) return (void)db_.GetEnv()->DeleteFile(StagedPath(db_, *id)).ok();
+  if (id) return IgnoreError(db_.GetEnv()->DeleteFile(StagedPath(db_, *id)), "a leftover only takes space");
   std::vector<std::string> names;
-  (void)db_.GetEnv()->GetChildren(StagedDirectory(db_), &names).ok();
-  for (const std::string& name : names) (void)db_.GetEnv()->DeleteFile(StagedDirectory(db_) + name).ok();
+  IgnoreError(db_.GetEnv()->GetChildren(StagedDirectory(db_), &names), "the directory may not exist");
+  for (const std::string& name : names)
+    IgnoreError(db_.GetEnv()->DeleteFile(StagedDirectory(db_) + name), "a leftover only takes space");
 }
 
 }  // namespace orrery::storage

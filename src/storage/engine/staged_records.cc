@@ -2,6 +2,7 @@
 #include <memory>
 #include <string>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/storage/engine/engine.h"
 
@@ -52,7 +53,7 @@ void Engine::DropStaged(std::optional<uint64_t> id) {
   const auto records = NewIterator(ColumnFamily::kState, {prefix, ordered::PrefixEnd(prefix)});
   WriteBatch batch;
   for (records->SeekToFirst(); records->Valid(); records->Next()) batch.Delete(ColumnFamily::kState, records->key());
-  if (!batch.empty()) (void)Write(batch, SyncMode::kNoSync).ok();  // they only take space
+  if (!batch.empty()) IgnoreError(Write(batch, SyncMode::kNoSync), "the records only take space");
 }
 
 }  // namespace orrery::storage

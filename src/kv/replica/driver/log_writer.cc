@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
@@ -20,7 +21,8 @@ void MaybeStall(const runtime::Context& context) {
   constexpr uint64_t kStallMaxNs = 10'000'000;
   runtime::Runtime& runtime = context.runtime();
   if (!runtime.probes().enabled() || !runtime.probes().Buggify("store: a sync of the log takes long", 100)) return;
-  (void)runtime.scheduler().SleepFor(context, Duration(int64_t(runtime.random().Below(kStallMaxNs)))).ok();
+  IgnoreError(runtime.scheduler().SleepFor(context, Duration(int64_t(runtime.random().Below(kStallMaxNs)))),
+              "the store is stopping");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/versioned_objects.h"
 #include "runtime/threads/objects/s3_answers.h"
@@ -172,7 +173,8 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     // Parts cost what objects cost, and nobody sees them. The caller's time may be over; this is not for him.
     S3Request abort = RequestFor("DELETE", name);
     abort.query["uploadId"] = *upload;
-    (void)AskOnce(context.Detached().WithTimeout(kAbortMax), abort, kTellingBytesMax);
+    IgnoreError(AskOnce(context.Detached().WithTimeout(kAbortMax), abort, kTellingBytesMax),
+                "the upload's own error is reported");
     return status;
   }
 

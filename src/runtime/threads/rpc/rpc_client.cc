@@ -72,7 +72,7 @@ class Client final : public RpcClient {
     if (goes_on) {
       // A server that has answered already takes no more. Its status comes behind the answers, once they are read.
       call->WriteLast(grpc::ByteBuffer(&slice, 1), grpc::WriteOptions(), this);
-      (void)Next();
+      Next();
     }
     Status taken;
     while (goes_on) {
@@ -88,7 +88,7 @@ class Client final : public RpcClient {
     }
     grpc::Status status;
     call->Finish(&status, this);
-    (void)Next();
+    Next();
     if (!taken.ok()) return {.status = taken};
     return {.status = status.ok() ? OkStatus() : Status(CodeOf(status.error_code()), status.error_message()),
             .details = status.error_details()};

@@ -1,6 +1,7 @@
 #include "runtime/threads/rpc/rpc_reactor.h"
 
 #include "orrery/base/assert.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::runtime {
 namespace {
@@ -128,7 +129,8 @@ void RpcReactor::End(const RpcEnd& end) {
     const auto is_written = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !writing_; };
     if (!WaitUntil(scope_.context, mutex_, changed_, is_written).ok()) {
       call_.TryCancel();
-      (void)WaitUntil(Context(scope_.context.runtime()), mutex_, changed_, is_written).ok();
+      IgnoreError(WaitUntil(Context(scope_.context.runtime()), mutex_, changed_, is_written),
+                  "the wait has no deadline and cannot be cancelled");
     }
   }
   for (const auto& [name, value] : end.trailers) call_.AddTrailingMetadata(name, value);

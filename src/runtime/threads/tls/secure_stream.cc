@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "runtime/threads/blocking.h"
 #include "runtime/threads/poll_set.h"
 #include "runtime/threads/socket_stream.h"
@@ -169,7 +170,7 @@ void SocketStream::Close() {
     }
     // If another task writes, this may come into the middle: the peer takes it for damage, as it does a missing end.
     std::string_view rest = last;
-    (void)SendSome(rest, MSG_DONTWAIT);
+    IgnoreError(SendSome(rest, MSG_DONTWAIT), "the connection is closing");
   }
   ::shutdown(fd_.get(), SHUT_RDWR);
 }

@@ -98,7 +98,8 @@ void AbsentKeys::EndWrite() {
 bool AbsentKeys::Add(Interval& gap, std::string_view prefix) const {
   if (prefix.size() > kKeyBytesMax) return false;
   // Nearly always a table's next key: behind all that were written before it.
-  const auto at = gap.written.empty() || *gap.written.rbegin() < prefix ? gap.written.end() : gap.written.lower_bound(prefix);
+  const auto at =
+      gap.written.empty() || *gap.written.rbegin() < prefix ? gap.written.end() : gap.written.lower_bound(prefix);
   if (at != gap.written.end() && *at == prefix) return true;
   gap.written.insert(at, std::string(prefix));
   const size_t written_max = std::clamp(kWrittenOfAll / (gaps_.size() + 1), kWrittenMin, kWrittenMax);

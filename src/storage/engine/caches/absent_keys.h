@@ -72,8 +72,8 @@ class AbsentKeys {
   mutable runtime::Mutex mutex_{"absent_keys"};
   std::vector<Interval> gaps_ ABSL_GUARDED_BY(mutex_);        // sorted and disjoint: a write updates only one
   std::optional<Interval> learning_ ABSL_GUARDED_BY(mutex_);  // everything, until its bounds are known
-  std::string sought_ ABSL_GUARDED_BY(mutex_);              // what is being learned around
-  uint64_t ticket_ ABSL_GUARDED_BY(mutex_) = 0;             // of what is being learned, or was last
+  std::string sought_ ABSL_GUARDED_BY(mutex_);                // what is being learned around
+  uint64_t ticket_ ABSL_GUARDED_BY(mutex_) = 0;               // of what is being learned, or was last
   uint64_t writers_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t misses_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t misses_a_look_ ABSL_GUARDED_BY(mutex_) = kMissesALookMin;

@@ -6,8 +6,8 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/storage/engine/suffix_walks.h"
-#include "storage/engine/rocksdb_options.h"
 #include "storage/engine/caches/scan_cache.h"
+#include "storage/engine/rocksdb_options.h"
 
 namespace orrery::storage {
 namespace {

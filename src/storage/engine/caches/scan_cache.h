@@ -40,7 +40,7 @@ class ScanCache {
   uint64_t entry_count() const;
 
  private:
-  static constexpr size_t kEntriesOfBlock = 64;     // as they are made
+  static constexpr size_t kEntriesOfBlock = 64;      // as they are made
   static constexpr size_t kEntriesOfBlockMax = 128;  // split in two beyond
   // A table that was scanned once, and only grows since, would fill the cache with what nobody walks.
   static constexpr uint32_t kUnwalkedSplitsMax = 64;
@@ -58,8 +58,8 @@ class ScanCache {
     runtime::Mutex mutex{"scan_cache.block"};
     EntryRun run ABSL_GUARDED_BY(mutex);
     bool forgotten ABSL_GUARDED_BY(mutex) = false;
-    bool listed = true;   // in `blocks_`; as what follows, guarded by the cache's mutex
-    bool recent = false;  // walked since the clock's hand passed
+    bool listed = true;            // in `blocks_`; as what follows, guarded by the cache's mutex
+    bool recent = false;           // walked since the clock's hand passed
     uint32_t unwalked_splits = 0;  // of the blocks that it comes from, since one of them or itself was walked
     uint64_t bytes = 0;
   };
