@@ -183,6 +183,7 @@ inline constexpr Row kTable[] = {
     {"store.first_stale_read_wait", 600ms, 600ms, 1s},
     {"store.servable_time_refresh", 20ms, 1ms, 80ms},
     {"store.closing_survey_timeout", 600ms, 200ms, 1s},
+    {"store.column_census_life", 10min, 0ms, 10min},
     {"store.file_check_pause_min", 10s, 1s, 20s},
     {"store.file_check_pause_max", 1h, 20s, 2h},
     {"store.collection_timeout", 30s, 5s, 1min},

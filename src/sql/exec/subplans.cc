@@ -80,6 +80,8 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
 }
 
 bool Subplans::RunsOnce(const Expr& subquery) const {
+  const Workspace* const workspace = state_->env.workspace;
+  if (workspace != nullptr && SeedChooses(workspace->settings.seed, SeededChoice::kUnhashedArrays)) return false;
   const auto& plans = state_->plan.subplans;
   return subquery.index < plans.size() && plans[subquery.index].variables.empty() &&
          plans[subquery.index].commons.empty();

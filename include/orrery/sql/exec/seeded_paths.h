@@ -19,6 +19,8 @@ enum class SeededChoice : uint8_t {
   kNoDirectPath,    // statements by key use operators
   kLateSubqueries,  // correlated filters follow the joins, whatever that costs
   kRereadCatalog,   // a migration reads all relations again for each catalog query
+  kUnhashedArrays,  // = ANY searches the array of a subquery for each row
+  kSingleActions,   // the foreign key actions of a small change run row by row, even if their order cannot matter
 };
 
 // True for about two seeds in three.

@@ -9,6 +9,7 @@
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/disposable_files.h"
 #include "orrery/sql/catalog/entry_columns.h"
@@ -187,9 +188,9 @@ void ColumnFiles::YieldToQueries(const runtime::Context& context) {
 
 // A census walks the whole range (B67), so one serves for all the files that a report orders.
 Status ColumnFiles::CheckSource(const runtime::Context& context, const FileOrder& order) {
-  constexpr Duration kCensusLife = 10min;
+  const Duration life = KnobTime("store.column_census_life");
   const MonoTime now = node_.runtime.clock().MonoNow();
-  std::erase_if(counted_, [&](const auto& census) { return now - census.second > kCensusLife; });
+  std::erase_if(counted_, [&](const auto& census) { return now - census.second > life; });
   ASSIGN_OR_RETURN(const kv::RangeLocation location, node_.sender.Locate(context, order.span.start));
   const kv::RangeDescriptor& range = *location.descriptor;
   const std::tuple source(range.range, range.generation, location.leaseholder);

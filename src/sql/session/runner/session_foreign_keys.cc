@@ -21,6 +21,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "sql/session/commands/trigger_commands.h"
@@ -224,7 +225,9 @@ class ForeignKeyEnforcer::Round {
   StatusOr<bool> MayDependOnOrder(const ForeignKeyWork& work) {
     if (!IsOfParent(work) || work.action() == ForeignKeyAction::kCascade || work.action() == ForeignKeyAction::kSetNull)
       return false;
-    if (work.changes.size() < 2 || !IsOnlyRuleOfColumns(work)) return true;
+    const size_t batched_min =
+        SeedChooses(state_.settings.hot().execution.seed, SeededChoice::kSingleActions) ? 100 : 2;
+    if (work.changes.size() < batched_min || !IsOnlyRuleOfColumns(work)) return true;
     if (work.action() == ForeignKeyAction::kSetDefault) return MayLackDefaultParent(work);
     for (Changes rest(work.changes); !rest.empty();) {
       const Changes some = rest.first(std::min(kAtOnceMax, rest.size()));
