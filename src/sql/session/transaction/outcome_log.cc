@@ -168,8 +168,13 @@ Status AddEarlyCommits(const runtime::Context& context, kv::Txn& then, Transacti
   kv::Batch batch;
   batch.lock_timeout = kSnapshotLockTimeout;
   batch.Scan({OutcomeKey(snapshot.xmax), OutcomeKey(end)});
-  const Status status = then.Run(context, batch);
-  if (kv::GetError<kv::LockConflictError>(status)) return OkStatus();  // committing or prepared
+  Status status = then.Run(context, batch);
+  if (kv::GetError<kv::LockConflictError>(status)) {  // a committing or prepared transaction must not hide the others
+    batch.Clear();
+    batch.wait = kv::WaitPolicy::kSkip;
+    batch.Scan({OutcomeKey(snapshot.xmax), OutcomeKey(end)});
+    status = then.Run(context, batch);
+  }
   RETURN_IF_ERROR(status);
   for (auto row = std::get<kv::ScanResponse>(batch.responses[0]).rows.Begin(); row.Next();) {
     for (; OutcomeKey(snapshot.xmax) < row.key(); snapshot.xmax = IdAfter(snapshot.xmax))
