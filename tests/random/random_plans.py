@@ -17,6 +17,7 @@ from grammar import orm
 
 PLANS = 4
 READS_FACTOR, READS_MIN, CLIFFS_PART = 20, 1000, 0.01
+CLIFFS_SAMPLE = 1000
 METHODS = ("seqscan", "indexscan", "indexonlyscan", "nestloop", "hashjoin", "mergejoin", "sort", "hashagg")
 VISIBLE = f"score IS DISTINCT FROM {orm.HIDDEN_SCORE}"
 # The same rows are visible through policies and through barriers, some by a subquery that is costly to test first.
@@ -85,7 +86,8 @@ def main():
             require(pair, ["DROP SCHEMA IF EXISTS plans, barriers CASCADE", "CREATE SCHEMA plans", SESSION,
                            *orm.setup(rows), *([] if chosen.reads else ["DROP ROLE IF EXISTS plan_reader", *SECURITY])])
         begin = time.monotonic()
-        for seed in chosen.seeds:
+        seeds = list(chosen.seeds)
+        for seed in seeds:
             rng = random.Random(seed)
             mode = "" if chosen.reads else MODES[seed % len(MODES)]
             require(pair, [f"{SESSION}; {mode}"])
@@ -99,6 +101,9 @@ def main():
                     print(f"seed {seed}: {count} queries, {findings} findings", file=sys.stderr, flush=True)
             if pair.over or chosen.seconds and time.monotonic() - begin > chosen.seconds:
                 break
+            # A single seed has too few queries to tell whether a finding is one in a hundred.
+            if chosen.reads and len(chosen.seeds) == 1 and findings and count < CLIFFS_SAMPLE:
+                seeds.append(seed + 1)
     summary = {"queries": count, "findings": findings}
     print(json.dumps(summary) if chosen.format == "json" else f"{count} queries, {findings} findings")
     return int(findings > (CLIFFS_PART * count if chosen.reads else 0))
