@@ -51,7 +51,7 @@ PREPARED = [
     "INSERT INTO items (n, c) VALUES ({number}, {code}), (2, 'b') RETURNING c", "SELECT ARRAY[{code}]::code[]::text",
     "UPDATE items SET (v, c) = ({number}, {code}) WHERE n < 2 RETURNING v, c", "DELETE FROM items WHERE c = {code}",
     "MERGE INTO items USING (SELECT) s ON n = 7 WHEN NOT MATCHED THEN INSERT (n, c) VALUES ({number}, {code})",
-    "SELECT '-Infinity'::numeric",
+    "SELECT '-Infinity'::numeric", "SELECT n FROM items WHERE {number} BETWEEN v AND n",
     # Not the temporary table: after it is dropped, PostgreSQL keeps its OID in a composite constant.
     "SELECT ('(1,{s}.items)'::span).source::text", "SELECT 'postgres=r/postgres'::aclitem::text",
     "SELECT coalesce(n, {number}), CASE WHEN n > 1 THEN c ELSE {code} END FROM items",

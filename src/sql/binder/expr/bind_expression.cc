@@ -480,6 +480,11 @@ StatusOr<ExprPtr> ExpressionBinder::Between(const ParsedExpr& expr, const Scope&
   if (!are_rows && args[0]->type.oid == oid::kTid && args[0]->name == "ctid")
     return context_.At(UnsupportedError("a range of ctid values"), expr.position);
   const auto compare = [&](std::string_view op, size_t bound) -> StatusOr<ExprPtr> {
+    // An earlier comparison may have given a parameter its type.
+    for (const size_t i : {size_t{0}, bound}) {
+      if (are_rows || args[i]->kind != Expr::Kind::kParameter || args[i]->type.oid != oid::kUnknown) continue;
+      ASSIGN_OR_RETURN(args[i], Bind(*expr.args[i], scope));
+    }
     return are_rows ? CompareRows(op, *expr.args[0], *expr.args[bound], scope, expr.position)
                     : functions_.ApplyOperator(op, args[0], args[bound], expr.position);
   };
