@@ -1,6 +1,7 @@
 #include "simulator/workloads/prepared_work.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
@@ -60,7 +61,7 @@ bool PreparedWork::End(ClientEnv& env, uint64_t id, Left& left) {
     on_end_(id, left.is_tried && left.commits, nullptr);
     return true;
   }
-  left.is_tried = true;
+  const bool was_tried = std::exchange(left.is_tried, true);
   const Status ended = left.commits ? (*found)->Commit(context) : (*found)->Rollback(context);
   if (env.life->fenced) return false;
   if (ended.ok()) {
@@ -68,7 +69,10 @@ bool PreparedWork::End(ClientEnv& env, uint64_t id, Left& left) {
     on_end_(id, left.commits, found->get());
     return true;
   }
-  const bool is_refused = kv::GetError<kv::TxnRetryError>(ended) || ended.code() == Code::kOutOfRange;
+  // The request of an earlier attempt may have ended it since it was found. The model then checks the outcome.
+  const auto* const retry = kv::GetError<kv::TxnRetryError>(ended);
+  if (was_tried && retry != nullptr && retry->reason == kv::RetryReason::kAbortedRecordGone) return false;
+  const bool is_refused = retry != nullptr || ended.code() == Code::kOutOfRange;
   if (is_refused) cluster_.report().Violate(kPreparedRule, name + " cannot end: " + ended.ToString());
   return is_refused;
 }
