@@ -29,11 +29,11 @@ void RequestFence::DropOlderPage() {
   pages_[1] = std::exchange(pages_[0], {});
 }
 
-bool RequestFence::Refuses(const storage::TxnMeta& txn) const {
+bool RequestFence::Covers(std::string_view txn_id, uint32_t sequence) const {
   return std::ranges::any_of(pages_, [&](const Page& page) {
     if (page.sequences.empty()) return false;
-    const auto found = page.sequences.find(txn.id);
-    return found != page.sequences.end() && txn.sequence <= found->second;
+    const auto found = page.sequences.find(txn_id);
+    return found != page.sequences.end() && sequence <= found->second;
   });
 }
 

@@ -26,7 +26,8 @@ class RequestFence {
   // Frees memory. Fences that were set after `ts` stay.
   void ForgetUpTo(Timestamp ts);
 
-  bool Refuses(const storage::TxnMeta& txn) const;
+  bool Refuses(const storage::TxnMeta& txn) const { return Covers(txn.id, txn.sequence); }
+  bool HasEnded(std::string_view txn_id) const { return Covers(txn_id, kAllSequences); }
   Timestamp horizon() const { return horizon_; }
   size_t bytes() const;
 
@@ -35,6 +36,7 @@ class RequestFence {
     ByTxn<uint32_t> sequences;
     Timestamp last_set;
   };
+  bool Covers(std::string_view txn_id, uint32_t sequence) const;
   void DropOlderPage();
 
   std::array<Page, 2> pages_;  // the first is being filled
