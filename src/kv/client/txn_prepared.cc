@@ -127,7 +127,8 @@ Status TxnCoordinator::RollBackPrepared(const runtime::Context& context) {
   locks_.Clear();
   state_ = State::kFinished;
   // T13: any session may end it, and the intents of one that another session has committed must stay.
-  if (!ended->commit_ts.IsZero()) return NotFoundError("the prepared transaction has been committed");
+  if (!ended->commit_ts.IsZero() && !Planted(PlantedBug::kUnknownAsAborted))
+    return NotFoundError("the prepared transaction has been committed");
   env_.background.Enqueue(std::move(work));
   return OkStatus();
 }
