@@ -145,6 +145,9 @@ class PipelineStream final : public Stream {
     ASSIGN_OR_RETURN(const bool has_rows, PrepareSteps(shuffled, next));
     pipeline_.has_run = true;
     if (has_rows && shuffled < steps_.size()) RETURN_IF_ERROR(StartShuffle(shuffled, next));
+    // A join after an empty one is not shuffled, but an outer join still returns its right rows.
+    if (!has_rows && next <= shuffled && shuffled < steps_.size() && pipeline_.stages[shuffled].right)
+      RETURN_IF_ERROR(BuildTable(shuffled, deferred_reads_));
     if (!stream_) RETURN_IF_ERROR(StartSource(next));
     for (first_local_ = next; next < steps_.size();) {
       if (!postponed_[next].empty()) RETURN_IF_ERROR(BuildReducedTable(next));

@@ -1,3 +1,4 @@
+#include "orrery/base/assert.h"
 #include "sql/exec/columnar/step.h"
 
 #include <algorithm>
@@ -244,6 +245,7 @@ class TopRowsStream final : public StepStream {
 }  // namespace
 
 StreamPtr Apply(const Step& step, StreamPtr input, BatchEvaluator& evaluator, StepCounts& counts) {
+  ORRERY_ASSERT(step.kind != Step::Kind::kJoin || step.table, "the table of a join is built before the join runs");
   switch (step.kind) {
     case Step::Kind::kProject: return std::make_unique<ProjectStream>(step, std::move(input), evaluator, counts);
     case Step::Kind::kJoin: return std::make_unique<JoinStream>(step, std::move(input), evaluator, counts);
