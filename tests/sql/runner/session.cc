@@ -94,14 +94,15 @@ void Sessions::Settle(const std::string& name) {
   const std::string waits =
       "SELECT FROM pg_catalog.pg_locks WHERE NOT granted AND pid = " + std::to_string(PQbackendPID(connection));
   // pg_locks also shows a statement that is still reading its snapshot past another transaction's writes.
-  constexpr int kWaitingLooks = 30;
+  // On several nodes, it also sees commits that follow its start within the maximum clock offset if a lease moves.
+  const int waiting_looks_min = urls_.size() > 1 ? 65 : 30;
   int waiting_looks = 0;
   for (int i = 0; i < kLooksMax; ++i) {
     pollfd answer{.fd = PQsocket(connection), .events = POLLIN, .revents = 0};
     poll(&answer, 1, kLookMs);
     if (!PQconsumeInput(connection) || !PQisBusy(connection)) return;
     const Result found(PQexec(watcher_.get(), waits.c_str()));
-    if (PQntuples(found.get()) > 0 && ++waiting_looks == kWaitingLooks) return;
+    if (PQntuples(found.get()) > 0 && ++waiting_looks == waiting_looks_min) return;
   }
 }
 
