@@ -1,6 +1,7 @@
 #include "kv/replica/raft_log.h"
 
 #include "kv/replica/local_keys.h"
+#include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -39,6 +40,7 @@ StatusOr<raft::Entry> RaftLog::ReadEntry(RaftIndex index) const {
   if (!cache_.empty() && index >= cache_.front().index && index <= last_) {
     return cache_[index.value() - cache_.front().index.value()];
   }
+  ORRERY_ASSERT(IsWritten(index), "a staged log entry stays cached until it is written");
   raft::Entry entry;
   ASSIGN_OR_RETURN(const bool found,
                    ReadRecord(engine_, ColumnFamily::kRaft, local_keys::LogEntry(range_, index), entry));
@@ -81,6 +83,7 @@ void RaftLog::StageEntries(storage::WriteBatch& batch, std::vector<raft::Entry> 
   if (entries.empty()) return;
   const RaftIndex first = entries.front().index;
   const RaftIndex old_last = last_;
+  if (IsWritten(first)) unwritten_from_ = first;
   while (!cache_.empty() && cache_.back().index >= first) {
     cache_bytes_ -= raft::EntryBytes(cache_.back());
     cache_.pop_back();
@@ -107,6 +110,11 @@ void RaftLog::StageEntries(storage::WriteBatch& batch, std::vector<raft::Entry> 
   TrimCache();
 }
 
+void RaftLog::OnWritten() {
+  unwritten_from_ = RaftIndex();
+  TrimCache();
+}
+
 void RaftLog::ForgetCache() {
   cache_.Clear();
   cache_bytes_ = 0;
@@ -116,8 +124,9 @@ void RaftLog::ForgetCache() {
 void RaftLog::TrimCache() {
   const size_t others = budget_.bytes.load(std::memory_order_relaxed) - charged_bytes_;
   const auto is_surplus = [&] {
+    if (cache_.empty() || !IsWritten(cache_.front().index)) return false;
     if (cache_bytes_ > Knob("raft.log_cache_bytes_max") && cache_.size() > 1) return true;
-    return others + cache_bytes_ > budget_.bytes_max && !cache_.empty() && cache_.front().index <= applied_.index;
+    return others + cache_bytes_ > budget_.bytes_max && cache_.front().index <= applied_.index;
   };
   for (; is_surplus(); cache_.pop_front()) cache_bytes_ -= raft::EntryBytes(cache_.front());
   if (cache_bytes_ != charged_bytes_) budget_.bytes += cache_bytes_ - std::exchange(charged_bytes_, cache_bytes_);

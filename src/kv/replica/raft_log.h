@@ -50,6 +50,9 @@ class RaftLog : public raft::LogStorage {
     TrimCache();
   }
 
+  // The batches are written. Until then staged entries stay cached, because the engine has those that they replace.
+  void OnWritten();
+
   // The range is quiet: its entries are read from disk if anybody wants them.
   void ForgetCache();
 
@@ -59,6 +62,7 @@ class RaftLog : public raft::LogStorage {
 
  private:
   StatusOr<raft::Entry> ReadEntry(RaftIndex index) const;
+  bool IsWritten(RaftIndex index) const { return !unwritten_from_ || index < unwritten_from_; }
   void TrimCache();
 
   const storage::Engine& engine_;
@@ -71,6 +75,7 @@ class RaftLog : public raft::LogStorage {
   TruncatedStateRecord applied_;
   RaftIndex last_;
   RaftTerm last_term_;
+  RaftIndex unwritten_from_;  // the first staged entry; none if all are written
   uint64_t bytes_ = 0;        // without those of the large entries
   uint64_t large_bytes_ = 0;
   Fifo<std::pair<RaftIndex, uint64_t>> large_;  // each with its bytes

@@ -267,6 +267,7 @@ bool Replica::ApplyAwaited(CycleOutput& out) {
 }
 
 void Replica::Persisted(CycleOutput& out) {
+  log_.OnWritten();
   if (applied_alone_ || dead_ || quarantined_ || !persist_token_) return;
   raft_->OnPersisted(std::exchange(persist_token_, {}), out.now);
   auto more = raft_->TakeCommitted();
