@@ -59,6 +59,7 @@ Status FunctionResolver::WindowFunctionOf(const ParsedExpr& expr, std::vector<Ex
       if (!value) {
         ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {oid::kInt4}, CastContext::kImplicit));
       } else if (i == 0) {
+        if (args.size() == 3) continue;  // the default may give the value its type
         ASSIGN_OR_RETURN(args[0], coercer_.KnownType(args[0]));
       } else {
         const std::vector<ExprPtr> both = {args[0], args[2]};
