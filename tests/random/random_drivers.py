@@ -67,6 +67,7 @@ CHANGES = [
 ]
 # Where a statement of PREPARED has both errors, PostgreSQL finds the second, that of a parameter, first.
 TWO_ERRORS = {(ours, theirs) for ours in ("0A000", "42804", "22P02", "22003") for theirs in ("23514", "22001")}
+TWO_ERRORS.add(("22001", "22003"))  # a literal that is too long, after a parameter that is too large
 SYNC = client.packet("S")
 
 
@@ -142,7 +143,9 @@ class Driver:
         ours, theirs = (described(r[0]) for r in client.converse(self.pair.connections, [data], 3 * self.pair.seconds))
         if action.startswith("Execute") and prepared.arguments and re.search("CASE|coalesce", prepared.statement.text):
             theirs = without_planned_modifiers(ours, theirs)
-        kind = difference(prepared.statement.whole, ours, theirs, prepared.statement.ordered)
+        # The execution in text has compared the order. In binary, ties such as 1 and 1.0 cannot be recognised.
+        is_ordered = prepared.statement.ordered and action != "Execute in binary"
+        kind = difference(prepared.statement.whole, ours, theirs, is_ordered)
         if ours.end or theirs.end:
             self.pair.recover()
         if (ours.error.get("C"), theirs.error.get("C")) in TWO_ERRORS and prepared.name != "p":
