@@ -5,6 +5,7 @@
 #include <cstring>
 #include <new>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/runtime.h"
 #include "runtime/cancel_scope.h"
@@ -129,12 +130,14 @@ void Mutex::Lock() {
     if (process.backend) process.backend->MutexLock(state_, name_);
     return;
   }
+  ForbidUnwinding();  // shared state must not be left half changed
   Raw(state_).Lock();
 }
 
 bool Mutex::TryLock() {
   if (process.simulation) [[unlikely]]
     return !process.backend || process.backend->MutexTryLock(state_, name_);
+  ForbidUnwinding();
   return Raw(state_).TryLock();
 }
 

@@ -5,6 +5,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/field_collations.h"
+#include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/expr/value_lists.h"
 
@@ -41,13 +42,13 @@ Status CallFunction(const Expr& e, const Function& function, ScalarEnv& env, std
     absl::InlinedVector<Oid, 4> types;
     for (const ExprPtr& arg : e.args) types.push_back(arg->type.oid);
     env.eval.argument_types = std::span<const Oid>(types.data(), types.size());
-    Status status = function.evaluate(env.eval, args, out);
+    Status status = CallInterruptibly(function, env.eval, args, out);
     env.eval.argument_types = {};
     if (!e.value.is_null() && status.ok() && !out->is_null()) *out = WithFieldNames(*out, e.value);
     if (e.type.oid == oid::kRecord && status.ok()) AddFieldCollations(e, *out);
     return status;
   }
-  return function.evaluate(env.eval, args, out);
+  return CallInterruptibly(function, env.eval, args, out);
 }
 
 // Null if `e` must be evaluated.
@@ -157,7 +158,7 @@ Status EvaluateAnyArray(const Expr& e, ScalarEnv& env, std::span<const Datum> ro
     args[1] = element;
     Datum result;
     if (!e.function->strict || (!args[0].is_null() && !element.is_null())) {
-      RETURN_IF_ERROR(e.function->evaluate(env.eval, std::span<const Datum>(args, 2), &result));
+      RETURN_IF_ERROR(CallInterruptibly(*e.function, env.eval, std::span<const Datum>(args, 2), &result));
     }
     if (result.is_null()) {
       unknown = true;

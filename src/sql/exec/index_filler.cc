@@ -12,6 +12,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_search.h"
 #include "sql/exec/bulk_pages.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/operator.h"
 
@@ -208,6 +209,7 @@ Status IndexFiller::ReadSome(Reads reads, const Output& output) {
   runtime::TaskGroup tasks(context_, "index entries");
   for (const auto& maker : makers_) {
     tasks.Spawn({.name = "index entries"}, [this, reads, &maker = *maker, &output](const runtime::Context& context) {
+      WorkerGuard guard(context);
       const Status status = ContainStatus([&] { return ReadRows(reads, context, maker, output); });
       runtime::MutexLock lock(mutex_);
       if (!status.ok()) rest_.clear();  // nobody needs the others

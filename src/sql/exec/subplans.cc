@@ -9,6 +9,8 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/hashed_equality.h"
+#include "orrery/sql/types/interruptible_call.h"
+#include "sql/exec/checkpoint.h"
 
 namespace orrery::sql {
 namespace {
@@ -114,7 +116,7 @@ Status Subplans::Run(const Expr& e, Subplan& subplan) {
     }
   } while (subplan.rows.size() < wanted);
   subplan.commons_version = VersionOfCommons(*state_, state_->plan.subplans[e.index].commons);
-  return state_->context->Check();
+  return Checkpoint(*state_->context);
 }
 
 // What is compared by hash is kept once: a million rows may have a handful of values.
@@ -163,7 +165,7 @@ Status Subplans::Answer(const Expr& e, Subplan& subplan, std::span<const Datum> 
       *out = subplan.rows.empty() ? Datum::Null() : subplan.rows[0][0];
       return OkStatus();
     case Kind::kArray: {
-      RETURN_IF_ERROR(state_->context->Check());  // a batch of outer rows may build a large array for each
+      RETURN_IF_ERROR(Checkpoint(*state_->context));  // a batch of outer rows may build a large array for each
       std::vector<Datum> elements;
       elements.reserve(subplan.rows.size());
       for (const OwnedRow& row : subplan.rows) elements.push_back(row[0]);
@@ -192,7 +194,7 @@ Status Subplans::CompareRow(const Expr& e, const OwnedRow& row, std::span<const 
     Datum result;
     const Datum args[2] = {left[i], row[i]};
     if (!args[0].is_null() && !args[1].is_null()) {
-      RETURN_IF_ERROR(e.operators[i]->function->evaluate(state_->env.eval, std::span<const Datum>(args, 2), &result));
+      RETURN_IF_ERROR(CallInterruptibly(*e.operators[i]->function, state_->env.eval, args, &result));
     }
     if (!result.is_null() && !result.as_bool()) {
       *out = Datum::Bool(false);
@@ -208,7 +210,7 @@ Status Subplans::CompareRow(const Expr& e, const OwnedRow& row, std::span<const 
 Status Subplans::Compare(const Expr& e, const Subplan& subplan, std::span<const Datum> left, Datum* out) {
   const bool any = e.subquery_kind == Kind::kAny;
   bool unknown = false;
-  if (subplan.rows.size() > RowBatch::kRowsMax) RETURN_IF_ERROR(state_->context->Check());
+  if (subplan.rows.size() > RowBatch::kRowsMax) RETURN_IF_ERROR(Checkpoint(*state_->context));
   for (const OwnedRow& row : subplan.rows) {
     Datum result;
     RETURN_IF_ERROR(CompareRow(e, row, left, &result));

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <optional>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/parser/database_flags.h"
 #include "sql/parser/explained_ddl.h"
 #include "sql/parser/postgres_tree.h"
 #include "sql/parser/range_statements.h"
+#include "sql/parser/text_tokens.h"
 
 extern "C" {
 #include "pg_query.h"
@@ -25,6 +27,16 @@ void pg_query_free_error(PgQueryError* error);
 }
 
 namespace orrery::sql {
+
+// The linker puts NextCountedToken between the grammar and its scanner. An early end of the text stops the grammar.
+int NextPlainToken(void* value, void* location, void* scanner) __asm__("__real_base_yylex");
+int NextCountedToken(void* value, void* location, void* scanner) __asm__("__wrap_base_yylex");
+
+[[gnu::used]] int NextCountedToken(void* value, void* location, void* scanner) {
+  constexpr size_t kStepsPerToken = 256;
+  const int token = NextPlainToken(value, location, scanner);
+  return MustStop(kStepsPerToken) ? 0 : token;
+}
 
 namespace {
 
@@ -93,6 +105,25 @@ Status CheckQuery(std::string_view query, const ParserLimits& limits) {
   return OkStatus();
 }
 
+// At each "/*" within a comment, the scanner reads all following characters of operators, and cannot be interrupted.
+Status CheckCommentNesting(std::string_view query) {
+  constexpr size_t kRereadBytesMax = 500'000'000;
+  constexpr std::string_view kOfOperators = "~!@#^&|`?+-*/%<>=";
+  if (query.find("/*") == std::string_view::npos) return OkStatus();
+  size_t openings = 0, reread = 0;
+  while (!query.empty() && reread <= kRereadBytesMax) {
+    const TextToken token = NextTextToken(query);
+    query.remove_prefix(token.text.size());
+    for (size_t i = 0; i < (token.text.starts_with("/*") ? token.text.size() : 1); ++i) {
+      if (kOfOperators.find(token.text[i]) == std::string_view::npos) openings = 0;
+      else if (token.text.substr(i).starts_with("/*")) ++openings;
+      reread += openings;
+    }
+  }
+  if (reread <= kRereadBytesMax) return OkStatus();
+  return Status(Code::kResourceExhausted, "54001", "comments are nested too deeply");
+}
+
 bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 void SetSpan(const ::RawStmt* raw, ParsedStatement& out) {
@@ -144,10 +175,7 @@ void AddAsOf(const std::vector<AsOfClause>& clauses, ParsedStatement& statement)
   }
 }
 
-}  // namespace
-
-StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const ParserLimits& limits) {
-  RETURN_IF_ERROR(CheckQuery(query, limits));
+StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, const ParserLimits& limits) {
   const std::optional<std::string> rewritten = RewriteRangeStatements(query);
   if (rewritten) query = *rewritten;
   auto source = std::make_shared<const std::string>(query);
@@ -193,6 +221,17 @@ StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const Parse
     parsed.node = std::move(select[0].node);
   }
   return out;
+}
+
+}  // namespace
+
+StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const ParserLimits& limits) {
+  constexpr size_t kShortQueryBytes = size_t{16} << 10;
+  RETURN_IF_ERROR(CheckQuery(query, limits));
+  // The catalog takes an error in a stored text for a property of that text.
+  if (query.size() <= kShortQueryBytes || limits.is_stored) return ParseStatements(query, limits);
+  RETURN_IF_ERROR(CheckCommentNesting(query));
+  return InterruptibleValue(query.size(), [&] { return ParseStatements(query, limits); });
 }
 
 StatusOr<ParsedExprPtr> ParseExpression(std::string_view text, const ParserLimits& limits) {

@@ -5,6 +5,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "orrery/base/assert.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/pgwire/codec.h"
@@ -13,7 +14,7 @@ namespace orrery::sql::pgwire {
 namespace {
 
 // Integers and strings are most of what clients read: they skip the general path.
-void AppendValueText(Oid type, const Datum& value, const FormatContext& format, std::string& out) {
+Status AppendValueText(Oid type, const Datum& value, const FormatContext& format, std::string& out) {
   switch (type) {
     case oid::kInt2:
     case oid::kInt4:
@@ -21,15 +22,17 @@ void AppendValueText(Oid type, const Datum& value, const FormatContext& format, 
       char digits[24];
       auto end = std::to_chars(digits, digits + sizeof digits, value.as_int()).ptr;
       out.append(digits, size_t(end - digits));
-      return;
+      return OkStatus();
     }
     case oid::kText:
     case oid::kVarchar:
-    case oid::kBpchar:
-      out.append(value.as_bytes());
-      return;
+    case oid::kBpchar: out.append(value.as_bytes()); return OkStatus();
     default:
-      AppendText(type, value, format, out);
+      // The quotes of nested records double at each level.
+      return Interruptibly(0, [&] {
+        AppendText(type, value, format, out);
+        return OkStatus();
+      });
   }
 }
 
@@ -56,7 +59,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
     if (rows_encoding_ != Encoding::kUtf8) {
       RETURN_IF_ERROR(AppendEncodedValue(type, values[i], FormatOf(*formats_, i) != 0));
     } else if (FormatOf(*formats_, i) == 0) {
-      AppendValueText(type, values[i], *format_, out_);
+      RETURN_IF_ERROR(AppendValueText(type, values[i], *format_, out_));
     } else {
       AppendBinary(type, values[i], out_);
     }
@@ -74,7 +77,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
 Status MessageSink::AppendEncodedValue(Oid type, const Datum& value, bool binary) {
   std::string text;
   if (!binary) {
-    AppendValueText(type, value, *format_, text);
+    RETURN_IF_ERROR(AppendValueText(type, value, *format_, text));
     return AppendEncoded(text, rows_encoding_, out_);
   }
   AppendBinary(type, value, text);

@@ -11,6 +11,7 @@
 
 #include "orrery/base/hash.h"
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/object_names.h"
@@ -80,6 +81,7 @@ std::string_view SessionInfoSource::session_user() const { return roles_.NameOf(
 std::string_view SessionInfoSource::current_database() const { return state_.database; }
 
 std::string_view SessionInfoSource::current_schema() const {
+  const NoUnwinding in_session;
   if (const Status status = names_.Refresh(); !status.ok()) state_.output_failure = ToSqlError(status);
   return names_.current_schema();
 }
@@ -93,6 +95,7 @@ std::optional<std::string> SessionInfoSource::Setting(std::string_view name) con
 }
 
 std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) const {
+  const NoUnwinding in_session;
   if (reg_type == oid::kRegtype && value >= kFirstUserOid && FindType(value) == nullptr && transaction_.catalog) {
     if (const Status status = LoadRowTypes(state_.context, *transaction_.catalog); !status.ok())
       state_.output_failure = ToSqlError(status);
@@ -118,6 +121,7 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
 }
 
 StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) const {
+  const NoUnwinding in_session;
   if (!IsSearchObjectType(reg_type)) {
     const ObjectNames names = Names();
     StatusOr<Oid> found = names.Find(reg_type, name);
@@ -130,12 +134,14 @@ StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) 
 }
 
 std::shared_ptr<const std::vector<SearchMapping>> SessionInfoSource::SearchMappings(Oid configuration) const {
+  const NoUnwinding in_session;
   const RoutinePtr found = FindRoutine(*roles_.known(), configuration);
   if (!found || found->kind != RoutineKind::kSearchConfiguration) return nullptr;
   return {found, &found->mappings};
 }
 
 CatalogInfo* SessionInfoSource::catalog_info() const {
+  ForbidUnwinding();
   std::unique_ptr<CatalogInfo>& info = state_.frames.top().catalog_info();
   if (info || !transaction_.catalog) return info.get();
   SizeSources sizes{.database = &state_.shared.services.database, .ranges = state_.shared.services.range_sizes};
@@ -166,6 +172,7 @@ CatalogInfo* SessionInfoSource::catalog_info() const {
 }
 
 std::vector<std::string> SessionInfoSource::SearchPath() const {
+  const NoUnwinding in_session;
   if (!transaction_.catalog) return SessionInfo::SearchPath();
   std::vector<std::string> path = transaction_.catalog->SearchPath();
   std::erase_if(path, [&](const std::string& schema) { return !transaction_.catalog->FindSchema(schema); });
@@ -173,6 +180,7 @@ std::vector<std::string> SessionInfoSource::SearchPath() const {
 }
 
 std::shared_ptr<const UserType> SessionInfoSource::TypeAsChanged(Oid type) const {
+  const NoUnwinding in_session;
   const auto access = transaction_.catalog
                           ? transaction_.catalog->FindAccess(state_.context)
                           : state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database());
@@ -212,6 +220,7 @@ ObjectNames SessionInfoSource::Names() const {
 }
 
 RowHandles* SessionInfoSource::row_handles() const {
+  ForbidUnwinding();
   state_.row_handles.Seed(Hash64(std::to_string(backend_pid())));
   return &state_.row_handles;
 }

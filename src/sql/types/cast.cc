@@ -2,6 +2,7 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/field_collations.h"
+#include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/text_io.h"
@@ -240,13 +241,21 @@ namespace {
 Status Convert(EvalContext& context, const CastPath& path, const Datum& value, Datum* out);
 }  // namespace
 
+static Status CheckDomainOfCast(EvalContext& context, const CastPath& path, const Datum& value) {
+  if (!path.domain) return OkStatus();
+  const NoUnwinding changes_context;
+  return path.domain->Check(context, value);
+}
+
 Status EvaluateCast(EvalContext& context, const CastPath& path, const Datum& value, Datum* out) {
   if (value.is_null()) {
     *out = Datum();
-    return path.domain ? path.domain->Check(context, *out) : OkStatus();
+    return CheckDomainOfCast(context, path, *out);
   }
-  RETURN_IF_ERROR(Convert(context, path, value, out));
-  return path.domain ? path.domain->Check(context, *out) : OkStatus();
+  const auto convert = [&] { return Convert(context, path, value, out); };
+  const size_t steps = StepsToRead(value);
+  RETURN_IF_ERROR(steps == 0 ? convert() : Interruptibly(steps, convert));
+  return CheckDomainOfCast(context, path, *out);
 }
 
 namespace {

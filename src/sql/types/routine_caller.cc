@@ -2,6 +2,8 @@
 
 #include <span>
 
+#include "orrery/base/work_limits.h"
+
 namespace orrery::sql {
 
 namespace {
@@ -13,10 +15,12 @@ Status NoRoutineCaller() {
 }  // namespace
 
 Status CallRoutine(const RoutineCall& call, EvalContext& context, std::span<const Datum> args, Datum* out) {
+  const NoUnwinding in_session;
   return context.routines != nullptr ? context.routines->Call(call, args, out) : NoRoutineCaller();
 }
 
 Status CallRoutine(const RoutineCall& call, EvalContext& context, std::span<const Datum> args, const EmitRow& emit) {
+  const NoUnwinding in_session;
   return context.routines != nullptr ? context.routines->CallForRows(call, args, emit) : NoRoutineCaller();
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/stored_types.h"
@@ -125,7 +126,7 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     const Type read_as = target.oid == oid::kInterval ? target : plain;
     auto value = target.oid == oid::kUnknown || target.oid == oid::kAny
                      ? StatusOr<Datum>(expr->value)
-                     : ParseText(read_as, text, context_.options().format);
+                     : InterruptibleValue(0, [&] { return ParseText(read_as, text, context_.options().format); });
     if (FindEnum(scalar) != nullptr) KeepLabels(context_, {target.oid, std::string(text)}, value);
     if (!value.ok()) return context_.At(value.status(), expr->position);
     out->value = value->Owned();

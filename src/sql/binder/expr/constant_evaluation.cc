@@ -14,6 +14,8 @@ using Value = ConstantEvaluation::Value;
 namespace {
 
 StatusOr<Value> OpenIfTooLarge(const Status& error) {
+  // A cached plan would raise the error again.
+  if (error.code() == Code::kCancelled || error.code() == Code::kDeadlineExceeded) return Value();
   return error.sqlstate() == "53200" || error.sqlstate() == kNoRoutineCaller ? StatusOr<Value>(Value()) : error;
 }
 

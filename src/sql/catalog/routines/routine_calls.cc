@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
 
@@ -86,7 +87,7 @@ class UserAggregate final : public Aggregate {
         std::exchange(context.argument_types, std::span(definition_.types).first(args.size()));
     context.aggregate_owner = definition_.owner;
     if (!function.strict || std::ranges::none_of(args, &Datum::is_null))
-      status = function.evaluate(context, args, &result);
+      status = CallInterruptibly(function, context, args, &result);
     context.aggregate_owner = 0;
     context.argument_types = outer;
     *out = result.Owned();

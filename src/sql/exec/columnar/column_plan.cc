@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/types/collation.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/pipeline.h"
@@ -100,7 +101,7 @@ class RemainingFilter final : public RowOperator {
   Status Open(ExecState& state) override { return input_->Open(state); }
   Status Next(ExecState& state, RowBatch& out) override {
     do {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       RETURN_IF_ERROR(input_->Next(state, out));
       const size_t before = out.count();
       if (before == 0 || !CanRunFragments(state)) break;  // the row scan applies all conditions

@@ -5,6 +5,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/exec/seeded_paths.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
@@ -50,7 +51,7 @@ class MergeOperator final : public RowOperator {
           SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
       Status status = input_->Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       if (in_.empty()) return writes_.Flush(state, updater_);
       status = MergeBatch(state);
       if (!status.ok()) return FirstFault(state, std::move(status));

@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/exec/seeded_paths.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/family_writer.h"
@@ -220,7 +221,7 @@ class ModifyOperator : public RowOperator {
       out.Reset(returning_.size());
       Status status = input_.Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       if (in_.empty()) return writes_.Flush(state, writer_);
       status = ModifyBatch(state, in_, out);
       if (!status.ok()) return FirstFault(state, std::move(status));

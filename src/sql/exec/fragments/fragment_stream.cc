@@ -8,6 +8,7 @@
 
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/fragments/engine_parts.h"
 #include "sql/exec/fragments/fragment_wire.h"
 #include "sql/exec/fragments/unread_spans.h"
@@ -155,7 +156,7 @@ class Rounds {
     if (const auto own = calls.find(node_.node); own != calls.end())
       own->second.outcome = RunFragment(*state_.context, engine_, fragment_, own->second.assignment);
     RETURN_IF_ERROR(group.Join());
-    RETURN_IF_ERROR(state_.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state_.context));
     std::vector<kv::Span> covered;
     for (const auto& [node, call] : calls) {
       if (call.outcome.ok()) {

@@ -4,6 +4,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/runtime/runtime.h"
+#include "sql/exec/checkpoint.h"
 
 namespace orrery::sql::columnar {
 
@@ -20,6 +21,7 @@ Status WorkerPool::Run(const runtime::Context& context, uint64_t pieces_before, 
     WakeNextLocked();
     RETURN_IF_ERROR(status);
   }
+  WorkerGuard guard(context);
   Status status = ContainStatus(work);
   const runtime::MutexLock lock(mutex_);
   ++free_slots_;

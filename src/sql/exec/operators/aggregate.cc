@@ -9,6 +9,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/spill/row_sorter.h"
@@ -310,7 +311,7 @@ class AggregateOperator final : public RowOperator {
       RETURN_IF_ERROR(input_->Next(state, batch_));
       if (batch_.empty() && overflow_) RETURN_IF_ERROR(overflow_->Finish());
       if (batch_.empty()) return FinishGroups();
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       KeptPins::Cells cells = KeptPins::Cells::kCopied;
       if (groups_are_slots_ && !group.empty()) {
         ASSIGN_OR_RETURN(cells, kept_.Keep(state, *input_, batch_));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/buckets.h"
+#include "sql/exec/checkpoint.h"
 
 namespace orrery::sql {
 namespace {
@@ -27,7 +28,7 @@ StatusOr<bool> BucketMerge::Advance(ExecState& state, Bucket& bucket, uint64_t e
   while (!bucket.cursor.Next()) {
     if (bucket.cursor.malformed()) return DataLossError("malformed scan result");
     if (!bucket.rest) return false;
-    RETURN_IF_ERROR(state.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state.context));
     const uint64_t share = std::min(entries, 2 * entries / buckets_.size() + 4);
     bucket.page_entries = std::min(std::max(share, bucket.page_entries * 4), kBucketEntriesMax);
     kv::Batch batch;

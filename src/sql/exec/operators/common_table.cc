@@ -7,6 +7,7 @@
 #include "orrery/base/stack_limit.h"
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/columnar/adapters.h"
 #include "sql/exec/columnar/shared_batches.h"
 #include "sql/exec/operator.h"
@@ -55,7 +56,7 @@ class CommonTable {
       return index < round_end_ - round_begin_ ? Copy(round_begin_ + index, out) : false;
     }
     while (index >= rows_->size() && !ended_) {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       reading_ = true;
       state.recursions += round_end_ > 0;
       Status status = Read(state, round_end_ > 0 ? *query_.step : *query_.input);
@@ -72,7 +73,7 @@ class CommonTable {
     keeps_rows_ = false;
     if (!rows_) rows_.emplace(state.env.memory, state.env.workspace);
     while (!ended_) {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       RETURN_IF_ERROR(Read(state, *query_.input));
       if (batch_.empty()) EndRound();
     }

@@ -2,6 +2,7 @@
 #include "orrery/sql/optimizer/virtual_scan.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/hash_index.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
 
@@ -90,7 +91,7 @@ class HashedFilterOperator final : public RowOperator {
     while (true) {
       RETURN_IF_ERROR(input_->Next(state, batch));
       if (batch.empty()) break;
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       for (size_t i = 0; i < batch.count(); ++i) {
         uint64_t hash = 0;
         ASSIGN_OR_RETURN(const bool comparable, Hash(state, node_.keys, batch.row(i), hash));

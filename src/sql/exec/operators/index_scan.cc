@@ -4,6 +4,7 @@
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/seeded_paths.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
@@ -68,7 +69,7 @@ class IndexScanOperator final : public RowOperator {
       out.Reset(node_.ordinals.size());
       while (!page_ && next_span_ >= spans_.size() && unskipped_) RETURN_IF_ERROR(Skip(state));
       if (!page_ && next_span_ >= spans_.size()) return OkStatus();
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       RETURN_IF_ERROR(access_.fetches() ? FetchRows(state, out) : TakeEntries(state, RowsToTake(out), out));
       const Expr* const filter = search_ && search_->is_exact() ? filter_of_matches_.get() : access_.row_filter();
       if (filter != nullptr) RETURN_IF_ERROR(state.Filter(*filter, out));
@@ -94,7 +95,7 @@ class IndexScanOperator final : public RowOperator {
 
   // Finds the next value of the first column, and the span to read for it.
   Status Skip(ExecState& state) {
-    RETURN_IF_ERROR(state.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state.context));
     kv::Batch batch;
     batch.max_keys = 1;
     batch.Scan(*unskipped_, direction());
@@ -136,7 +137,7 @@ class IndexScanOperator final : public RowOperator {
     while (out.count() < rows) {
       if (!page_) {
         if (!out.empty()) return OkStatus();  // these may be all the rows that are needed
-        RETURN_IF_ERROR(state.context->Check());
+        RETURN_IF_ERROR(Checkpoint(*state.context));
         if (!state.allowance.TakesPage()) next_span_ = spans_.size();
         if (next_span_ >= spans_.size()) return OkStatus();
         RETURN_IF_ERROR(ReadPage(state));

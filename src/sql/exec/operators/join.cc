@@ -4,6 +4,7 @@
 
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/hash_index.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/join_core.h"
@@ -91,7 +92,7 @@ class HashJoinOperator final : public HashJoin, public KeepsRightSide {
     for (uint64_t read = 0; read < rows_max; read += right_batch_.count()) {
       RETURN_IF_ERROR(right_->Next(state, right_batch_));
       if (right_batch_.empty()) return Finish();
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       for (size_t i = 0; i < right_batch_.count(); ++i) {
         Prefetch(node_.right_keys, right_batch_, i + kAhead);
         RETURN_IF_ERROR(Add(state, right_batch_.row(i)));

@@ -4,6 +4,7 @@
 
 #include "orrery/sql/types/inverted_keys.h"
 #include "orrery/sql/types/row_codec.h"
+#include "sql/exec/checkpoint.h"
 
 namespace orrery::sql {
 namespace {
@@ -91,7 +92,7 @@ bool LexemeSearch::Reaches(const Entry& entry, const Target& target) const {
 }
 
 Status LexemeSearch::ReadPage(Node& node) {
-  RETURN_IF_ERROR(state_->context->Check());
+  RETURN_IF_ERROR(Checkpoint(*state_->context));
   // Pages grow while they save requests.
   const bool was_useful =
       node.has_many_lexemes || std::exchange(node.seeks, 0) > 1 + node.page_entries / kEntriesPerRequest;

@@ -3,6 +3,7 @@
 // the page comes with the next. The rows of a page of entries are fetched together.
 #include "orrery/kv/api/batch.h"
 #include "orrery/sql/exec/seeded_paths.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/index_access.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
@@ -45,7 +46,7 @@ class LookupJoinOperator final : public RowOperator {
         if (left_batch_.empty()) return OkStatus();
       }
       if (lookups_.empty()) RETURN_IF_ERROR(StartLookups(state));
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       RETURN_IF_ERROR(ReadPage(state, out));
     } while (out.empty());
     return OkStatus();

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/exec/vector_training.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/index_access.h"
 
 namespace orrery::sql {
@@ -40,7 +41,7 @@ class NearestScan final : public RowOperator {
 
   Status Next(ExecState& state, RowBatch& out) override {
     for (out.Reset(node_.ordinals.size()); out.empty();) {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       // The more rows the filter rejects, the farther away the result is.
       while (search_.lists_read < search_.lists.size() &&
              search_.entries <
@@ -95,7 +96,7 @@ class NearestScan final : public RowOperator {
       spans.push_back(SpanOfVectorList(index_, search_.lists[search_.lists_read++]));
     std::ranges::sort(spans, {}, &kv::Span::start);
     while (!spans.empty()) {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       kv::Batch batch;
       batch.max_bytes = kListPageBytes;
       for (const kv::Span& span : std::exchange(spans, {})) batch.Scan(span);

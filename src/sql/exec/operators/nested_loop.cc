@@ -1,6 +1,7 @@
 // Nested loops: every left row with every right row. The right side is read as far as it is wanted and kept meanwhile,
 // so that the next left row finds it there; if it takes too much memory, it is read anew. Where it varies with the left
 // row, it is kept for each combination of the values that it depends on.
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/join_core.h"
 #include "sql/exec/value_memo.h"
@@ -122,7 +123,7 @@ class NestedLoopJoinOperator final : public RowOperator {
   // The next right row as it comes, kept if that is possible; none at the end.
   StatusOr<std::optional<std::span<const Datum>>> ReadRight(ExecState& state) {
     if (right_next_ >= right_batch_.count()) {
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       RETURN_IF_ERROR(right_->Next(state, right_batch_));
       right_next_ = 0;
       if (right_batch_.empty()) {
@@ -185,7 +186,7 @@ class NestedLoopJoinOperator final : public RowOperator {
       left_done_ = true;
       left_next_ = left_batch_.count();
     }
-    return state.context->Check();
+    return Checkpoint(*state.context);
   }
 
   const PhysicalNestedLoopJoin& node_;

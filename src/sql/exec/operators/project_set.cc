@@ -1,10 +1,12 @@
 // Set-returning functions, step by step: nobody pays for rows that are not asked for.
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -37,8 +39,10 @@ class SetValues {
     if (done_ || call_.kind == SetFunction::kValue) return OkStatus();
     if (is_rows_) return ComputeRows(state);
     if (call_.kind == SetFunction::kElements) {
-      elements_ = Array::Unpack(args_[0]).elements;
-      return OkStatus();
+      return Interruptibly(0, [&] {
+        elements_ = Array::Unpack(args_[0]).elements;
+        return OkStatus();
+      });
     }
     return StartSeries();
   }
@@ -78,7 +82,7 @@ class SetValues {
     const bool packs = names.size() > 1 && width() == 1;
     const size_t cells = packs ? names.size() : width();
     state.env.eval.argument_types = types_;
-    const Status status = call_.function->rows(state.env.eval, args_, [&](std::span<const Datum> row) -> Status {
+    const EmitRow keep = [&](std::span<const Datum> row) -> Status {
       if (row.size() != cells) return InternalError("a function gives rows of another width");
       uint64_t bytes = 0;
       if (packs) {
@@ -93,7 +97,12 @@ class SetValues {
         }
       }
       charged_bytes_ += bytes;
+      const NoUnwinding in_account;
       return state.Charge(bytes);
+    };
+    const Status status = Interruptibly(0, [&] {
+      if (call_.function->volatility == Volatility::kVolatile) ForbidUnwinding();
+      return call_.function->rows(state.env.eval, args_, keep);
     });
     state.env.eval.argument_types = {};
     return status;
@@ -170,7 +179,7 @@ class ProjectSetOperator final : public RowOperator {
   }
 
   Status Next(ExecState& state, RowBatch& out) override {
-    RETURN_IF_ERROR(state.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state.context));
     out.Reset(node_.output.size());
     while (!out.full()) {
       if (running_) {

@@ -3,6 +3,7 @@
 
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/narrowing.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sequence_calls.h"
@@ -253,7 +254,7 @@ Status DrainRows(ExecState& state, RowOperator& input, const std::function<Statu
   while (true) {
     RETURN_IF_ERROR(input.Next(state, batch));
     if (batch.empty()) return OkStatus();
-    RETURN_IF_ERROR(state.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state.context));
     for (size_t i = 0; i < batch.count(); ++i) RETURN_IF_ERROR(take(batch.row(i)));
   }
 }

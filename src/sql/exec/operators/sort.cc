@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/spill/row_sorter.h"
@@ -52,7 +53,7 @@ class SortOperator final : public RowOperator {
     while (true) {
       RETURN_IF_ERROR(input_->Next(state, batch_));
       if (batch_.empty()) return sorter_->Finish();
-      RETURN_IF_ERROR(state.context->Check());
+      RETURN_IF_ERROR(Checkpoint(*state.context));
       KeptPins::Cells cells = KeptPins::Cells::kCopied;
       if (!node_.top) {  // of a heap few rows stay
         ASSIGN_OR_RETURN(cells, kept_.Keep(state, *input_, batch_));

@@ -6,6 +6,7 @@
 
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/types/compare.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operators/join_core.h"
 
 namespace orrery::sql {
@@ -33,7 +34,7 @@ class InputCursor {
     RETURN_IF_ERROR(input_->Next(state, batch_));
     next_ = 0;
     ended_ = batch_.empty();
-    return state.context->Check();
+    return Checkpoint(*state.context);
   }
   bool has_row() const { return next_ < batch_.count(); }
   bool ended() const { return ended_; }
@@ -220,7 +221,7 @@ class MergeJoinOperator final : public RowOperator {
     in_left_row_ = true;
     const bool needs_match = node_.join == JoinType::kInner || node_.join == JoinType::kSemi;
     is_exhausted_ = needs_match && group_->size() == 0 && right_.ended();
-    return group_->size() > RowBatch::kRowsMax ? state.context->Check() : OkStatus();
+    return group_->size() > RowBatch::kRowsMax ? Checkpoint(*state.context) : OkStatus();
   }
 
   // Buffers the right rows that have key_.

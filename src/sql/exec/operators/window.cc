@@ -9,6 +9,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
+#include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/operators/window_frames.h"
@@ -132,7 +133,7 @@ class WindowOperator final : public RowOperator {
       partition.end = RunEnd(partition.begin, entries_->size(), node_.partition_by.size());
       for (size_t i = 0; i < node_.calls.size(); ++i) RETURN_IF_ERROR(Compute(state, i, partition));
     }
-    return state.context->Check();
+    return Checkpoint(*state.context);
   }
 
   // 42804 if two of the rows have keys that do not compare (orrery/sql/types/alike.h).
@@ -298,7 +299,7 @@ class WindowOperator final : public RowOperator {
       for (size_t part = 0; part < more.count; ++part)
         for (size_t at = more.parts[part].begin; at < more.parts[part].end; ++at) {
           RETURN_IF_ERROR(Take(state, call, at, aggregate));
-          if (++taken % 1024 == 0) RETURN_IF_ERROR(state.context->Check());
+          if (++taken % 1024 == 0) RETURN_IF_ERROR(Checkpoint(*state.context));
         }
       held = frame;
       RETURN_IF_ERROR(aggregate.Result(state.env.eval, &out));

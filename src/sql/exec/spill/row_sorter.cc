@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/types/alike.h"
+#include "sql/exec/checkpoint.h"
 
 namespace orrery::sql {
 
@@ -115,7 +116,7 @@ void RowSorter::SortItems() {
 }
 
 Status RowSorter::WriteRun() {
-  RETURN_IF_ERROR(state_.context->Check());
+  RETURN_IF_ERROR(Checkpoint(*state_.context));
   if (!file_) file_ = std::make_unique<SpillFile>(budget_.workspace());
   SortItems();
   for (const Item& item : items_) RETURN_IF_ERROR(file_->Add({CellsOf(item), width_}));
@@ -169,7 +170,7 @@ Status RowSorter::Enqueue(size_t number) {
   Reader& reader = readers_[number];
   if (reader.blocks.empty()) return OkStatus();
   if (reader.row == 0) {
-    RETURN_IF_ERROR(state_.context->Check());
+    RETURN_IF_ERROR(Checkpoint(*state_.context));
     RETURN_IF_ERROR(file_->Read(reader.blocks.front(), reader.cells));
   }
   reader.abbreviations = AbbreviationsOf(CellsOf(reader));

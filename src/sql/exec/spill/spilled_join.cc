@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sql/exec/checkpoint.h"
+
 namespace orrery::sql {
 
 SpilledJoin::SpilledJoin(const PhysicalHashJoin& node, ExecState& state)
@@ -64,7 +66,7 @@ Status SpilledJoin::Next(RowBatch& out) {
 }
 
 Status SpilledJoin::Step(RowBatch& out) {
-  if (++steps_ % RowBatch::kRowsMax == 0) RETURN_IF_ERROR(state_.context->Check());
+  if (++steps_ % RowBatch::kRowsMax == 0) RETURN_IF_ERROR(Checkpoint(*state_.context));
   if (!left_.ended() && left_.row()[0].as_int() == hash_) return StepLeftRow(out);
   if (!keeps_unmatched_ || next_ == group_.size()) return NextGroup();
   if (!matched_[next_]) core_.EmitRightAlone(group_.At(next_).subspan(keys_), out);

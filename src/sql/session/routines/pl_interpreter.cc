@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/array.h"
@@ -225,7 +226,10 @@ Status PlInterpreter::Branches(const PlStatement& statement) {
 
 StatusOr<bool> PlInterpreter::Iterate(const PlStatement& loop) {
   constexpr uint32_t kIterationsPerCheck = 8;
-  if (++iterations_ % kIterationsPerCheck == 0) RETURN_IF_ERROR(sql_.parts().state.context.Check());
+  if (++iterations_ % kIterationsPerCheck == 0) {
+    RETURN_IF_ERROR(sql_.parts().state.context.Check());
+    RETURN_IF_ERROR(PauseWork());
+  }
   RETURN_IF_ERROR(Statements(loop.body));
   if (flow_ == Flow::kNext) return true;
   return flow_ != Flow::kReturn && flow_depth_ == loop.depth && std::exchange(flow_, Flow::kNext) == Flow::kContinue;

@@ -1,6 +1,7 @@
 // Functions and operators over arrays: PostgreSQL documentation, section 9.19.
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/record.h"
@@ -8,6 +9,7 @@
 #include "sql/types/containers/packed_list.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/text/find_bytes.h"
 #include "sql/types/text/utf8.h"
 
 namespace orrery::sql {
@@ -202,6 +204,7 @@ Status Contains(EvalContext&, Args a, Datum* out) {
   const Array x = Array::Unpack(a[0]), y = Array::Unpack(a[1]);
   bool has_all = true;
   for (size_t i = 0; i < y.elements.size() && has_all; ++i) {
+    SpendWork(a[0].as_bytes().size());
     ASSIGN_OR_RETURN(has_all, Has(x, y.elements[i]));
   }
   *out = Datum::Bool(has_all);
@@ -215,6 +218,7 @@ Status Overlaps(EvalContext&, Args a, Datum* out) {
   const Array x = Array::Unpack(a[0]), y = Array::Unpack(a[1]);
   bool has_any = false;
   for (size_t i = 0; i < x.elements.size() && !has_any; ++i) {
+    SpendWork(a[1].as_bytes().size());
     ASSIGN_OR_RETURN(has_any, Has(y, x.elements[i]));
   }
   *out = Datum::Bool(has_any);
@@ -259,7 +263,7 @@ Status FromText(EvalContext&, Args a, Datum* out) {
   }
   const std::string_view separator = a[1].as_bytes();
   while (!separator.empty()) {
-    const size_t at = text.find(separator);
+    const size_t at = FindBytes(text, separator);
     if (at == std::string_view::npos) break;
     add(text.substr(0, at));
     text.remove_prefix(at + separator.size());

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -23,12 +25,14 @@ RangeBound Turned(RangeBound bound) {
 
 bool Overlaps(const RangeType& type, const RangeList& a, const RangeList& b) {
   return std::ranges::any_of(a, [&](const Range& x) {
+    SpendWork(b.size());
     return std::ranges::any_of(b, [&](const Range& y) { return OneOverlaps(type, x, y); });
   });
 }
 
 bool Contains(const RangeType& type, const RangeList& a, const RangeList& b) {
   return std::ranges::all_of(b, [&](const Range& y) {
+    SpendWork(a.size());
     return std::ranges::any_of(a, [&](const Range& x) { return OneContains(type, x, y); });
   });
 }
@@ -59,6 +63,7 @@ RangeList UnionOf(const RangeType& type, const RangeList& a, const RangeList& b)
 RangeList IntersectionOf(const RangeType& type, const RangeList& a, const RangeList& b) {
   RangeList out;
   for (const Range& x : a) {
+    SpendWork(b.size());
     for (const Range& y : b) {
       if (!OneOverlaps(type, x, y)) continue;
       out.push_back({CompareBounds(type, x.lower, y.lower) >= 0 ? x.lower : y.lower,

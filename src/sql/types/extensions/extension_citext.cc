@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "orrery/base/ordered_encoding.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/citext.h"
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/text/unicode.h"
@@ -96,6 +97,7 @@ Status Translate(EvalContext&, Args a, Datum* out) {
   const std::vector<Character> to = CharactersOf(a[2].as_bytes());
   std::string result;
   for (const Character& character : CharactersOf(a[0].as_bytes())) {
+    SpendWork(from.size());
     const auto found = std::ranges::find(from, character.folded, &Character::folded);
     const auto at = size_t(found - from.begin());
     if (found == from.end()) result += character.text;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <compare>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_text.h"
@@ -265,6 +266,7 @@ void RegisterHstore(EvaluatorTable& table) {
   table.Add("hstore_delete_array", [](EvalContext&, Args a, Datum* out) {
     const std::vector<Datum> keys = KeysOf(a[1]);
     const auto goes = [&](const HstorePair& pair) {
+      SpendWork(keys.size());
       return std::ranges::any_of(keys, [&](const Datum& key) { return key.as_bytes() == pair.key; });
     };
     return Without(a[0], goes, out);
@@ -280,6 +282,7 @@ void RegisterHstore(EvaluatorTable& table) {
   table.Add("hstore_slice_to_hstore", [](EvalContext&, Args a, Datum* out) {
     const std::vector<Datum> keys = KeysOf(a[1]);
     const auto goes = [&](const HstorePair& pair) {
+      SpendWork(keys.size());
       return std::ranges::none_of(keys, [&](const Datum& key) { return key.as_bytes() == pair.key; });
     };
     return Without(a[0], goes, out);

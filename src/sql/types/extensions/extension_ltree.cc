@@ -1,6 +1,7 @@
 // The functions and operators of the extension ltree.
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
 #include "sql/types/errors.h"
@@ -177,7 +178,11 @@ Status IndexOfPath(EvalContext&, Args a, Datum* out) {
   const LtreeLabels wanted = LabelsOfPath(a[1].as_bytes());
   const int64_t offset = a.size() > 2 ? a[2].as_int() : 0;
   const auto start = std::clamp<int64_t>(offset < 0 ? std::ssize(labels) + offset : offset, 0, std::ssize(labels));
-  const auto found = std::search(labels.begin() + start, labels.end(), wanted.begin(), wanted.end());
+  const auto is_same = [](std::string_view x, std::string_view y) {
+    SpendWork(x.size());
+    return x == y;
+  };
+  const auto found = std::search(labels.begin() + start, labels.end(), wanted.begin(), wanted.end(), is_same);
   return SetInt(wanted.empty() || found == labels.end() ? -1 : found - labels.begin(), out);
 }
 

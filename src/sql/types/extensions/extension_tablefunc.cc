@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
@@ -25,6 +26,7 @@ struct TextTable {
 
 // `bytes` accumulates the memory of the results that the caller holds.
 StatusOr<TextTable> QueryAsText(EvalContext& context, std::string_view sql, size_t& bytes) {
+  ForbidUnwinding();
   ASSIGN_OR_RETURN(RoutineCaller* const caller, RoutineCallerOf(context));
   const size_t bytes_max = context.cache != nullptr ? context.cache->text_bytes_max() : EvalCache::kTextBytesMax;
   TextTable table;
@@ -41,6 +43,7 @@ StatusOr<TextTable> QueryAsText(EvalContext& context, std::string_view sql, size
 
 Status EmitTextCells(EvalContext& context, std::span<const RowColumn> columns, const TextCells& cells,
                      const EmitRow& emit) {
+  ForbidUnwinding();
   ASSIGN_OR_RETURN(RoutineCaller* const caller, RoutineCallerOf(context));
   std::vector<Datum> row(columns.size());
   for (size_t i = 0; i < row.size(); ++i) {

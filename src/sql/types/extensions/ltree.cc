@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/extensions/boolean_query.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text/utf8.h"
@@ -48,6 +49,7 @@ class LabelPattern {
     if (!Has('%')) return MatchesWord(label_, label);
     const LtreeLabels words = SplitLabels(label, '_');
     return std::ranges::all_of(SplitLabels(label_, '_'), [&](std::string_view wanted) {
+      SpendWork(words.size());
       return wanted.empty() ||
              std::ranges::any_of(words, [&](std::string_view word) { return MatchesWord(wanted, word); });
     });
@@ -157,6 +159,7 @@ StatusOr<bool> MatchesLquery(std::string_view path, std::string_view query) {
   std::vector<size_t> next(ends.size());
   for (const LqueryLevel& level : levels) {
     for (size_t i = 0, run = 0; i <= labels.size(); ++i) {
+      SpendWork(level.patterns.size() + 1);
       run = i > 0 && level.Matches(labels[i - 1]) ? std::min(run + 1, level.high) : 0;
       next[i + 1] = next[i] + (run >= level.low && ends[i - level.low + 1] > ends[i - run] ? 1 : 0);
     }
@@ -169,6 +172,7 @@ StatusOr<bool> MatchesLtxtquery(std::string_view path, std::string_view query) {
   ASSIGN_OR_RETURN(const BooleanQuery parsed, BooleanQuery::Parse(query));
   const LtreeLabels labels = LabelsOfPath(path);
   return parsed.Holds([&](std::string_view word) {
+    SpendWork(labels.size());
     return std::ranges::any_of(labels, [&](std::string_view label) { return LabelPattern(word).Matches(label); });
   });
 }

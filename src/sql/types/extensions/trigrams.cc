@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text/utf8.h"
 
@@ -170,6 +171,7 @@ float BestSimilarityOf(std::string_view a, std::string_view b, Stretch stretch) 
   const bool whole = stretch == Stretch::kWholeWords;
   float best = 0;
   for (size_t from = 0; from < placed.size(); ++from) {
+    SpendWork(placed.size() - from);
     if (whole ? !placed[from].begins_word : !seen[number[from]].is_wanted) continue;
     size_t different = 0;
     size_t common = 0;

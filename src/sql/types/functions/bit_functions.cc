@@ -4,6 +4,7 @@
 #include <limits>
 #include <optional>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/bit_string.h"
 #include "sql/types/coerce.h"
 #include "sql/types/errors.h"
@@ -73,6 +74,7 @@ Status BitPosition(EvalContext&, Args a, Datum* out) {
   for (size_t at = 0; at + part.size() <= bits.size(); ++at) {
     size_t same = 0;
     while (same < part.size() && bits.Get(at + same) == part.Get(same)) ++same;
+    SpendWork(same);
     if (same < part.size()) continue;
     *out = Datum::Int(int64_t(at) + 1);
     return OkStatus();

@@ -2,10 +2,12 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
+#include <array>
 
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/scalar_io.h"
+#include "sql/types/text/find_bytes.h"
 
 namespace orrery::sql {
 namespace {
@@ -142,8 +144,9 @@ enum class End : uint8_t { kLeft, kRight, kBoth };
 template <End kEnd>
 Status TrimBytes(EvalContext&, Args a, Datum* out) {
   std::string_view bytes = a[0].as_bytes();
-  const std::string_view set = a[1].as_bytes();
-  const auto in_set = [&](char c) { return set.find(c) != std::string_view::npos; };
+  std::array<bool, 256> set{};
+  for (const char c : a[1].as_bytes()) set[uint8_t(c)] = true;
+  const auto in_set = [&](char c) { return set[uint8_t(c)]; };
   while (kEnd != End::kRight && !bytes.empty() && in_set(bytes.front())) bytes.remove_prefix(1);
   while (kEnd != End::kLeft && !bytes.empty() && in_set(bytes.back())) bytes.remove_suffix(1);
   *out = Datum::Bytes(bytes);
@@ -166,7 +169,7 @@ Status Overlay(EvalContext&, Args a, Datum* out) {
 }
 
 Status Position(EvalContext&, Args a, Datum* out) {
-  const size_t at = a[0].as_bytes().find(a[1].as_bytes());
+  const size_t at = FindBytes(a[0].as_bytes(), a[1].as_bytes());
   *out = Datum::Int(at == std::string_view::npos ? 0 : int64_t(at) + 1);
   return OkStatus();
 }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/types/datetime/date_picture.h"
 #include "sql/types/errors.h"
@@ -24,7 +25,8 @@ Status SetFormatted(const StatusOr<std::string> &text, Datum *out) {
 
 // The template as it was read for an earlier row, if there is a cache; else it is read into `own`.
 const DatePicture &PictureOf(const EvalContext &context, std::string_view format, DatePicture &own) {
-  if (context.cache == nullptr) {
+  constexpr size_t kCachedBytesMax = 1024;
+  if (context.cache == nullptr || format.size() > kCachedBytesMax) {
     own = ParseDatePicture(format);
     return own;
   }
@@ -32,6 +34,7 @@ const DatePicture &PictureOf(const EvalContext &context, std::string_view format
   auto it = known.find(format);
   if (it == known.end()) {
     if (known.size() >= EvalCache::Rep::kEntriesMax) known.clear();
+    const NoUnwinding incomplete_entry;
     it = known.try_emplace(std::string(format)).first;
     it->second = ParseDatePicture(it->first);
   }

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -26,6 +27,7 @@ namespace orrery::sql {
 namespace {
 
 StatusOr<Type> TypeWithModifier(EvalContext& context, std::string_view name) {
+  ForbidUnwinding();
   ASSIGN_OR_RETURN(RoutineCaller* const caller, RoutineCallerOf(context));
   ASSIGN_OR_RETURN(const Oid type, context.format.session->RegLookup(oid::kRegtype, name));
   // These three can have a modifier without parentheses.

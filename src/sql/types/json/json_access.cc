@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/jsonb.h"
 #include "sql/types/errors.h"
@@ -171,6 +172,7 @@ Status JsonbArrayLength(EvalContext&, Args args, Datum* out) {
 bool HasJsonKey(const Jsonb& value, std::string_view text) {
   const auto is_it = [&](const Jsonb& part) { return part.kind() == JsonKind::kString && part.string() == text; };
   if (value.is_object()) return value.Find(text).has_value();
+  SpendWork(value.size());
   for (size_t i = 0; i < value.size(); ++i) {
     if (is_it(value.element(i))) return true;
   }
@@ -199,6 +201,7 @@ Status JsonbContains(EvalContext&, Args args, Datum* out) {
 }
 
 bool ArrayContains(const Jsonb& array, const Jsonb& part) {
+  SpendWork(array.size());
   for (size_t i = 0; i < array.size(); ++i) {
     const Jsonb element = array.element(i);
     if (element.kind() != part.kind()) continue;

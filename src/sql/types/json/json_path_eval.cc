@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/numeric/numeric_packed.h"
@@ -61,6 +62,7 @@ PathFound JsonPathRun::Add(const Item& item, Items* out) {
 }
 
 PathFound JsonPathRun::Execute(const PathNode& node, const Item& item, Items* out, bool unwraps) {
+  SpendWork(32);
   if (!status_.ok()) return Found::kError;
   if (++steps_ > kStepsMax) return Fatal({Code::kResourceExhausted, "54000", "a jsonpath takes too many steps"});
   if (IsPredicate(node.op)) {
@@ -421,6 +423,7 @@ JsonPathRun::Truth JsonPathRun::TestPairs(const PathNode& node, const Item& item
   bool found = false;
   bool failed = false;
   for (const Item& a : left) {
+    SpendWork(right.size());
     for (size_t i = 0; i < (has_right ? right.size() : 1); ++i) {
       const Truth truth = TestPair(node, a, has_right ? &right[i] : nullptr);
       if (truth == Truth::kFalse) continue;

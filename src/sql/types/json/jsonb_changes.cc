@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <climits>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -50,6 +51,7 @@ Status ConcatJsonb(EvalContext&, Args args, Datum* out) {
 // ---- - ----
 
 bool IsOneOfKeys(std::string_view text, std::span<const Datum> keys) {
+  SpendWork(keys.size());
   return std::ranges::any_of(keys, [&](const Datum& key) { return !key.is_null() && key.as_bytes() == text; });
 }
 

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <limits>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/errors.h"
 #include "sql/types/numeric/numeric_packed.h"
 #include "sql/types/scalar_io.h"
@@ -94,6 +95,7 @@ Digits DivideDigits(const Numeric& a, const Numeric& b, int count) {
   Digits quotient(static_cast<size_t>(count));
   const int second = nb > 1 ? divisor[1] : 0;
   for (size_t j = 0; j < quotient.size(); ++j) {
+    SpendWork(nb);
     const int64_t top = int64_t(rest[j]) * kNumericBase + rest[j + 1];
     int64_t guess = std::min<int64_t>(top / divisor[0], kNumericBase - 1);
     const int64_t third = nb > 1 ? rest[j + 2] : 0;
@@ -376,6 +378,7 @@ StatusOr<Numeric> Numeric::Multiply(const Numeric& a, const Numeric& b) {
   const size_t nb = b.digits_.size();
   std::vector<int64_t> sums(na + nb);
   for (size_t i = 0; i < na; ++i) {
+    SpendWork(nb);
     for (size_t j = 0; j < nb; ++j) sums[i + j + 1] += int64_t(a.digits_[i]) * b.digits_[j];
   }
   Digits digits(sums.size());

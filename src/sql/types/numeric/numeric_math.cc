@@ -28,6 +28,12 @@ Status BadPower(std::string_view message) {
   return Status(Code::kInvalidArgument, "2201F", message);
 }
 
+// The intermediate results of a logarithm have more digits, and must still be valid numbers.
+Status CheckLnScale(int scale) {
+  constexpr int kLnScaleMax = 16383 - kGuardDigits - 20;
+  return scale <= kLnScaleMax ? OkStatus() : UnsupportedError("a logarithm that needs more than 16383 digits");
+}
+
 int DisplayScale(int wanted, std::initializer_list<int> scales) {
   for (const int s : scales) wanted = std::max(wanted, s);
   return std::clamp(wanted, 0, kDisplayMax);
@@ -205,6 +211,7 @@ StatusOr<Numeric> Numeric::Log(const Numeric& base, const Numeric& a) {
   const int a_weight = NumericMath::LnWeight(a);
   const int weight = a_weight - base_weight;
   const int scale = DisplayScale(kSignificantMin - weight, {base.dscale_, a.dscale_});
+  RETURN_IF_ERROR(CheckLnScale(scale + weight - std::min(base_weight, a_weight) + 8));
   const Numeric ln_base =
       NumericMath::LnToScale(base, std::max(0, scale + weight - base_weight + 8));
   const Numeric ln_a = NumericMath::LnToScale(a, std::max(0, scale + weight - a_weight + 8));
@@ -300,6 +307,7 @@ StatusOr<Numeric> NumericMath::PowerFinite(const Numeric& base, const Numeric& e
   const int scale =
       DisplayScale(kSignificantMin - int(weight), {base.display_scale(), exponent.display_scale()});
   work = std::max(0, std::max(0, scale + int(weight)) - ln_weight + 8);
+  RETURN_IF_ERROR(CheckLnScale(work));
   const Numeric log = Mul(LnToScale(magnitude, work), exponent, work);
   ASSIGN_OR_RETURN(const Numeric result, ExpToScale(log, scale));
   return negative ? result.Negated() : result;

@@ -11,6 +11,7 @@
 #include "orrery/base/assert.h"
 #include "sql/types/errors.h"
 #include "sql/types/text/string_helpers.h"
+#include "sql/types/text/utf8.h"
 
 namespace orrery::sql {
 namespace {
@@ -39,11 +40,31 @@ const icu::UnicodeSet& Unicode14Characters() {
   return *kCharacters;
 }
 
+// ICU sorts the marks of a character by insertion, and cannot be interrupted.
+Status CheckCombiningMarks(const icu::Normalizer2& form, std::string_view text) {
+  constexpr size_t kMovesMax = 200'000'000;
+  constexpr size_t kShortTextBytes = 16384;
+  if (text.size() <= kShortTextBytes) return OkStatus();
+  size_t marks = 0, moves = 0;
+  uint8_t highest = 0;
+  for (; !text.empty(); text.remove_prefix(Utf8CharBytes(text))) {
+    const auto character = UChar32(Utf8CodePoint(text.substr(0, Utf8CharBytes(text))));
+    const uint8_t order = form.getCombiningClass(character);
+    if (form.hasBoundaryBefore(character)) marks = highest = 0;
+    else if (order == 0 || order < highest) moves += marks;
+    highest = std::max(highest, order);
+    ++marks;
+  }
+  if (moves <= kMovesMax) return OkStatus();
+  return {Code::kResourceExhausted, "54000", "a character has too many combining marks to normalize"};
+}
+
 // The arguments are a text and, optionally, the name of a form.
 StatusOr<std::string> NormalizedText(Args args) {
   ASSIGN_OR_RETURN(const icu::Normalizer2* const form, NormalizerNamed(args.size() > 1 ? args[1].as_bytes() : "NFC"));
   const std::string_view text = args[0].as_bytes();
   if (std::ranges::all_of(text, [](char c) { return uint8_t(c) < 0x80; })) return std::string(text);
+  RETURN_IF_ERROR(CheckCombiningMarks(*form, text));
   std::string out;
   icu::StringByteSink<std::string> sink(&out);
   UErrorCode error = U_ZERO_ERROR;

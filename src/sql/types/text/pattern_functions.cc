@@ -1,4 +1,5 @@
 // LIKE and ILIKE: PostgreSQL documentation, section 9.7.1.
+#include "orrery/base/work_limits.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/text/patterns.h"
@@ -44,6 +45,8 @@ StatusOr<bool> Like(std::string_view text, std::string_view pattern) {
     }
     if (matched) continue;
     if (retry_pattern == std::string_view::npos || retry_text >= text.size()) return false;
+    constexpr size_t kShortAttemptBytes = 8;
+    if (t > retry_text + kShortAttemptBytes) SpendWork(t - retry_text);
     retry_text += Utf8CharBytes(text.substr(retry_text));
     t = retry_text;
     p = retry_pattern;

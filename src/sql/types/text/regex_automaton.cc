@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -143,7 +145,10 @@ uint32_t RegexAutomaton::StartState(const RegexSubject& subject, size_t from) {
     behind = alphabet_.ClassOf(Utf8CodePoint(text.substr(from, Utf8CharBytes(text.substr(from)))));
   }
   uint32_t& start = starts_[size_t(NeighbourOf(behind))];
-  if (start == kDead) start = Intern({entry_}, NeighbourOf(behind));
+  if (start == kDead) {
+    const NoUnwinding cached_states;
+    start = Intern({entry_}, NeighbourOf(behind));
+  }
   return start;
 }
 
@@ -192,6 +197,8 @@ bool RegexAutomaton::Step(RegexSubject& subject, const State& from, uint32_t cha
 
 uint32_t RegexAutomaton::ComputeEdge(RegexSubject& subject, uint32_t& state, uint32_t symbol, uint32_t character_class,
                                      size_t position) {
+  SpendWork(code_.size());
+  const NoUnwinding cached_states;  // they outlive the call
   if (remembered_ > kRememberedMax) {
     const State kept = std::move(states_[state]);
     Forget();

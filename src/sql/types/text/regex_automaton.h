@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "sql/types/text/regex_syntax.h"
 #include "sql/types/text/utf8.h"
 
@@ -112,6 +113,7 @@ void RegexAutomaton::Scan(RegexSubject& subject, size_t from, size_t limit, F&& 
   uint32_t state = StartState(subject, from);
   size_t at = from;
   subject.budget -= 100;
+  SpendWork(100);
   while (subject.budget > 0) {
     if (idle != nullptr && states_[state].is_idle) *idle = at;
     // The character ahead in the direction of the scan, beyond the limit, too: assertions see it.
@@ -133,7 +135,7 @@ void RegexAutomaton::Scan(RegexSubject& subject, size_t from, size_t limit, F&& 
     state = edge / 2 - 1;
     if (state == kDead || at == limit || length == 0) return;
     at = forward_ ? at + length : at - length;
-    --subject.budget;
+    if (--subject.budget % 256 == 0) SpendWork(1024);
   }
 }
 

@@ -2,11 +2,13 @@
 #include <algorithm>
 #include <string>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/scalar_io.h"
+#include "sql/types/text/find_bytes.h"
 #include "sql/types/text/string_helpers.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text/utf8.h"
@@ -60,12 +62,13 @@ Status SubstringFor(EvalContext&, Args a, Datum* out) {
 
 Status Position(EvalContext&, Args a, Datum* out) {
   const std::string_view text = a[0].as_bytes();
-  const size_t at = text.find(a[1].as_bytes());
+  const size_t at = FindBytes(text, a[1].as_bytes());
   *out = Datum::Int(at == std::string_view::npos ? 0 : int64_t(Utf8Length(text.substr(0, at))) + 1);
   return OkStatus();
 }
 
 bool Contains(std::string_view set, std::string_view character) {
+  SpendWork(set.size());
   while (!set.empty()) {
     const size_t n = Utf8CharBytes(set);
     if (set.substr(0, n) == character) return true;
@@ -156,7 +159,7 @@ Status Replace(EvalContext& context, Args a, Datum* out) {
   const std::string_view from = a[1].as_bytes();
   if (from.empty()) return SetText(text, out);
   std::string result;
-  for (size_t at = text.find(from); at != std::string_view::npos; at = text.find(from)) {
+  for (size_t at = FindBytes(text, from); at != std::string_view::npos; at = FindBytes(text, from)) {
     result += text.substr(0, at);
     result += a[2].as_bytes();
     text.remove_prefix(at + from.size());
@@ -186,7 +189,7 @@ Status SplitPart(EvalContext&, Args a, Datum* out) {
   std::vector<std::string_view> parts;
   std::string_view rest = text;
   while (!delimiter.empty() && !text.empty()) {
-    const size_t at = rest.find(delimiter);
+    const size_t at = FindBytes(rest, delimiter);
     if (at == std::string_view::npos) break;
     parts.push_back(rest.substr(0, at));
     rest.remove_prefix(at + delimiter.size());
@@ -228,6 +231,7 @@ Status Translate(EvalContext&, Args a, Datum* out) {
     text.remove_prefix(c.size());
     std::string_view from = a[1].as_bytes();
     std::string_view to = a[2].as_bytes();
+    SpendWork(from.size());
     bool found = false;
     while (!from.empty() && !found) {
       const std::string_view f = from.substr(0, Utf8CharBytes(from));

@@ -8,18 +8,21 @@
 #include <memory>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/text/xml_memory.h"
 
 namespace orrery::sql {
 namespace {
 
-// The library can be neither interrupted nor charged for memory, so its input and its work are limited.
+// The library can be interrupted only where it allocates or counts steps, so its input and its work are also limited.
 constexpr size_t kXpathBytesMax = 8192;
 constexpr size_t kXpathStepsMax = 100'000'000;
+constexpr size_t kXpathFirstSteps = 20'000;
 constexpr size_t kTreeBytesPerTag = 256;
 
 template <class T>
@@ -55,7 +58,6 @@ class XpathQuery {
   explicit XpathQuery(const EvalContext& eval)
       : format_(eval.format),
         bytes_max_(eval.cache != nullptr ? eval.cache->text_bytes_max() : EvalCache::kTextBytesMax) {
-    [[maybe_unused]] static const bool kIsInitialized = (xmlInitParser(), true);
     xmlSetGenericErrorFunc(nullptr, &IgnoreXmlError);  // of this thread; it would print to stderr
   }
 
@@ -73,13 +75,11 @@ class XpathQuery {
     if (document_ && (document_->properties & XML_DOC_NSVALID) != 0)
       context_.reset(xmlXPathNewContext(document_.get()));
     if (!context_) return {Code::kInvalidArgument, "2200M", "could not parse XML document"};
-    context_->node = reinterpret_cast<xmlNode*>(document_.get());
-    context_->opLimit = kXpathStepsMax;
     if (a.size() > 2) RETURN_IF_ERROR(AddNamespaces(Array::Unpack(a[2])));
     xmlXPathOrderDocElems(document_.get());
     const XmlOwned<xmlXPathCompExpr> compiled(xmlXPathCtxtCompile(context_.get(), ToXmlChars(path)),
                                               &xmlXPathFreeCompExpr);
-    if (compiled) result_.reset(xmlXPathCompiledEval(compiled.get(), context_.get()));
+    if (compiled) Evaluate(*compiled, kXpathFirstSteps + 4 * tags);
     if (context_->opCount >= kXpathStepsMax) return XpathLimit("the number of steps");
     return result_ ? OkStatus() : Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
   }
@@ -104,6 +104,20 @@ class XpathQuery {
   }
 
  private:
+  // The library cannot resume at its limit of steps, so each attempt starts again with twice as many.
+  void Evaluate(xmlXPathCompExpr& compiled, size_t steps) {
+    for (;; steps *= 2) {
+      context_->node = reinterpret_cast<xmlNode*>(document_.get());
+      context_->contextSize = context_->proximityPosition = -1;
+      context_->depth = 0;
+      context_->opCount = 0;
+      context_->opLimit = std::min(steps, kXpathStepsMax);
+      result_.reset(xmlXPathCompiledEval(&compiled, context_.get()));
+      if (context_->opCount < context_->opLimit || steps >= kXpathStepsMax) return;
+      SpendWork(kXpathStepsMax);
+    }
+  }
+
   std::span<xmlNode*> nodes() const {
     const xmlNodeSet* const set = result_->nodesetval;
     return set == nullptr ? std::span<xmlNode*>() : std::span(set->nodeTab, size_t(set->nodeNr));
@@ -122,6 +136,7 @@ class XpathQuery {
     return OkStatus();
   }
 
+  XmlMemory memory_;
   const FormatContext& format_;
   const size_t bytes_max_;
   XmlOwned<xmlDoc> document_{nullptr, &xmlFreeDoc};

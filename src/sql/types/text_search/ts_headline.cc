@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/errors.h"
 #include "sql/types/text/unicode.h"
@@ -95,6 +96,7 @@ class Headliner {
     TsTokenizer tokenizer(text);
     int position = 0;
     while (const auto token = tokenizer.Next()) {
+      SpendWork(wanted.size());
       if (token->text.size() > kLexemeBytesMax) continue;
       Piece& piece = pieces_.emplace_back(Piece{*token});
       piece.is_word = !token->Is(TsToken::kBlank, TsToken::kTag) && !token->has_parts();
@@ -241,6 +243,7 @@ class Headliner {
       }
     }
     for (int64_t shown = 0; shown < options_.max_fragments && !candidates.empty(); ++shown) {
+      SpendWork(candidates.size());
       const Stretch best =
           Centered(std::ranges::min(candidates, {}, [&](Stretch s) { return std::pair(-Hits(s), Words(s)); }));
       Show(best);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/text_search/ts_values.h"
 
 namespace orrery::sql {
@@ -75,6 +76,7 @@ bool MatchesTwoWords(const TsQuery& phrase, const TsVector& document) {
 }  // namespace
 
 bool MatchesQuery(const TsQuery& query, const TsLookup& lookup) {
+  SpendWork(32);
   switch (query.kind()) {
     case TsQuery::Kind::kEmpty: return false;
     case TsQuery::Kind::kLexeme: return lookup(query, nullptr) != TsFound::kNo;

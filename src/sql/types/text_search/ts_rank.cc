@@ -5,6 +5,7 @@
 #include <cmath>
 #include <numbers>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -127,6 +128,7 @@ class Ranker {
   void AddPairs(std::span<const TsPlace> these, std::span<const TsPlace> those, std::optional<float>& rank) const {
     constexpr int kNearMax = 100;
     for (const TsPlace a : these) {
+      SpendWork(those.size());
       for (const TsPlace b : those) {
         const int distance = a.position == 0 || b.position == 0 ? kNearMax + 1 : std::abs(a.position - b.position);
         if (distance == 0) continue;

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "orrery/base/work_limits.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/text/utf8.h"
 
@@ -50,6 +51,7 @@ TsTokenizer::Labels TsTokenizer::ReadLabels(size_t i) const {
     out.end = Skip(label, IsLabelByte);
     if (At(label - 1) == '.' && out.end - label >= 2 && Skip(label, IsTokenLetter) == out.end) out.host_end = out.end;
   }
+  SpendWork(out.end - i);
   if (out.host_end == out.end && At(out.end) == ':' && IsTokenDigit(At(out.end + 1)))
     out.host_end = Skip(out.end + 1, IsTokenDigit);
   return out;
@@ -75,6 +77,7 @@ TsTokenizer::Found TsTokenizer::Number(size_t digits) const {
   size_t end = Skip(digits, IsTokenDigit);
   size_t dots = 0;
   for (; At(end) == '.' && IsTokenDigit(At(end + 1)); ++dots) end = Skip(end + 1, IsTokenDigit);
+  SpendWork(end - digits);
   if (dots > 1) return digits > at_ ? Found{TsToken::kBlank, digits} : Found{TsToken::kVersion, end};
   if (const size_t exponent = ExponentEnd(end)) return {TsToken::kScientific, exponent};
   return {dots > 0 ? TsToken::kDecimal : digits > at_ ? TsToken::kSigned : TsToken::kUnsigned, end};
@@ -149,6 +152,7 @@ size_t TsTokenizer::EntityEnd() const {
 
 size_t TsTokenizer::AttributesEnd(size_t i) const {
   for (char quote = 0; i < text_.size(); ++i) {
+    SpendWork(4);
     const char c = text_[i];
     if (quote != 0 && c == '\\') ++i;
     else if (quote != 0) quote = c == quote ? '\0' : quote;
@@ -202,6 +206,7 @@ TsTokenizer::Found TsTokenizer::Symbol() {
 }
 
 std::optional<TsToken> TsTokenizer::Next() {
+  SpendWork(64);
   if (at_ >= text_.size()) return std::nullopt;
   Found found = at_ < whole_.end ? Part() : !in_script_ && IsWordCharacter(at_) ? Word() : Symbol();
   if (found.end == 0) found = {TsToken::kBlank, BlankEnd()};
