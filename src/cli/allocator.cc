@@ -2,9 +2,11 @@
 
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <fstream>
 
 #include "cli/program_pages.h"
 
@@ -67,6 +69,17 @@ HeapBytes MeasureHeap() {
     return mallctl(name, &bytes, &size, nullptr, 0) == 0 ? uint64_t(bytes) : 0;
   };
   return {.resident = read("stats.resident"), .in_use = read("stats.active")};
+}
+
+bool HeapHasSpace(uint64_t bytes, uint64_t heap_bytes_max) {
+  if (MeasureHeap().in_use + bytes > heap_bytes_max) return false;
+  uint64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages >> pages;
+  if (pages * uint64_t(sysconf(_SC_PAGESIZE)) + bytes > heap_bytes_max / 4 * 3) {
+    ForgoHugePages();
+    ReturnFreedMemory();
+  }
+  return true;
 }
 
 }  // namespace orrery::cli

@@ -22,5 +22,7 @@ struct HeapBytes {
 };
 // Zeros where another allocator is linked.
 HeapBytes MeasureHeap();
+// For WorkLimits. Also returns freed memory to the system if the process would otherwise exceed the limit.
+bool HeapHasSpace(uint64_t bytes, uint64_t heap_bytes_max);
 
 }  // namespace orrery::cli

@@ -29,6 +29,7 @@
 #include "cli/version.h"
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/certificate_messages.h"
@@ -444,9 +445,9 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   const DescriptorShares descriptors = TakeDescriptors(settings.max_connections);
   const auto memory = TakeMemory(settings);
   if (!memory.ok()) return Fail(memory.status());
+  const WorkLimits work_limits(memory->all, HeapHasSpace);
   const auto first_password = ReadFirstPassword(settings.password_file, runtime->random());
   if (!first_password.ok()) return Fail(first_password.status());
-
   if (const Status folder = PrepareFolder(runtime->file_system(), settings.store); !folder.ok()) return Fail(folder);
   const runtime::Context root{*runtime};
   auto lock = OpenPatiently(root, log, [&] { return runtime->file_system().Lock(settings.store + "/lock"); });
