@@ -543,6 +543,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
                             .time_zones = time_zones_.get(), .node = self_.node, .version = &version_, .metrics = &metrics_,
                             .memory = &sql_memory_};
   services.sql_address = self_.sql_address;
+  services.teams = teams_;
   services.cancel_elsewhere = [this](const runtime::Context& c, NodeId node, int32_t pid, int32_t secret) {
     (void)runtime_.transport().Call(c.WithTimeout(1s), node, runtime::Method::kSqlCancel,
                                     wire::Encode(CancelMessage{pid, secret}));

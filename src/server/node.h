@@ -226,6 +226,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<sql::Catalog> catalog_;
   std::unique_ptr<sql::StatisticsBook> statistics_;
   sql::MemoryPool sql_memory_;
+  std::shared_ptr<sql::Teams> teams_;
   std::shared_ptr<sql::QueryEngine> query_engine_;
   std::unique_ptr<AuditFile> audit_;  // null: nobody wants to know
   std::unique_ptr<sql::SessionFactory> sessions_;

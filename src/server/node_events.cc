@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "orrery/monitoring/monitor_views.h"
+#include "orrery/runtime/threads_runtime.h"
 #include "orrery/sql/catalog/provided_view.h"
+#include "orrery/sql/session/team_usage.h"
 #include "server/data_services.h"
 #include "server/node.h"
 
@@ -60,6 +62,8 @@ sql::ServerViews NodeImpl::MakeViews() {
   }));
   AddJobViews(views);
   AddCacheViews(views);
+  teams_ = sql::NewTeams(runtime::ProcessorCount());
+  views.push_back(sql::ProvideTeamUsage(teams_));
   return {.ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
           .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
           .built_in_rules = ChooseBuiltInRules(),

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "orrery/sql/exec/shared_quota.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -55,7 +57,8 @@ uint64_t MemoryAccount::spare_bytes() const {
   const MemoryPool* const pool = root().pool_;
   if (pool == nullptr) return own;
   const uint64_t free = pool->free_bytes();
-  return std::min(own, free - std::min(free, pool->limit_bytes() / 4));
+  const uint64_t of_quota = root().quota_ != nullptr ? root().quota_->spare_bytes() : UINT64_MAX;
+  return std::min({own, of_quota, free - std::min(free, pool->limit_bytes() / 4)});
 }
 
 Status MemoryAccount::Draw(uint64_t bytes) {
@@ -65,6 +68,7 @@ Status MemoryAccount::Draw(uint64_t bytes) {
   }
   const uint64_t missing = used_bytes_ - kFirstBytes - drawn_bytes_;
   const uint64_t blocks = (missing + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  if (const SharedQuota* const quota = root().quota_) RETURN_IF_ERROR(quota->Check(blocks));
   const bool is_small = drawn_bytes_ + blocks <= kSmallBytesMax;
   const auto taker = is_small ? MemoryPool::Taker::kSmall : MemoryPool::Taker::kLarge;
   return TryDraw(blocks, taker) ? OkStatus() : Refused(bytes);
@@ -77,12 +81,14 @@ bool MemoryAccount::TryDraw(uint64_t bytes, MemoryPool::Taker taker) {
   } else if (pool_ != nullptr && !pool_->TryTake(bytes, taker)) {
     return false;
   }
+  if (quota_ != nullptr) quota_->Add(int64_t(bytes));
   drawn_bytes_ += bytes;
   return true;
 }
 
 void MemoryAccount::GiveBack(uint64_t bytes) {
   drawn_bytes_ -= bytes;
+  if (quota_ != nullptr) quota_->Add(-int64_t(bytes));
   if (parent_ != nullptr) {
     parent_->used_bytes_ -= bytes;
     parent_->GiveBack(bytes);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/base/containment.h"
+#include "orrery/sql/session/front_end.h"
 #include "orrery/sql/session/no_answer.h"
 #include "sql/session/session.h"
 
@@ -126,6 +127,8 @@ class ContainedSession final : public ClientSession {
   runtime::Keepalive keepalive() const override { return session_->keepalive(); }
   int32_t backend_pid() const override { return session_->backend_pid(); }
   int32_t cancel_secret() const override { return session_->cancel_secret(); }
+  Status UseBuiltInNames() { return session_->UseBuiltInNames(); }
+  Duration statement_timeout() const { return session_->statement_timeout(); }
 
  private:
   using Kind = ReplayedRequest::Kind;
@@ -161,6 +164,16 @@ class ContainedSession final : public ClientSession {
 
 std::unique_ptr<ClientSession> NewContainedSession(std::unique_ptr<Session> session) {
   return std::make_unique<ContainedSession>(std::move(session));
+}
+
+Status UseBuiltInNames(ClientSession& session) {
+  auto* const contained = dynamic_cast<ContainedSession*>(&session);
+  return contained != nullptr ? contained->UseBuiltInNames() : OkStatus();
+}
+
+Duration StatementTimeoutOf(const ClientSession& session) {
+  const auto* const contained = dynamic_cast<const ContainedSession*>(&session);
+  return contained != nullptr ? contained->statement_timeout() : Duration::zero();
 }
 
 }  // namespace orrery::sql

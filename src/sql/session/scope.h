@@ -9,6 +9,7 @@
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/session.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/teams/request_guard.h"
 #include "sql/session/transaction.h"
 #include "sql/session/transaction/request_types.h"
 
@@ -21,6 +22,10 @@ class Session::Scope {
     const Settings::Hot& hot = session.state_.settings.hot();
     if (session.locks_.AreLost()) IgnoreError(session.locks_.EndForLostLocks(), "the session has been told to end");
     session.request_context_ = &session.state_.slot->Start();
+    session.state_.team.StartRequest(*session.request_context_);
+    // Within a transaction, a pause would keep its locks for longer.
+    if (session.transaction_.state() == SessionTransaction::State::kNone || session.copy_.is_receiving())
+      IgnoreError(session.state_.team.Pause(*session.request_context_), "the statement sees the cancellation");
     session.StartTimeouts();
     session.state_.eval.statement_time = session.state_.replay.statement_time.value_or(session.state_.WallNow());
     if (session.transaction_.state() == SessionTransaction::State::kNone) {
@@ -32,6 +37,8 @@ class Session::Scope {
   ~Scope() {
     session_.state_.query_text = {};
     session_.state_.client = nullptr;
+    session_.state_.team.FinishRequest(*session_.request_context_);
+    if (!session_.copy_.is_receiving()) session_.state_.team.FinishStatement();
     session_.state_.slot->Finish();
   }
   Scope(const Scope&) = delete;
@@ -52,6 +59,7 @@ class Session::Scope {
  private:
   Session& session_;
   RequestTypes types_{session_.transaction_};
+  RequestGuard guard_{session_.state_};
 };
 
 }  // namespace orrery::sql

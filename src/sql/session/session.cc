@@ -11,6 +11,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/exec/executor.h"
@@ -117,6 +118,12 @@ Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
     RETURN_IF_ERROR(state_.settings.SetDefault(name, value));
   }
   return OkStatus();
+}
+
+Status Session::UseBuiltInNames() {
+  state_.uses_built_in_names = true;
+  if (std::ranges::count(state_.settings.hot().search_path, "pg_catalog") == 0) return OkStatus();  // it comes first
+  return state_.settings.SetDefault("search_path", "pg_catalog, " + state_.settings.Get("search_path").value_or(""));
 }
 
 std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters() {
@@ -367,14 +374,20 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
     std::string standard;
     RETURN_IF_ERROR(StandardizeStrings(text, standard, sink));
     RETURN_IF_ERROR(CheckText(text));
+    const HeapGrowth growth;  // a plan from the cache adds nothing
     ASSIGN_OR_RETURN(CompiledStatementPtr compiled, compiler_.CompileText(text, parameter_types));
     if (!name.empty() && portal_set_.statements().contains(name)) {
       return {Code::kAlreadyExists, "42P05", "prepared statement \"" + std::string(name) + "\" already exists"};
     }
+    RetainedMemory::Charge charge;
+    if (!name.empty()) {
+      ASSIGN_OR_RETURN(charge, state_.retained.Hold(growth.bytes() + sizeof(Prepared) + name.size() + text.size()));
+    }
     portal_set_.statements().insert_or_assign(std::string(name),
                                               Prepared{.compiled = std::move(compiled),
                                                        .text = name.empty() ? "" : WithoutPasswords(text),
-                                                       .created = state_.eval.statement_time});
+                                                       .created = state_.eval.statement_time,
+                                                       .charge = std::move(charge)});
     return OkStatus();
   };
   return scope.Finish(parse());
@@ -414,6 +427,7 @@ Status Session::CheckBind(const CompiledStatement& compiled, std::string_view na
 
 Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prepared, const BindParameters& parameters,
                            FormatCodes result_formats) {
+  const HeapGrowth growth;
   target = portal_set_.NewPortal(name, prepared.compiled);
   target.parameters.resize(parameters.values.size());
   for (size_t i = 0; i < parameters.values.size(); ++i) {
@@ -444,6 +458,9 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
                 std::to_string(columns) + " columns"};
   }
   target.formats = std::move(result_formats);
+  if (!name.empty()) {
+    ASSIGN_OR_RETURN(target.charge, state_.retained.Hold(growth.bytes() + sizeof(Portal) + sizeof(RunningPortal)));
+  }
   // A portal with a name may have to wait for its first Execute while other statements run.
   const bool opens = !name.empty() && transaction_.state() == SessionTransaction::State::kBlock;
   return opens && RunsInPieces(*target.compiled) ? cursors_.OpenPortal(target) : OkStatus();

@@ -105,6 +105,9 @@ class Session final : public ClientSession {
   Encoding client_encoding() const override { return state_.settings.hot().client_encoding; }
   int32_t backend_pid() const override { return state_.slot->pid(); }
   int32_t cancel_secret() const override { return state_.slot->secret(); }
+  // See front_end.h.
+  Status UseBuiltInNames();
+  Duration statement_timeout() const { return state_.settings.hot().statement_timeout; }
 
  private:
   class Scope;  // of one request: cancellation, timeouts, the clock of now()

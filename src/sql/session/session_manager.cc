@@ -20,6 +20,7 @@
 #include "sql/session/session.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/stats/statistics_keeper.h"
+#include "sql/session/teams/storage_survey.h"
 
 namespace orrery::sql {
 namespace {
@@ -108,6 +109,8 @@ class SessionManager final : public SessionFactory {
     group.Spawn({.name = "notifications"}, [this](const runtime::Context& c) {
       return shared_.notifications.Run(c, shared_.services.tell_notified);
     });
+    group.Spawn({.name = "storage quotas"},
+                [this](const runtime::Context& c) { return SurveyStorage(c, shared_.services, *shared_.teams); });
     group.Spawn({.name = "outcomes"}, [this](const runtime::Context& c) { return shared_.outcomes.Run(c); });
     group.Spawn({.name = "definitions"},
                 [this](const runtime::Context& c) { return UpgradeAllDefinitions(c, shared_); });

@@ -13,11 +13,13 @@
 #include "orrery/sql/catalog/past_catalog.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/superuser_settings.h"
+#include "orrery/sql/catalog/team_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/session_state.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/teams/team_parameters.h"
 #include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
@@ -35,6 +37,8 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   login_ = role;
   known_ = std::move(access);
   const RoleDescriptor& descriptor = *known_->Find(role);
+  state_.shared.teams->Adopt(*known_);
+  if (!state_.is_node) state_.team.Join(descriptor, state_.slot->database());
   state_.settings.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
   const AccessPtr held = known_;  // a setting may look at newer ones
   AdoptSettings(held->cluster().settings);
@@ -74,6 +78,7 @@ StatusOr<const Access*> SessionRoles::Find() {
     if (last.ok()) known_ = *last;
   } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
     ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database()));
+    state_.shared.teams->Adopt(*known_);
   }
   return known_.get();
 }
@@ -149,6 +154,8 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
     RETURN_IF_ERROR(CheckMaySet(setting->name));
     if (setting->value && !setting->role && !setting->database.empty() && IsPlacementSetting(ToLower(setting->name))) {
       RETURN_IF_ERROR(CheckPlacementValue(ToLower(setting->name), *setting->value));
+    } else if (setting->value && IsTeamSetting(ToLower(setting->name))) {
+      ASSIGN_OR_RETURN(setting->value, CheckTeamSetting(*setting));
     } else if (setting->value) {
       RETURN_IF_ERROR(state_.settings.CheckStored(setting->name, *setting->value));
     }

@@ -34,11 +34,15 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
       random(NewSessionRandom(runtime.random())),
       database(start.database),
       is_node(start.is_node),
+      team(*node.teams, node.services.memory),
       memory(MemoryPool::kUnlimited, node.services.memory),
       settings(node.services.time_zones),
       workspace{.engine = node.services.query_engine, .settings = settings.hot().execution},
       frames(settings, memory, node.limits.statement_memory_bytes),
       recorder(*this, start) {
+  memory.set_quota(&team.memory());
+  workspace.temp_quota = &team.temp_files();
+  settings.ChargeTo(retained);
   eval.cache = &eval_cache;
   // A value is built before it can be accounted for. Limit it to a sixth of the memory, but allow the largest row.
   constexpr uint64_t kTextBytesMin = uint64_t{64} << 20;

@@ -16,10 +16,12 @@
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/row_handles.h"
+#include "sql/session/retained_memory.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/stats/statement_recorder.h"
+#include "sql/session/teams/team_member.h"
 #include "sql/session/transaction/replay_state.h"
 
 namespace orrery::sql {
@@ -61,8 +63,10 @@ struct SessionState {
   std::optional<orrery::runtime::Context> untimed_context;  // the same without statement_timeout, if that is set
   const std::unique_ptr<orrery::runtime::Random> random;
   const std::string database;
-  const bool is_node;    // the client is the node itself
+  const bool is_node;  // the client is the node itself
+  TeamMember team;
   MemoryAccount memory;  // of all statements and portals
+  RetainedMemory retained{memory};
   Settings settings;
   Workspace workspace;
   EvalCache eval_cache;
@@ -85,7 +89,8 @@ struct SessionState {
   StatementRecorder recorder;
   StaleReadState stale_reads;
   ReplayState replay;
-  bool client_retries = false;  // ClientSession::ExpectRetries
+  bool client_retries = false;       // ClientSession::ExpectRetries
+  bool uses_built_in_names = false;  // front_end.h
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them

@@ -16,6 +16,7 @@
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/stats/activity.h"
 #include "sql/session/stats/statement_metrics.h"
+#include "sql/session/teams/teams.h"
 #include "sql/session/transaction/outcome_log.h"
 
 namespace orrery::sql {
@@ -77,6 +78,7 @@ struct SharedSessions {
         started(s.database.Now()) {}
   SqlServices services;
   const SessionLimits limits;
+  const std::shared_ptr<Teams> teams = services.teams ? services.teams : std::make_shared<Teams>(1);
   PlanCache plans;
   observability::Registry unseen;  // where nobody looks
   StatementMetrics metrics;

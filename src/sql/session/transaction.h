@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/session/client_session.h"
+#include "sql/session/retained_memory.h"
 #include "sql/session/runner/deferred_keys.h"
 #include "sql/session/session_notifications.h"
 #include "sql/session/settings/settings.h"
@@ -31,6 +32,7 @@ struct SessionSavepoint {
   size_t advisory_locks = 0;
   SessionNotifications::Savepoint notifications = {};
   size_t key_moves = 0;
+  RetainedMemory::Charge charge = {};
 };
 
 struct OpenLargeObject {

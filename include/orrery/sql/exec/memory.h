@@ -13,6 +13,8 @@
 
 namespace orrery::sql {
 
+class SharedQuota;
+
 class MemoryAccount {
  public:
   static constexpr uint64_t kFirstBytes = uint64_t{16} << 10;  // they are not drawn
@@ -28,6 +30,9 @@ class MemoryAccount {
   }
   MemoryAccount(const MemoryAccount&) = delete;
   MemoryAccount& operator=(const MemoryAccount&) = delete;
+
+  // Of an account with a pool, before its first charge. The quota must outlive the account.
+  void set_quota(SharedQuota* quota) { quota_ = quota; }
 
   // What was charged stays charged if it fails: callers release what they counted.
   Status Charge(uint64_t bytes) {
@@ -65,6 +70,7 @@ class MemoryAccount {
   const uint64_t limit_bytes_;
   MemoryAccount* const parent_ = nullptr;
   MemoryPool* const pool_ = nullptr;
+  SharedQuota* quota_ = nullptr;
   uint64_t used_bytes_ = 0;
   uint64_t drawn_bytes_ = 0;  // from the parent, or the pool
 };

@@ -6,6 +6,7 @@
 namespace orrery::sql {
 
 class QueryEngine;
+class SharedQuota;
 
 // They never change a statement's result.
 struct ExecutionSettings {
@@ -23,6 +24,7 @@ struct Workspace {
   const ExecutionSettings& settings;
   uint64_t temp_bytes = 0;            // in the files that exist now
   uint64_t* bytes_spilled = nullptr;  // EXPLAIN ANALYZE: the running node's counter
+  SharedQuota* temp_quota = nullptr;
 };
 
 }  // namespace orrery::sql

@@ -37,6 +37,7 @@ class QueryEngine;
 class RedisCall;
 class ReplicationService;
 class StatementStatistics;
+class Teams;
 
 // What log_statement, log_duration and their kin ask for. Valid during the call.
 struct LoggedStatement {
@@ -111,6 +112,8 @@ struct SqlServices {
   ReplicationService* replication = nullptr;
   // Runs orrery.redis(), and returns the reply as JSON. May be empty.
   std::function<StatusOr<std::string>(const runtime::Context&, RedisCall&)> redis = {};
+  // Null: no view shows their usage.
+  std::shared_ptr<Teams> teams = {};
 };
 
 struct SessionLimits {

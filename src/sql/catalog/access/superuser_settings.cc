@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "orrery/sql/catalog/team_settings.h"
+
 namespace orrery::sql {
 
 bool IsSuperuserSetting(std::string_view name) {
@@ -44,7 +46,7 @@ bool IsSuperuserSetting(std::string_view name) {
       "update_process_title",
       "wal_compression",
   };
-  return std::ranges::find(kNames, name) != std::end(kNames);
+  return IsTeamSetting(name) || std::ranges::find(kNames, name) != std::end(kNames);
 }
 
 }  // namespace orrery::sql

@@ -8,6 +8,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/exec/query_engine.h"
+#include "orrery/sql/exec/shared_quota.h"
 
 namespace orrery::sql {
 
@@ -74,6 +75,11 @@ StatusOr<std::vector<SpillFile::Block>> SpillFile::Finish() {
   return std::exchange(blocks_, {});
 }
 
+SpillFile::~SpillFile() {
+  workspace_.temp_bytes -= size_;
+  if (workspace_.temp_quota != nullptr) workspace_.temp_quota->Add(-int64_t(size_));
+}
+
 Status SpillFile::WriteBlock() {
   constexpr uint64_t kBytesPerSpaceCheck = uint64_t{1} << 20;
   const QueryEngineOptions& node = workspace_.engine->options();
@@ -81,6 +87,7 @@ Status SpillFile::WriteBlock() {
     return {Code::kResourceExhausted, "53400",
             "temporary file size exceeds temp_file_limit (" + std::to_string(limit >> 10) + "kB)"};
   }
+  if (workspace_.temp_quota != nullptr) RETURN_IF_ERROR(workspace_.temp_quota->Check(pending_.size()));
   if (size_ >= next_space_check_) {  // the disk's reserve belongs to the store
     RETURN_IF_ERROR(node.check_disk_space());
     next_space_check_ = size_ + kBytesPerSpaceCheck;
@@ -92,6 +99,7 @@ Status SpillFile::WriteBlock() {
   blocks_.push_back({size_, pending_.size(), std::exchange(pending_rows_, 0), Checksum32(pending_)});
   size_ += pending_.size();
   workspace_.temp_bytes += pending_.size();
+  if (workspace_.temp_quota != nullptr) workspace_.temp_quota->Add(int64_t(pending_.size()));
   workspace_.engine->CountSpilled(pending_.size());
   if (workspace_.bytes_spilled != nullptr) *workspace_.bytes_spilled += pending_.size();
   pending_.clear();

@@ -28,7 +28,7 @@ class SpillFile {
   };
 
   explicit SpillFile(Workspace& workspace) : workspace_(workspace) {}
-  ~SpillFile() { workspace_.temp_bytes -= size_; }
+  ~SpillFile();
   SpillFile(const SpillFile&) = delete;
   SpillFile& operator=(const SpillFile&) = delete;
 

@@ -167,10 +167,12 @@ Status UtilityRunner::RunPrepare(const ParsedPrepare& node) {
   // The cache key is the text of the inner statement, not that of the PREPARE.
   std::string text(node.statement->text());
   ASSIGN_OR_RETURN(CompiledStatementPtr inner, compiler_.CompileParsed(node.statement, "PREPARE " + text, declared));
+  ASSIGN_OR_RETURN(auto charge, state_.retained.Hold(inner->heap_bytes + node.statement->source->size()));
   portal_set_.statements().emplace(node.name, Prepared{.compiled = std::move(inner),
                                                        .text = *node.statement->source,
                                                        .created = state_.eval.statement_time,
-                                                       .from_sql = true});
+                                                       .from_sql = true,
+                                                       .charge = std::move(charge)});
   return OkStatus();
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/client/loader.h"
@@ -310,7 +311,9 @@ StatusOr<bool> CopyRunner::ReadCopyRow(const BoundCopy& copy, std::span<Datum> r
       row[i] = Datum::Borrowed(fields[i].text);
       continue;
     }
-    auto value = ParseText(copy.column_types[i], fields[i].text, state_.eval.format);
+    constexpr size_t kShortFieldBytes = 1024;
+    const auto parse = [&] { return ParseText(copy.column_types[i], fields[i].text, state_.eval.format); };
+    auto value = fields[i].text.size() <= kShortFieldBytes ? parse() : InterruptibleValue(0, parse);
     if (!value.ok()) return CopyValueError(value.status(), copy, i);
     row[i] = std::move(*value);
   }

@@ -159,10 +159,14 @@ Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStat
   if (portal_set_.portals().contains(node.name)) {
     return {Code::kAlreadyExists, "42P03", "cursor \"" + node.name + "\" already exists"};
   }
+  uint64_t bytes = sizeof(Portal) + sizeof(RunningPortal) + node.query->source->size();
+  for (const Datum& parameter : parameters) bytes += parameter.heap_bytes();
+  ASSIGN_OR_RETURN(auto charge, state_.retained.Hold(bytes + compiled->heap_bytes));
   Portal& portal = portal_set_.portals()[node.name];
   std::vector<ResultColumn> keys;
   portal = portal_set_.NewPortal(node.name, CurrentRow::WithoutKeys(compiled, keys));
   portal.keys = std::move(keys);
+  portal.charge = std::move(charge);
   if (!transaction_.key_moves) transaction_.key_moves = std::make_unique<KeyMoves>(state_.memory);
   for (const ResultColumn& key : portal.keys) transaction_.key_moves->Watch(DescriptorId(key.table_oid));
   portal.key_moves_before = transaction_.key_moves->position();

@@ -14,6 +14,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/kept_rows.h"
+#include "sql/session/retained_memory.h"
 #include "sql/session/routines/trigger_call.h"
 #include "sql/session/runner/plan_cache.h"
 
@@ -28,6 +29,7 @@ struct Prepared {
   std::string text;  // as the client sent it
   TimestampUs created = 0;
   bool from_sql = false;  // created by PREPARE
+  RetainedMemory::Charge charge = {};
 };
 
 // An execution that can be resumed: that of a cursor, or of a portal with a row limit.
@@ -68,6 +70,7 @@ struct Portal {
   size_t key_moves_before = 0;             // KeyMoves::position() at DECLARE
   uint64_t position = 0;                   // the number of the current row, from 1
   bool is_behind_end = false;
+  RetainedMemory::Charge charge;
 };
 
 // Whether the statement can be suspended between rows: a SELECT without data-modifying WITH or AS OF SYSTEM TIME.

@@ -2,6 +2,7 @@
 // whether one still fits the catalog is asked of CatalogTxn::Use by whoever takes it. Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <list>
@@ -56,6 +57,7 @@ struct CompiledStatement {
   TablePtr cursor_target;                         // the changed table: its key follows behind the parameters
   std::string_view command;
   Duration planning{0};                           // how long it took to make it
+  uint64_t heap_bytes = 0;                        // that binding and planning have left allocated
   bool cacheable = false;
   bool passes_rows_on = false;                    // EXECUTE and FETCH of what has rows
   // The columns as a prepared statement tells them: without what only its plan says of their modifiers.
@@ -85,10 +87,10 @@ class PlanCache {
     if (!inserted) return;
     order_.push_front(key);
     it->second.position = order_.begin();
-    bytes_ += BytesOf(key);
+    bytes_ += it->second.bytes = std::max<size_t>(BytesOf(key), it->second.statement->heap_bytes);
     for (; entries_.size() > capacity_ || bytes_ > bytes_max_; order_.pop_back()) {
       const auto last = entries_.find(order_.back());
-      bytes_ -= BytesOf(last->first);
+      bytes_ -= last->second.bytes;
       driven_out.push_back(std::move(last->second.statement));
       entries_.erase(last);
     }
@@ -113,6 +115,7 @@ class PlanCache {
   struct Entry {
     CompiledStatementPtr statement;
     std::list<PlanKey>::iterator position;
+    size_t bytes = 0;
   };
   // An estimate for the text with its trees and its plan.
   static size_t BytesOf(const PlanKey& key) { return 4096 + 32 * key.text.size(); }

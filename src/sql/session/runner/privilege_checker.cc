@@ -23,6 +23,19 @@ const Table* TableOf(const CompiledStatement& compiled, DescriptorId id) {
   return nullptr;
 }
 
+// Deletions remain possible, with the actions of their foreign keys.
+Status CheckStorageQuotas(SessionState& state, const CompiledStatement& compiled) {
+  if (state.is_node) return OkStatus();
+  const bool only_locks = compiled.command == "SELECT" && !(compiled.plan && PlanOf(*compiled.plan).hides_own_writes);
+  const bool may_update = only_locks || state.frames.top().is_server();
+  for (const RequiredPrivilege& need : compiled.privileges) {
+    if ((need.needed & privilege::kInsert) == 0 && (may_update || (need.needed & privilege::kUpdate) == 0)) continue;
+    if (const Table* const table = TableOf(compiled, need.object))
+      RETURN_IF_ERROR(state.shared.teams->CheckStorage(OwnerOf(table->descriptor), state.slot->database()));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 RoleId PrivilegeChecker::planning_role() const { return state_.frames.top().is_server() ? 0 : roles_.acting(); }
@@ -31,6 +44,7 @@ bool PrivilegeChecker::HasRowSecurityOn() const { return state_.settings.Get("ro
 
 // The bootstrap role is always a superuser, so one comparison settles most statements.
 Status PrivilegeChecker::Check(const CompiledStatement& compiled) {
+  if (state_.shared.teams->has_storage_quotas()) RETURN_IF_ERROR(CheckStorageQuotas(state_, compiled));
   const RoleId role = roles_.acting();
   // Privileges on the tables of a view are checked against the view's owner.
   const bool calls = role != kRoleOid && !compiled.functions.empty();

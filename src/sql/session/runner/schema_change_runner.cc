@@ -67,6 +67,7 @@
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
+#include "sql/session/teams/administrator_precedence.h"
 #include "sql/session/transaction.h"
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/commit.h"
@@ -162,6 +163,11 @@ bool HasQuery(const ParsedNode& node) {
   return std::holds_alternative<ViewStatementPtr>(node) || (create && !create->likes.empty());
 }
 
+Status CheckMayStoreMore(const SessionState& state) {
+  if (state.is_node || state.settings.hot().is_superuser) return OkStatus();
+  return state.shared.teams->CheckStorage(state.settings.hot().acting_role, state.slot->database());
+}
+
 bool EvaluatesExpressions(const IndexDescriptor& index) {
   const auto is_computed = [](const IndexPart& part) { return !part.expression_sql.empty(); };
   return !index.predicate_sql.empty() || std::ranges::any_of(index.parts, is_computed);
@@ -181,6 +187,12 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
                   "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
   }
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
+  const ParsedNode& node = compiled.parsed->node;
+  if (std::holds_alternative<ParsedCreateIndex>(node) || CreatedDatabaseOf(node) != nullptr)
+    RETURN_IF_ERROR(CheckMayStoreMore(state_));
+  std::optional<AdministratorPrecedence> precedence;
+  if (std::holds_alternative<RoleStatementPtr>(node) || compiled.command.ends_with("DATABASE"))
+    precedence.emplace(state_);
   // In a pipeline, CONCURRENTLY commits by itself, but ALTER TABLE belongs to the transaction of what follows.
   const bool may_commit = alone || (transaction_.state() == SessionTransaction::State::kNone &&
                                     !std::holds_alternative<ParsedAlterTable>(compiled.parsed->node));
@@ -536,6 +548,7 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
 
 StatusOr<CompiledStatement> SchemaChangeRunner::PlanRows(const BoundStatement& rows, const RoutineUses& uses,
                                                          std::span<const Datum> values) {
+  RETURN_IF_ERROR(CheckMayStoreMore(state_));
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;

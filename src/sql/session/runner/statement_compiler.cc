@@ -13,6 +13,7 @@
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/task_state.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
@@ -129,6 +130,16 @@ Status SetParameters(const runtime::Context& context, BinderOptions options, con
   return OkStatus();
 }
 
+void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
+  out.passes_rows_on = inner.returns_rows();
+  // A portal has a plan, a prepared statement has none yet.
+  out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
+}
+
+bool IsWrittenByServer(SessionState& state) {
+  return state.frames.top().is_server() || (state.uses_built_in_names && state.routine_depth == 0);
+}
+
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
 
 }  // namespace
@@ -143,7 +154,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view t
     return CompileParsed(cached->parsed, text, declared);
   }
   // The server's own statements must not call operators and functions from the caller's search path.
-  auto parse = sql::Parse(text, {.is_stored = state_.frames.top().is_server()});
+  auto parse = sql::Parse(text, {.is_stored = IsWrittenByServer(state_)});
   if (!parse.ok()) return WithoutPasswords(parse.status(), text);
   std::vector<ParsedStatement>& parsed = *parse;
   if (parsed.size() > 1) {
@@ -183,11 +194,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   if (ExplainedChange(parsed->node) != nullptr) compiled->result = {TextColumn("QUERY PLAN")};
   if (IsSchemaChange(parsed->node) || !compiled->result.empty()) return CompiledStatementPtr(compiled);  // bound later
   if (IsUtility(parsed->node)) {
-    const CompiledStatement* const inner = portal_set_.RowsOf(parsed->node);
-    compiled->passes_rows_on = inner && inner->returns_rows();
-    // A portal has a plan, a prepared statement has none yet.
-    const bool has_plan = std::holds_alternative<ParsedFetch>(parsed->node);
-    compiled->result = !inner ? UtilityColumns(parsed->node) : has_plan ? inner->result : inner->declared_result();
+    if (const CompiledStatement* const inner = portal_set_.RowsOf(parsed->node)) PassOnRowsOf(*inner, *compiled);
+    else compiled->result = UtilityColumns(parsed->node);
     return CompiledStatementPtr(compiled);
   }
   const MonoTime start = state_.runtime.clock().MonoNow();
@@ -200,6 +208,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   options.variables = state_.frames.top().variables();
   options.routine_uses = &compiled->routines;
   compiled->routines.routines = options.functions.additions().routines;
+  const HeapGrowth growth;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
   if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
@@ -231,14 +240,15 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     RETURN_IF_ERROR(PlanRules(*compiled));
   }
   compiled->planning = state_.runtime.clock().MonoNow() - start;
+  compiled->heap_bytes = growth.bytes();
   bool is_plan = Plannable(*shared_bound) == shared_bound.get();
   if (!is_plan) {
     compiled->bound = shared_bound;
     if (std::holds_alternative<BoundExplain>(shared_bound->node)) compiled->result = {TextColumn("QUERY PLAN")};
     if (std::holds_alternative<BoundCopy>(shared_bound->node)) compiled->result.clear();
   }
-  bool own_changes = transaction_.catalog && transaction_.catalog->has_changes();
-  const bool is_of_now = !own_changes && transaction_.read_at.IsZero();
+  const bool is_of_now =
+      !(transaction_.catalog && transaction_.catalog->has_changes()) && transaction_.read_at.IsZero();
   if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
     KeepPlan(KeyOf(text, declared), compiled);
   return CompiledStatementPtr(compiled);
@@ -350,7 +360,10 @@ StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, s
                           .format = &format,
                           .remote_part = 1 - 1 / double(nodes),
                           .column_cache_bytes = engine != nullptr ? nodes * engine->column_bytes_max() : 0,
-                          .check = [this] { return state_.context.Check(); }});
+                          .check = [this] {
+                            RETURN_IF_ERROR(CheckWork());
+                            return state_.context.Check();
+                          }});
 }
 
 ExecutablePlanPtr StatementCompiler::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
@@ -376,7 +389,7 @@ PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> dec
   IgnoreError(names_.Refresh(), "no plan is found then, and compilation reports it");
   PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
   if (const uint32_t extensions = catalog_.ExtensionBits(); extensions != 0) key.settings += std::to_string(extensions);
-  if (state_.frames.top().is_server()) key.settings += '\0' + std::string("server");  // see CompileText
+  if (IsWrittenByServer(state_)) key.settings += '\0' + std::string("server");  // see CompileText
   return key;
 }
 
@@ -428,9 +441,9 @@ StatusOr<Datum> StatementCompiler::ReadParameter(Type type, std::string_view byt
         utf8, is_text ? DecodeText(bytes, client) : RecodeBinary(type.oid, bytes, client, TextDirection::kFromClient));
     bytes = utf8;
   }
-  if (!is_text) return ReceiveBinary(type, bytes);
+  if (!is_text) return InterruptibleValue(bytes.size(), [&] { return ReceiveBinary(type, bytes); });
   RETURN_IF_ERROR(CheckText(bytes));
-  auto value = ParseText(type, bytes, state_.eval.format);
+  auto value = InterruptibleValue(bytes.size(), [&] { return ParseText(type, bytes, state_.eval.format); });
   if (!value.ok() && shown) {
     *shown =
         " = " + ShownParameter(

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "orrery/sql/types/text_io.h"
+#include "sql/session/retained_memory.h"
 #include "sql/session/settings/setting_values.h"
 
 namespace orrery::sql {
@@ -297,6 +298,18 @@ StatusOr<std::string> Settings::Validate(const SettingDefinition& d, std::string
   return InternalError("a setting without a kind");
 }
 
+// With the copy that a transaction takes.
+static uint64_t BytesOfSetting(std::string_view name, std::string_view value) {
+  return 2 * (name.size() + value.size() + 128);
+}
+
+uint64_t Settings::Bytes() const {
+  uint64_t bytes = 0;
+  for (const Values* const layer : {&defaults_, &session_, &local_})
+    for (const auto& [name, value] : *layer) bytes += BytesOfSetting(name, value);
+  return bytes;
+}
+
 Status Settings::Set(std::string_view name, std::string_view value, SettingScope scope) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
@@ -310,6 +323,10 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
   } else {
     if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
     ASSIGN_OR_RETURN(canonical, Validate(*definition, value));
+  }
+  if (memory_ != nullptr) {
+    RETURN_IF_ERROR(memory_->Add(BytesOfSetting(key, canonical)));
+    charged_bytes_ += BytesOfSetting(key, canonical);
   }
   if (scope == SettingScope::kLocal) {
     if (!in_transaction_) return OkStatus();
@@ -505,6 +522,8 @@ void Settings::RefreshIdentity() {
 }
 
 void Settings::Changed() {
+  if (const uint64_t bytes = Bytes(); bytes < charged_bytes_)
+    memory_->Release(std::exchange(charged_bytes_, bytes) - bytes);
   report_pending_ = true;
   RefreshIdentity();
   auto duration = [this](std::string_view name) {

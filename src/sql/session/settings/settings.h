@@ -25,6 +25,8 @@
 
 namespace orrery::sql {
 
+class RetainedMemory;
+
 struct SettingDefinition {
   enum class Kind : uint8_t { kBool, kInt, kReal, kString, kEnum, kDuration, kBytes };
   enum class Access : uint8_t { kUser, kReadOnly };
@@ -57,6 +59,8 @@ enum class SettingScope : uint8_t { kSession, kLocal, kDefault };
 class Settings {
  public:
   explicit Settings(const TimeZoneDatabase* time_zones);
+  // From now on, Set fails with 53200 if there is no memory for the value.
+  void ChargeTo(RetainedMemory& memory) { memory_ = &memory; }
 
   // 42704 for an unknown name, 22023 for a bad value, 55P02 for one that cannot be changed. Names with a
   // dot are free for anybody.
@@ -164,6 +168,7 @@ class Settings {
   using Values = std::map<std::string, std::string, std::less<>>;  // keys in lower case
   StatusOr<std::string> Validate(const SettingDefinition& definition, std::string_view value) const;
   StatusOr<std::string> ValidateString(const SettingDefinition& definition, std::string_view value) const;
+  uint64_t Bytes() const;
   void Changed();
   void RefreshIdentity();
   void RefreshSearchPath();
@@ -174,6 +179,8 @@ class Settings {
   const std::string* Find(std::string_view key) const;  // the value in force; null: the definition's
 
   const TimeZoneDatabase* time_zones_;
+  RetainedMemory* memory_ = nullptr;
+  uint64_t charged_bytes_ = 0;
   Values defaults_;
   Values session_;
   Values local_;

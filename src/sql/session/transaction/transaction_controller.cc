@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
@@ -369,7 +370,12 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
     return {Code::kFailedPrecondition, "25P01", command + " can only be used in transaction blocks"};
   }
   if (node.kind == Kind::kSavepoint) {
+    const HeapGrowth growth;
     PushSavepoint(node.savepoint);
+    auto charge = state_.retained.Hold(growth.bytes());
+    if (!charge.ok()) ReleaseSavepoint(transaction_.savepoints.size() - 1);
+    RETURN_IF_ERROR(charge.status());
+    transaction_.savepoints.back().charge = *std::move(charge);
     return OkStatus();
   }
   RETURN_IF_ERROR(transaction_.replay_failure);

@@ -1,0 +1,18 @@
+// For front ends that translate their clients' commands into statements. These functions have no effect on a session
+// that is not one of NewSessionManager.
+#pragma once
+
+#include "orrery/base/status.h"
+#include "orrery/base/time.h"
+
+namespace orrery::sql {
+
+class ClientSession;
+
+// From now on, the functions, operators and types of a prepared statement are the built-in ones, whatever a role has
+// put on the search path. Triggers still use that path.
+Status UseBuiltInNames(ClientSession& session);
+// Zero if there is none.
+Duration StatementTimeoutOf(const ClientSession& session);
+
+}  // namespace orrery::sql
