@@ -5,7 +5,9 @@
 
 #include "cache/command_keys.h"
 #include "cache/connection.h"
+#include "cache/key_access.h"
 #include "cache/row_keys.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 
 namespace orrery::cache {
 
@@ -39,12 +41,17 @@ void ClientTracking::NoteKeys(const runtime::Context& context, const Command& co
   for (const std::string_view key : KeysOf(command, words)) {
     const StatusOr<Target> target = connection_.Find(context, key);
     if (!target.ok()) continue;  // the request says so
+    const sql::TablePtr& table = target->table->table;
+    if (table && WhatHears(connection_.access(), connection_.role(), *table) == Hears::kNothing) continue;
+    // A policy may hide the row, and then the client must not learn when it changes.
+    const bool may_be_hidden =
+        table && sql::IsUnderRowSecurity(connection_.access(), connection_.role(), table->descriptor);
     // The elements of a list or set are rows of their own, and so is a key whose table is yet to come.
     const bool has_one_row = !target->is_string() || (!target->table->is_absent && !command.ReadsElements());
     // A script's snapshot is older than the registration.
     const bool is_followed =
         !connection_.is_in_script() && has_one_row && target->table->is_primary && target->table->expiry.empty();
-    const auto row = is_followed ? RowKeyOf(*target->table->table, target->parts) : std::nullopt;
+    const auto row = is_followed && !may_be_hidden ? RowKeyOf(*target->table->table, target->parts) : std::nullopt;
     if (row) services.tracker->Track(connection_.entry().id, *row, key);
     // Looked at last: a replica that goes from now on says so.
     if (!row || !services.follows(*row)) services.tracker->Tell(connection_.entry().id, key);

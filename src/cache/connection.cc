@@ -8,6 +8,7 @@
 #include "cache/point_reads.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/sql/pgwire/plain_login.h"
+#include "orrery/sql/session/front_end.h"
 #include "orrery/sql/types/eval_context.h"
 
 namespace orrery::cache {
@@ -82,11 +83,13 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
       context, state_.services.sessions, *visit_,
       {.user = role, .database = state_.options.database, .password = password, .tls = tls_, .client_name = name});
   RETURN_IF_ERROR(result.status());
+  RETURN_IF_ERROR(sql::UseBuiltInNames(*result->session));
   heads_ = {};
   links_.clear();
   user_ = role;
   role_ = result->role;
   is_proven_ = result->is_proven;
+  timeout_ = sql::StatementTimeoutOf(*result->session);
   must_log_in_ = false;
   if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
   result->session->TakeReportedParameters();
@@ -122,6 +125,7 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
                                                     .role = role_};
     auto result = sql::pgwire::LogInPlainly(context, state_.services.sessions, *visit_, credentials);
     RETURN_IF_ERROR(result.status());
+    RETURN_IF_ERROR(sql::UseBuiltInNames(*result->session));
     if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
     found = links_.emplace(database, std::make_unique<SqlLink>(std::move(result->session), memory_.account())).first;
   }
@@ -147,7 +151,9 @@ void Connection::Reset() {
   links_.clear();
   user_.clear();
   role_ = 0;
-  is_proven_ = must_log_in_ = false;
+  is_proven_ = false;
+  timeout_ = {};
+  must_log_in_ = false;
   reader_.SetKnown(false);
   reply_.SetProtocol(Protocol::kResp2);
   entry_->protocol = 2;
@@ -167,6 +173,10 @@ StatusOr<TableShapePtr> Connection::FindTable(const runtime::Context& context, c
 
 StatusOr<TableShapePtr> Connection::FindNamespace(const runtime::Context& context) {
   return cache::FindNamespace(context, state_, directory_, selected());
+}
+
+StatusOr<KeyPlace> Connection::Place(const runtime::Context& context, std::string_view key) {
+  return PlaceOf(context, state_, directory_, key, selected());
 }
 
 StatusOr<bool> Connection::HasSchema(const runtime::Context& context, const std::string& database,
@@ -204,8 +214,7 @@ StatusOr<Target> Connection::FindAny(const runtime::Context& context, std::strin
   if (heads_.version != version) heads_ = {.version = version, .last = {}, .plain = {}};
   if (std::optional<Target> known = FindLikeLast(key)) return *std::move(known);
   if (!MayNameTable(key) && MayUse(heads_.plain) && !heads_.plain.table->is_absent) return PlainTarget(key);
-  ASSIGN_OR_RETURN(KeyPlace place, PlaceOf(context, state_, directory_, key));
-  place.number = selected();
+  ASSIGN_OR_RETURN(KeyPlace place, Place(context, key));
   const bool names_table = place.row.has_value();
   // Creating a table does not change the directory's version.
   if (!names_table && MayUse(heads_.plain) && !heads_.plain.table->is_absent) return PlainTarget(key);
@@ -232,7 +241,7 @@ Status Connection::InTransaction(const runtime::Context& context, SqlLink& link,
     return directory_.Pinned(context, body);
   });
   only_link_ = nullptr;
-  if (status.ok()) channels_.PublishDeferred(context);
+  if (status.ok()) channels_.PublishDeferred(timeout_ > Duration::zero() ? context.Detached() : context);
   channels_.DiscardDeferred(0);
   return status;
 }
@@ -274,7 +283,11 @@ Status Connection::Run(const runtime::Context& context, std::span<const std::str
 
 Status Connection::RunCommand(const runtime::Context& context, std::span<const std::string_view> words,
                               const Command& command, ReplyWriter& reply) {
-  Call call{.context = context, .connection = *this, .reply = reply, .words = words};
+  std::optional<runtime::Context> limited;
+  if (timeout_ > Duration::zero() &&
+      (command.Has(Command::kReads) || command.Has(Command::kWrites) || command.is_script()))
+    limited = context.WithTimeout(timeout_);
+  Call call{.context = limited ? *limited : context, .connection = *this, .reply = reply, .words = words};
   is_writing_ = command.Has(Command::kWrites) && !command.is_script();
   const size_t mark = reply.mark();
   // The reply to a change is refused only within a transaction, which undoes the change.

@@ -18,6 +18,7 @@
 #include "cache/client_tracking.h"
 #include "cache/client_wait.h"
 #include "cache/commands.h"
+#include "cache/key_place.h"
 #include "cache/protocol/reply_writer.h"
 #include "cache/protocol/request_reader.h"
 #include "cache/server_state.h"
@@ -113,6 +114,7 @@ class Connection {
   // A command cannot go on before the tables are there that this one lacks (namespace_maker.h).
   void Want(TableShapePtr table) { wanted_ = std::move(table); }
   const TableShape& wanted() const { return *wanted_; }
+  StatusOr<KeyPlace> Place(const runtime::Context& context, std::string_view key);
   StatusOr<bool> HasSchema(const runtime::Context& context, const std::string& database, std::string_view schema);
   // `body` in one transaction of that database, which alone can be reached meanwhile. Its messages are published
   // after the commit.
@@ -188,7 +190,8 @@ class Connection {
   std::optional<runtime::TlsPeer> tls_;
   std::string user_;
   sql::RoleId role_ = 0;
-  bool is_proven_ = false;    // the user's password
+  bool is_proven_ = false;         // of the user's password
+  Duration timeout_{0};       // the role's statement_timeout, which also limits a whole command
   bool must_log_in_ = false;  // nobody is let in without one
   bool has_spoken_ = false;
   std::map<std::string, std::unique_ptr<SqlLink>, std::less<>> links_;  // by database; empty: nobody knows who this is

@@ -3,16 +3,60 @@
 #include <utility>
 
 #include "cache/commands.h"
+#include "cache/row_keys.h"
+#include "orrery/sql/catalog/team_settings.h"
 
 namespace orrery::cache {
+namespace {
+
+// Whether an ordinary role may have chosen the first names of the key. Keys in `public` have never been plain.
+bool IsNamedByOrdinaryRole(const sql::Access& access, const sql::DatabaseDescriptor& database, const RowKey& row) {
+  const auto is_ordinary = [&](sql::RoleId owner) { return owner != 0 && !access.IsSuperuser(owner); };
+  if (!row.database.empty() && is_ordinary(database.owner)) return true;
+  const sql::SchemaDescriptor* const schema = access.FindSchema(database.id, row.schema);
+  return row.schema != "public" && (schema == nullptr || is_ordinary(schema->owner));
+}
+
+// Whether the namespace has a key that begins with `head`, which ends with a colon.
+StatusOr<bool> HasPlainKeys(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
+                            std::string head, int number) {
+  const auto plain = FindNamespace(context, state, directory, number);
+  if (plain.status().code() == Code::kNotFound || IsRefusal(plain.status())) return false;
+  RETURN_IF_ERROR(plain.status());
+  if ((*plain)->is_absent || !state.services.has_rows) return false;
+  const auto start = RowKeyOf(*(*plain)->table, {&head, 1});
+  ++head.back();
+  const auto end = RowKeyOf(*(*plain)->table, {&head, 1});
+  if (!start || !end || *start >= *end) return false;
+  return directory.Decide(*start, [&] { return state.services.has_rows(context, *start, *end); });
+}
+
+// A role must not capture the plain keys of others by creating a database or schema with a matching name.
+StatusOr<bool> NamesRow(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
+                        const KeyPlace& place, std::string_view key) {
+  ASSIGN_OR_RETURN(const bool is_known, directory.HasSchema(context, place.database, place.row->schema));
+  if (!is_known) return false;
+  if (place.database == state.options.database && place.row->schema == state.namespace_schema) return true;
+  const sql::Access& access = directory.access();
+  const sql::DatabaseDescriptor& database = *access.FindDatabase(place.database);
+  if (!IsNamedByOrdinaryRole(access, database, *place.row)) return true;
+  auto choice = sql::FindStoredSetting(database.settings, sql::kRedisRows);
+  if (!choice) choice = sql::FindStoredSetting(access.cluster().settings, sql::kRedisRows);
+  if (choice && *choice != "auto") return *choice == "on";
+  std::string head(key.substr(0, key.find(':') + 1));
+  ASSIGN_OR_RETURN(const bool is_taken, HasPlainKeys(context, state, directory, std::move(head), place.number));
+  return !is_taken;
+}
+
+}  // namespace
 
 StatusOr<KeyPlace> PlaceOf(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
-                           std::string_view key) {
-  KeyPlace place{.database = state.options.database, .row = ParseRowKey(key)};
+                           std::string_view key, int number) {
+  KeyPlace place{.database = state.options.database, .row = ParseRowKey(key), .number = number};
   if (place.row && !place.row->database.empty()) place.database = place.row->database;
   if (!place.row) return place;
-  ASSIGN_OR_RETURN(const bool is_known, directory.HasSchema(context, place.database, place.row->schema));
-  if (!is_known) place = {.database = state.options.database, .row = {}};
+  ASSIGN_OR_RETURN(const bool names_row, NamesRow(context, state, directory, place, key));
+  if (!names_row) place = {.database = state.options.database, .row = {}, .number = number};
   return place;
 }
 

@@ -20,7 +20,7 @@ struct KeyPlace {
 };
 
 StatusOr<KeyPlace> PlaceOf(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
-                           std::string_view key);
+                           std::string_view key, int number = 0);
 
 std::string NamespaceName(const ServerState& state, int number);
 // The default namespace; an empty one stands for that which the first key will make.

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "cache/key_access.h"
 #include "cache/key_place.h"
 #include "cache/row_keys.h"
 #include "cache/table_directory.h"
 #include "orrery/cache/key_name.h"
 #include "orrery/cache/namespace_sql.h"
 #include "orrery/kv/api/keys.h"
-#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/oid.h"
 #include "orrery/sql/types/row_codec.h"
@@ -19,21 +19,6 @@ namespace {
 
 constexpr Duration kLook = 200ms;
 constexpr Duration kCatalogTimeout = 1s;
-
-// What a role may hear of a table's rows.
-enum class Hears : uint8_t { kNothing, kThatSomeChanged, kNames };
-
-Hears WhatHears(const sql::Access& access, sql::RoleId id, const sql::Table& table) {
-  const sql::RoleDescriptor* const role = access.Find(id);
-  if (role == nullptr) return Hears::kNothing;
-  const bool reads_all = (sql::TablePrivileges(access, role->id, table).held & sql::privilege::kSelect) != 0;
-  if (reads_all && !sql::IsUnderRowSecurity(access, role->id, table.descriptor)) return Hears::kNames;
-  const auto reads = [&](const sql::ColumnDescriptor& column) {
-    return (sql::ColumnPrivileges(access, role->id, table, column).held & sql::privilege::kSelect) != 0;
-  };
-  const auto& columns = table.columns();
-  return reads_all || std::any_of(columns.begin(), columns.end(), reads) ? Hears::kThatSomeChanged : Hears::kNothing;
-}
 
 bool WantsName(const Broadcasts::Client& client, std::string_view name) {
   const auto begins = [&](const std::string& prefix) { return name.starts_with(prefix); };

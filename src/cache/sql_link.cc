@@ -155,8 +155,15 @@ Status SqlLink::RunOnce(const runtime::Context& context, std::string_view text, 
   return session_->Execute(context, "", 0, sql::AfterExecute::kSync, rows_).status();
 }
 
+Status CheckCommandTime(const runtime::Context& context) {
+  if (context.deadline() == MonoTime::Infinite() || context.Check().code() != Code::kDeadlineExceeded)
+    return OkStatus();
+  return {Code::kDeadlineExceeded, "57014", "canceling statement due to statement timeout"};
+}
+
 StatusOr<const Rows*> SqlLink::Run(const runtime::Context& context, std::string_view text,
                                    std::span<const Parameter> parameters, Rows::Form form) {
+  RETURN_IF_ERROR(CheckCommandTime(context));
   rows_.Begin(form);
   if (caller_ != nullptr) {
     SetParameters(parameters);
@@ -181,6 +188,7 @@ StatusOr<const Rows*> SqlLink::Run(const runtime::Context& context, std::string_
 
 StatusOr<const Rows*> SqlLink::ReadRows(const runtime::Context& context, std::string_view text,
                                         std::span<const Parameter> parameters, size_t count, Rows::Form form) {
+  RETURN_IF_ERROR(CheckCommandTime(context));
   if (is_idle()) {
     rows_.Begin(form);
     ASSIGN_OR_RETURN(const std::string_view name, Prepare(context, text));

@@ -87,6 +87,9 @@ struct Parameter {
   bool is_binary = false;                 // as PostgreSQL's binary format has it: of text and bytea, the bytes
 };
 
+// 57014 once the command has run for statement_timeout. Each statement checks it, and so must loops that run none.
+Status CheckCommandTime(const runtime::Context& context);
+
 class SqlLink {
  public:
   enum class Mode : uint8_t { kSnapshot, kWrite };  // a read-only one may not write

@@ -115,6 +115,7 @@ Status TableDirectory::Refresh(const runtime::Context& context) {
   const uint64_t generation = catalog_.generation();
   if (access_ && generation == generation_ && catalog_.IsCurrent(*access_)) return OkStatus();
   known_.clear();
+  decisions_.clear();
   ++version_;
   ASSIGN_OR_RETURN(access_, catalog_.FindAccess(context));
   generation_ = generation;
@@ -160,6 +161,14 @@ StatusOr<bool> TableDirectory::HasSchema(const runtime::Context& context, std::s
     }
   }
   return found != nullptr && access->FindSchema(found->id, schema) != nullptr;
+}
+
+StatusOr<bool> TableDirectory::Decide(const std::string& subject, const std::function<StatusOr<bool>()>& decide) {
+  if (const auto found = decisions_.find(subject); found != decisions_.end()) return found->second;
+  ASSIGN_OR_RETURN(const bool decision, decide());
+  if (decisions_.size() >= kTablesMax) decisions_.clear();
+  decisions_[subject] = decision;
+  return decision;
 }
 
 StatusOr<TableShapePtr> TableDirectory::Find(const runtime::Context& context, std::string_view database,

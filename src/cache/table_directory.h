@@ -77,6 +77,8 @@ class TableDirectory {
   // The roles and privileges as of the last successful call.
   const sql::Access& access() const { return *access_; }
   StatusOr<bool> HasSchema(const runtime::Context& context, std::string_view database, std::string_view schema);
+  // Calls `decide` once for each subject and version, so that the keys of a connection do not change their meaning.
+  StatusOr<bool> Decide(const std::string& subject, const std::function<StatusOr<bool>()>& decide);
 
  private:
   Status Refresh(const runtime::Context& context);
@@ -90,6 +92,7 @@ class TableDirectory {
   uint64_t generation_ = 0;
   uint64_t version_ = 0;
   absl::flat_hash_map<std::string, TableShapePtr, StringHash, StringEq> known_;  // while both above hold
+  absl::flat_hash_map<std::string, bool, StringHash, StringEq> decisions_;       // likewise
   std::string name_;                                                             // of a look-up
 };
 

@@ -1,4 +1,5 @@
 // The node's port for Redis clients.
+#include "orrery/kv/api/errors.h"
 #include "server/node.h"
 
 namespace orrery::server {
@@ -23,6 +24,17 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
   const auto log_failed_sweep = [this](const std::string& table, const Status& cause) {
     log_.Warning("expired keys could not be deleted", {{"table", table}, {"cause", cause}});
   };
+  const auto has_rows = [this](const runtime::Context& context, const std::string& start,
+                               const std::string& end) -> StatusOr<bool> {
+    kv::Batch read;
+    read.Scan(kv::Span{start, end});
+    read.max_bytes = 1;
+    read.wait = kv::WaitPolicy::kError;
+    const Status status = client_->database().Read(context, read);
+    if (kv::GetError<kv::LockConflictError>(status) != nullptr) return true;
+    RETURN_IF_ERROR(status);
+    return std::get<kv::ScanResponse>(read.responses[0]).rows.Begin().Next();
+  };
   const auto usage = [this] {
     const monitoring::NodeUsage used = hooks_.usage ? hooks_.usage() : monitoring::NodeUsage();
     return cache::ProcessUsage{used.memory_bytes, used.memory_bytes_peak, used.cpu_seconds - used.system_seconds,
@@ -43,7 +55,8 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                                      .peers = [this] { return OtherLiveNodes(); },
                                                      .is_upgraded = is_upgraded,
                                                      .log_script = log_script,
-                                                     .log_failed_sweep = log_failed_sweep},
+                                                     .log_failed_sweep = log_failed_sweep,
+                                                     .has_rows = has_rows},
                                                     {.default_namespace = options_.resp_namespace,
                                                      .clients_max = options_.sql_connections_max,
                                                      .version = options_.version,

@@ -71,6 +71,9 @@ struct RespServices {
   std::function<bool()> is_upgraded = {};               // kv::Feature::kRedisStreams is active; empty: it is
   std::function<void(const std::string& role, std::string_view message)> log_script = {};  // redis.log
   std::function<void(const std::string& table, const Status& cause)> log_failed_sweep = {};
+  // Whether the store has a key in that span. It does not wait for writers.
+  std::function<StatusOr<bool>(const runtime::Context&, const std::string& start, const std::string& end)> has_rows =
+      {};
 };
 
 // A key that clients read often.

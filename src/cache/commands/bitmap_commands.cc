@@ -196,6 +196,7 @@ Status BitOp(Call& call) {
   return ChangeTogether(call, to, [&]() -> Status {
     std::string result;
     for (size_t i = 3; i < call.words.size(); ++i) {
+      RETURN_IF_ERROR(CheckCommandTime(call.context));
       ASSIGN_OR_RETURN(auto found, ReadStringAt(call, call.word(i)));
       std::string bytes = std::move(found).value_or("");
       result.resize(std::max(result.size(), bytes.size()));

@@ -26,17 +26,13 @@ struct Scanned {
 };
 
 StatusOr<Scanned> FindScanned(Call& call, std::string_view pattern) {
-  const ServerState& state = call.connection.state();
   const std::string literal = LiteralPrefix(pattern);
-  std::optional<RowKey> row = ParseRowKey(literal);
-  const std::string database = row && !row->database.empty() ? row->database : state.options.database;
-  if (row) {
-    ASSIGN_OR_RETURN(const bool is_known, call.connection.HasSchema(call.context, database, row->schema));
-    if (!is_known) row.reset();
-  }
+  ASSIGN_OR_RETURN(const KeyPlace place, call.connection.Place(call.context, literal));
+  const std::optional<RowKey>& row = place.row;
+  const std::string& database = place.database;
   Scanned scanned;
   ASSIGN_OR_RETURN(scanned.slots, ListedSlots(call));
-  ASSIGN_OR_RETURN(scanned.link, call.connection.LinkTo(call.context, row ? database : state.options.database));
+  ASSIGN_OR_RETURN(scanned.link, call.connection.LinkTo(call.context, database));
   ASSIGN_OR_RETURN(scanned.table, row ? call.connection.FindTable(call.context, database, row->schema, row->table)
                                       : call.connection.FindNamespace(call.context));
   if (row) scanned.prefix = TablePrefix(row->database, row->schema, row->table);

@@ -57,6 +57,7 @@ class ConnectionHost final : public ScriptHost {
       return {Code::kAborted, "57014", "the script was killed"};
     if (clock_.MonoNow() > deadline_)
       return {Code::kAborted, "57014", "the script exceeded its time limit of 5 seconds"};
+    RETURN_IF_ERROR(CheckCommandTime(call_.context));
     return call_.context.Check();
   }
 
@@ -112,11 +113,11 @@ StatusOr<ScriptInput> ReadScriptInput(const Call& call) {
 StatusOr<ScriptPtr> CompileScript(Call& call, std::string_view source) {
   ScriptCache& scripts = call.connection.state().scripts;
   ASSIGN_OR_RETURN(ScriptPtr script, ParseScript(source));
-  if (scripts.FindHere(script->sha)) return script;
+  if (scripts.FindHere(script->sha, call.connection.role())) return script;
   ConnectionHost host(call, SqlLink::Mode::kSnapshot);
   RETURN_IF_ERROR(scripts.WithInterpreter(
       call.connection.role(), [&](Interpreter& interpreter) { return interpreter.Compile(*script, host); }));
-  scripts.StoreHere(script);
+  scripts.StoreHere(script, call.connection.role());
   return script;
 }
 
@@ -185,7 +186,8 @@ Status Eval(Call& call) {
 Status EvalSha(Call& call) {
   if (call.word(1).size() == kShaDigits) {
     ASSIGN_OR_RETURN(const ScriptInput input, ReadScriptInput(call));
-    const ScriptPtr script = call.connection.state().scripts.Find(call.context, Lowercase(call.word(1)));
+    const ScriptPtr script =
+        call.connection.state().scripts.Find(call.context, Lowercase(call.word(1)), call.connection.role());
     if (script) return RunScript(call, *script, input);
   }
   return Refusal("NOSCRIPT No matching script. Please use EVAL.");
@@ -193,7 +195,7 @@ Status EvalSha(Call& call) {
 
 Status ScriptLoad(Call& call) {
   ASSIGN_OR_RETURN(const ScriptPtr script, CompileScript(call, call.word(2)));
-  call.connection.state().scripts.Store(call.context, script);
+  call.connection.state().scripts.Store(call.context, script, call.connection.role());
   call.reply.Bulk(script->sha);
   return OkStatus();
 }
@@ -201,14 +203,17 @@ Status ScriptLoad(Call& call) {
 Status ScriptExists(Call& call) {
   call.reply.Array(call.words.size() - 2);
   for (const std::string_view sha : call.words.subspan(2))
-    call.reply.Integer(call.connection.state().scripts.Find(call.context, Lowercase(sha)) ? 1 : 0);
+    call.reply.Integer(call.connection.state().scripts.Find(call.context, Lowercase(sha), ScriptCache::kNoRole) ? 1
+                                                                                                                : 0);
   return OkStatus();
 }
 
 Status ScriptFlush(Call& call) {
   if (call.words.size() > (call.Is(2, "sync") || call.Is(2, "async") ? 3 : 2))
     return Refusal("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  call.connection.state().scripts.Flush(call.context);
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, call.connection.state().services.catalog.FindAccess(call.context));
+  const sql::RoleId role = call.connection.role();
+  call.connection.state().scripts.Flush(call.context, access->IsSuperuser(role) ? ScriptCache::kNoRole : role);
   call.reply.Ok();
   return OkStatus();
 }

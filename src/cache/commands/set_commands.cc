@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cache/commands/command_functions.h"
+#include "cache/values/random_elements.h"
 #include "cache/values/set_members.h"
 
 namespace orrery::cache {
@@ -99,9 +100,7 @@ Status SRandMember(Call& call) {
   ASSIGN_OR_RETURN(std::vector<std::string> members, ListMembers(call, target));
   runtime::Random& random = call.connection.state().services.runtime.random();
   if (*count < 0 && !members.empty()) {
-    call.reply.Array(size_t(-*count));
-    for (int64_t i = *count; i < 0 && !call.reply.is_refused(); ++i)
-      call.reply.Bulk(members[random.Below(members.size())]);
+    AnswerRandomElements(call, {*count, false}, members.size(), [&](size_t i) { call.reply.Bulk(members[i]); });
     return OkStatus();
   }
   const std::vector<std::string> drawn = Drawn(random, std::move(members), size_t(std::max<int64_t>(*count, 0)));

@@ -29,6 +29,10 @@ class ReplyWriter {
     may_refuse_ = outer;
     return refusal_.ok() ? status : std::exchange(refusal_, OkStatus());
   }
+  // Makes IfItFits fail with this error, unless it is OK.
+  void Refuse(const Status& error) {
+    if (may_refuse_ && refusal_.ok()) refusal_ = error;
+  }
   bool is_refused() const { return !refusal_.ok(); }
   // Empties the buffer, and frees it if it is larger than `kept_bytes`.
   void Clear(size_t kept_bytes);

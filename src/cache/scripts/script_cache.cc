@@ -27,29 +27,41 @@ size_t CachedBytes(const Script& script) { return script.source.size() + 256; }
 
 }  // namespace
 
-ScriptPtr ScriptCache::FindHere(std::string_view sha) {
+ScriptPtr ScriptCache::FindHere(std::string_view sha, sql::RoleId role) {
   const runtime::MutexLock lock(mutex_);
   const auto found = by_sha_.find(sha);
   if (found == by_sha_.end()) return nullptr;
-  scripts_.splice(scripts_.begin(), scripts_, found->second);
+  scripts_.splice(scripts_.begin(), scripts_, found->second.position);
+  found->second.users.insert(role);
   return scripts_.front();
 }
 
-void ScriptCache::StoreHere(const ScriptPtr& script) {
+void ScriptCache::StoreHere(const ScriptPtr& script, sql::RoleId role) {
   const runtime::MutexLock lock(mutex_);
-  if (by_sha_.contains(script->sha)) return;
-  by_sha_.emplace(script->sha, scripts_.insert(scripts_.begin(), script));
+  const auto [cached, is_new] = by_sha_.try_emplace(script->sha);
+  cached->second.users.insert(role);
+  if (!is_new) return;
+  cached->second.position = scripts_.insert(scripts_.begin(), script);
   for (script_bytes_ += CachedBytes(*script); script_bytes_ > kCachedScriptBytesMax; scripts_.pop_back()) {
     script_bytes_ -= CachedBytes(*scripts_.back());
     by_sha_.erase(scripts_.back()->sha);
   }
 }
 
-void ScriptCache::FlushHere() {
+void ScriptCache::FlushHere(sql::RoleId role) {
   const runtime::MutexLock lock(mutex_);
-  by_sha_.clear();
-  scripts_.clear();
-  script_bytes_ = 0;
+  for (auto at = scripts_.begin(); at != scripts_.end();) {
+    std::set<sql::RoleId>& users = by_sha_.at((*at)->sha).users;
+    users.erase(role);
+    users.erase(kNoRole);
+    if (role != kNoRole && !users.empty()) {
+      ++at;
+      continue;
+    }
+    script_bytes_ -= CachedBytes(**at);
+    by_sha_.erase((*at)->sha);
+    at = scripts_.erase(at);
+  }
 }
 
 std::vector<ScriptMessage> ScriptCache::Broadcast(const runtime::Context& context, const ScriptMessage& message) {
@@ -68,35 +80,35 @@ std::vector<ScriptMessage> ScriptCache::Broadcast(const runtime::Context& contex
   return responses;
 }
 
-ScriptPtr ScriptCache::Find(const runtime::Context& context, std::string_view sha) {
+ScriptPtr ScriptCache::Find(const runtime::Context& context, std::string_view sha, sql::RoleId role) {
   if (sha.size() != kShaDigits) return nullptr;
-  if (ScriptPtr script = FindHere(sha)) return script;
+  if (ScriptPtr script = FindHere(sha, role)) return script;
   for (const ScriptMessage& response : Broadcast(context, {ScriptMessage::Kind::kFind, std::string(sha)})) {
     if (response.kind != ScriptMessage::Kind::kStore) continue;
-    if (const auto script = ParseScript(response.text); script.ok()) StoreHere(*script);
+    if (const auto script = ParseScript(response.text); script.ok()) StoreHere(*script, role);
   }
-  return FindHere(sha);
+  return FindHere(sha, role);
 }
 
-void ScriptCache::Store(const runtime::Context& context, const ScriptPtr& script) {
-  StoreHere(script);
-  Broadcast(context, {ScriptMessage::Kind::kStore, script->source});
+void ScriptCache::Store(const runtime::Context& context, const ScriptPtr& script, sql::RoleId role) {
+  StoreHere(script, role);
+  Broadcast(context, {ScriptMessage::Kind::kStore, script->source, role});
 }
 
-void ScriptCache::Flush(const runtime::Context& context) {
-  Broadcast(context, {ScriptMessage::Kind::kFlush});
-  FlushHere();
+void ScriptCache::Flush(const runtime::Context& context, sql::RoleId role) {
+  Broadcast(context, {ScriptMessage::Kind::kFlush, "", role});
+  FlushHere(role);
 }
 
 StatusOr<std::string> ScriptCache::Serve(std::string_view request) {
   ScriptMessage message;
   RETURN_IF_ERROR(wire::Decode(request, message));
   if (message.kind == ScriptMessage::Kind::kFlush) {
-    FlushHere();
+    FlushHere(message.role);
   } else if (message.kind == ScriptMessage::Kind::kStore) {
     ASSIGN_OR_RETURN(const ScriptPtr script, ParseScript(message.text));
-    StoreHere(script);
-  } else if (const ScriptPtr script = FindHere(message.text)) {
+    StoreHere(script, message.role);
+  } else if (const ScriptPtr script = FindHere(message.text, kNoRole)) {
     return wire::Encode(ScriptMessage{ScriptMessage::Kind::kStore, script->source});
   }
   return std::string();

@@ -31,6 +31,7 @@ void AnswerRandomElements(Call& call, const RandomChoice& choice, size_t size,
   std::vector<size_t> left(size);
   std::iota(left.begin(), left.end(), 0);
   for (size_t i = 0; i < count && !call.reply.is_refused(); ++i) {
+    if (i % 1024 == 1023) call.reply.Refuse(CheckCommandTime(call.context));
     std::swap(left[random.Below(left.size())], left.back());
     if (has_pairs) call.reply.Array(2);
     write(left.back());
