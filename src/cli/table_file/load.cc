@@ -92,9 +92,12 @@ struct TableColumn {
 StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::string& table) {
   ASSIGN_OR_RETURN(const PqResult found,
                    Run(connection,
-                       "SELECT a.attname, format_type(a.atttypid, NULL), a.atttypmod, t.typbasetype, t.typtypmod "
-                       "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid "
-                       "WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
+                       // The search path finds the table, but must not supply another role's operators.
+                       "SELECT a.attname, pg_catalog.format_type(a.atttypid, NULL), a.atttypmod, t.typbasetype, "
+                       "t.typtypmod FROM pg_catalog.pg_attribute a "
+                       "JOIN pg_catalog.pg_type t ON t.oid OPERATOR(pg_catalog.=) a.atttypid "
+                       "WHERE a.attrelid OPERATOR(pg_catalog.=) pg_catalog.to_regclass($1) "
+                       "AND a.attnum OPERATOR(pg_catalog.>) 0 AND NOT a.attisdropped ORDER BY a.attnum",
                        {table}));
   std::vector<TableColumn> columns;
   for (int i = 0; i < PQntuples(found.get()); ++i) {
@@ -102,10 +105,10 @@ StatusOr<std::vector<TableColumn>> ColumnsOf(PGconn* connection, const std::stri
     TableColumn column{value(0), value(1), std::atoi(value(2)), NameKey(value(0))};
     std::string base = value(3);
     for (int modifier = std::atoi(value(4)); base != "0";) {
-      ASSIGN_OR_RETURN(
-          const PqResult type,
-          Run(connection,
-              "SELECT format_type(oid, NULL), typbasetype, typtypmod FROM pg_catalog.pg_type WHERE oid = $1", {base}));
+      ASSIGN_OR_RETURN(const PqResult type, Run(connection,
+                                                "SELECT pg_catalog.format_type(oid, NULL), typbasetype, typtypmod "
+                                                "FROM pg_catalog.pg_type WHERE oid OPERATOR(pg_catalog.=) $1",
+                                                {base}));
       if (PQntuples(type.get()) == 0) break;
       column.type = PQgetvalue(type.get(), 0, 0);
       column.modifier = modifier;
