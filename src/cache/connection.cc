@@ -88,7 +88,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   links_.clear();
   user_ = role;
   role_ = result->role;
-  is_proven_ = result->is_proven;
+  proof_ = result->proof;
   timeout_ = sql::StatementTimeoutOf(*result->session);
   must_log_in_ = false;
   if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
@@ -119,7 +119,7 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
     const sql::pgwire::PlainCredentials credentials{.user = user_,
                                                     .database = database,
                                                     .password = {},
-                                                    .is_proven = is_proven_,
+                                                    .proof = proof_,
                                                     .tls = tls_,
                                                     .client_name = {},
                                                     .role = role_};
@@ -151,7 +151,7 @@ void Connection::Reset() {
   links_.clear();
   user_.clear();
   role_ = 0;
-  is_proven_ = false;
+  proof_.clear();
   timeout_ = {};
   must_log_in_ = false;
   reader_.SetKnown(false);

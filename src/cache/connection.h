@@ -190,7 +190,7 @@ class Connection {
   std::optional<runtime::TlsPeer> tls_;
   std::string user_;
   sql::RoleId role_ = 0;
-  bool is_proven_ = false;         // of the user's password
+  std::string proof_;         // of the user's password
   Duration timeout_{0};       // the role's statement_timeout, which also limits a whole command
   bool must_log_in_ = false;  // nobody is let in without one
   bool has_spoken_ = false;

@@ -6,6 +6,7 @@
 #include "server/administration.h"
 #include "server/api/public_status.h"
 #include "server/node.h"
+#include "server/security/directory_logins.h"
 
 namespace orrery::server {
 namespace {
@@ -42,13 +43,14 @@ Status NodeImpl::BuildGate(const runtime::Context& context, runtime::TaskGroup& 
     ASSIGN_OR_RETURN(secret, login_setup_->FindSecret(waiting, options_.first_password));
     return OkStatus();
   }));
+  const auto find_access = [this](const runtime::Context& c) { return FindLoginAccess(c, sql::kDatabaseId); };
   gate_ = std::make_unique<sql::pgwire::Gatekeeper>(
       runtime_.clock(),
       sql::pgwire::GatekeeperOptions{.built_in_rules = ChooseBuiltInRules(),
                                      .secret = std::move(secret),
-                                     .visits_max = std::min(kVisitsMax, options_.sql_streams_max / 2)},
-      [this](const runtime::Context& c) { return FindLoginAccess(c, sql::kDatabaseId); },
-      [this](const sql::pgwire::LoginReport& report) { TellLogin(report); });
+                                     .visits_max = std::min(kVisitsMax, options_.sql_streams_max / 2),
+                                     .directory = NewDirectoryCheck(*sessions_, find_access)},
+      find_access, [this](const sql::pgwire::LoginReport& report) { TellLogin(report); });
   CheckLoginSettings(context);
   group.Spawn({.name = "resets"}, [this](const runtime::Context& c) {
     while (runtime_.scheduler().SleepFor(c, kResetInterval).ok()) login_setup_->LookForResets(c);

@@ -13,7 +13,7 @@ PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-c
   zlib1g-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
   libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
   libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libstemmer-dev
-  libxml2-dev postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
+  libxml2-dev libldap-dev postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
 # What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.
 HARNESS_PACKAGES=(iproute2)
 LINTERS=(clang-14 clang-format-14 clang-tidy-14 flake8 mypy)
@@ -44,7 +44,7 @@ ensure_packages() {
   # Likewise etcd, a benchmark's peer, and the tests' Redis and pgbouncer: masked, their services neither start now nor
   # at the next boot.
   local service
-  for service in apache2 etcd redis-server pgbouncer prometheus prometheus-postgres-exporter; do
+  for service in apache2 etcd redis-server pgbouncer prometheus prometheus-postgres-exporter slapd; do
     [[ " ${missing[*]} " =~ " ${service%-server}"(-server)?" " && ! -e /etc/systemd/system/$service.service ]] || continue
     "${as_root[@]}" mkdir -p /etc/systemd/system
     "${as_root[@]}" ln -s /dev/null "/etc/systemd/system/$service.service"

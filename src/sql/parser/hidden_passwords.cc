@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view kHidden = "'********'";
 constexpr std::string_view kPassword = "password";
+constexpr std::string_view kLdapPassword = "ldapbindpasswd";
 constexpr std::string_view kAfterScheme = "://";
 
 template <size_t kCount>
@@ -85,6 +86,7 @@ bool BeginsSecret(std::string_view text) {
 
 // Another statement, or what a connection is made with: from "password '" or "password =" on nothing is shown.
 size_t ShownOfText(std::string_view text) {
+  if (const size_t at = text.find(kLdapPassword); at != text.npos) text = text.substr(0, at + kLdapPassword.size());
   for (size_t at = FindPassword(text, 0); at != std::string_view::npos; at = FindPassword(text, at + 1)) {
     size_t next = at + kPassword.size();
     while (next < text.size() && IsSpaceCharacter(text[next])) ++next;
@@ -172,6 +174,7 @@ class Hider {
 }  // namespace
 
 bool MayHavePasswords(std::string_view sql) {
+  if (sql.find(kLdapPassword) != std::string_view::npos) return true;
   if (FindPassword(sql, 0) != std::string_view::npos || sql.find(kAfterScheme) != std::string_view::npos) return true;
   // A password behind a misspelt word.
   const auto* const begin = std::find_if_not(sql.begin(), sql.end(), IsSpaceCharacter);

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
+#include "orrery/runtime/runtime.h"
+
 namespace orrery::sql::pgwire {
 namespace {
 
@@ -101,6 +104,21 @@ Duration Gatekeeper::NoteFailure(const Visit& visit) {
   if (origin.failures <= kFailuresFree) return Duration::zero();
   const uint32_t doublings = std::min<uint32_t>(origin.failures - kFailuresFree - 1, 10);
   return std::min(kPauseMax, kFirstPause * (1 << doublings));
+}
+
+Status Gatekeeper::AskDirectory(const runtime::Context& context, const Visit& visit, const DirectoryLogin& login,
+                                std::string& reason) {
+  const Status status = options_.directory ? options_.directory(context, login) : UnsupportedError("a directory");
+  if (status.ok()) return status;
+  reason = status.message();
+  const std::string method = login.rule.method == AuthenticationMethod::kLdap ? "LDAP" : "token";
+  // An outage must not count against the client's address, or it would delay the other logins from there.
+  if (status.code() != Code::kPermissionDenied)
+    return {Code::kUnavailable, "08006", method + " authentication is unavailable; the server's log has the cause"};
+  if (const Duration pause = NoteFailure(visit); pause > Duration::zero())
+    IgnoreError(context.runtime().scheduler().SleepFor(context, pause), "the login is refused either way");
+  return {Code::kPermissionDenied, "28P01",
+          method + " authentication failed for user \"" + std::string(login.user) + "\""};
 }
 
 // Those that are still at it stay, unless all are.

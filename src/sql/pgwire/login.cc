@@ -74,6 +74,12 @@ StatusOr<Login::Step> Login::Begin(const runtime::Context& context, std::string&
       FindVerifier(context);
       AskForProof(context, out);
       return Step::kAsks;
+    case AuthenticationMethod::kLdap:
+    case AuthenticationMethod::kOidc:
+      if (!start_.tls && !visit_.is_local())
+        return Forbidden("a password must not be sent in plain text from another machine: connect with TLS");
+      AppendRequest(out, kCleartextPassword);
+      return Step::kAsks;
     case AuthenticationMethod::kTrust:
     case AuthenticationMethod::kCert:
     case AuthenticationMethod::kReject: break;
@@ -130,6 +136,10 @@ StatusOr<Login::Step> Login::AnswerPassword(const runtime::Context& context, std
   const std::string_view password = in.String();
   if (!in.AtEnd()) return ProtocolViolation("invalid password packet size");
   if (password.empty()) return Status(Code::kPermissionDenied, "28P01", "empty password returned by client");
+  if (rule_->uses_directory()) {
+    RETURN_IF_ERROR(visit_.gate().AskDirectory(context, visit_, {*rule_, start_.user, password}, reason_));
+    return Enter();
+  }
   const ScramVerifier given = MakeScramVerifier(password, verifier_.salt, verifier_.iterations);
   const bool is_right = IsSameSecret(given.stored_key, verifier_.stored_key);
   return is_right && proof_ == ScramServer::Access::kWithProof ? Enter() : Refuse(context);

@@ -37,8 +37,8 @@ class Attempt {
         rule_->method == AuthenticationMethod::kScram || rule_->method == AuthenticationMethod::kPassword;
     const bool is_known = has_certificate && !needs_certificate && credentials_.certificate_is_enough &&
                           credentials_.tls->common_name == credentials_.user;
-    const bool asks = wants && !is_known;
-    if (asks && !credentials_.is_proven) RETURN_IF_ERROR(CheckPassword(context));
+    const bool asks = (wants && !is_known) || rule_->uses_directory();
+    if (asks && credentials_.proof != Proof()) RETURN_IF_ERROR(CheckPassword(context));
     if (rule_->certificate == AuthenticationRule::Certificate::kOwn &&
         credentials_.tls->common_name != credentials_.user) {
       reason_ = "The certificate is that of \"" + credentials_.tls->common_name + "\".";
@@ -56,7 +56,14 @@ class Attempt {
     start.parameters.emplace_back("application_name", credentials_.client_name);
     ASSIGN_OR_RETURN(auto session, sessions_.Open(context, start));
     visit_.LeaveGate();
-    return PlainLoginResult{std::move(session), asks || credentials_.is_proven, role->id};
+    return PlainLoginResult{std::move(session), asks ? Proof() : credentials_.proof, role->id};
+  }
+
+  // A password that one directory has accepted says nothing to the rule of another database.
+  std::string Proof() const {
+    std::string proof = rule_->uses_directory() ? rule_->method_name : "password";
+    for (const auto& [name, value] : rule_->options) proof += '\n' + name + '=' + value;
+    return proof;
   }
 
   Status FindRule(const runtime::Context& context) {
@@ -88,10 +95,12 @@ class Attempt {
   // Whoever cannot come in needs as long to hear that.
   Status CheckPassword(const runtime::Context& context) {
     if (!credentials_.password) return {Code::kPermissionDenied, "28P01", kNoPassword};
-    if (!IsPrivate()) {
+    if (!credentials_.tls && !visit_.is_local()) {
       return {Code::kPermissionDenied, "28000",
               "a password must not be sent in plain text from another machine: connect with TLS"};
     }
+    if (rule_->uses_directory())
+      return visit_.gate().AskDirectory(context, visit_, {*rule_, credentials_.user, *credentials_.password}, reason_);
     const RoleDescriptor* const role = access_->Find(credentials_.user);
     const auto own = role == nullptr ? std::nullopt : ParseScramVerifier(role->password);
     const ScramVerifier verifier = own ? *own : visit_.gate().MockVerifier(credentials_.user);
@@ -115,12 +124,6 @@ class Attempt {
     const bool is_right = IsSameSecret(given.stored_key, verifier.stored_key);
     if (is_right && proven_ != nullptr) proven_->Add(credentials_.user, password, verifier);
     return is_right;
-  }
-
-  bool IsPrivate() const {
-    if (credentials_.tls || !visit_.address()) return true;
-    const IpAddress& address = *visit_.address();
-    return address.is_v6 ? ToString(address) == "::1" : address.bytes[0] == 127;
   }
 
   Status Wrong() const {

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "orrery/base/status.h"
@@ -31,6 +32,8 @@ enum class AuthenticationMethod : uint8_t {
   kScram,     // scram-sha-256, and md5: whose passwords are kept as SCRAM needs them
   kPassword,  // in plain text, where nobody else can read it
   kCert,
+  kLdap,
+  kOidc,  // the password is a signed token
 };
 
 struct AuthenticationRule {
@@ -52,7 +55,14 @@ struct AuthenticationRule {
   AuthenticationMethod method = AuthenticationMethod::kReject;
   std::string method_name;  // as written
   Certificate certificate = Certificate::kNotAsked;
+  std::vector<std::pair<std::string, std::string>> options = {};  // of kLdap and kOidc, as written
+
+  bool uses_directory() const { return method == AuthenticationMethod::kLdap || method == AuthenticationMethod::kOidc; }
+  std::string Option(std::string_view name, std::string_view otherwise = "") const;
 };
+
+// Whether an http or https URL is safe from other machines: it has TLS or a loopback address.
+bool IsProtectedUrl(std::string_view url);
 
 // All lines that are no comments, wrong ones with their error.
 std::vector<AuthenticationRule> ParseAuthenticationRules(std::string_view text);

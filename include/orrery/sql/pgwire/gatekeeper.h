@@ -23,6 +23,14 @@ namespace orrery::sql::pgwire {
 
 inline constexpr Duration kAccessTimeout = 5s;  // for the roles, when the cluster does not answer
 
+struct DirectoryLogin {
+  const AuthenticationRule& rule;
+  std::string_view user;
+  std::string_view password;
+};
+// PermissionDenied if the directory refuses the login. No error is shown to the client.
+using CheckInDirectory = std::function<Status(const runtime::Context&, const DirectoryLogin&)>;
+
 struct GatekeeperOptions {
   BuiltInRules built_in_rules = {};
   // Of the cluster, the same on all nodes, known to nobody else: users who do not exist are asked for their passwords
@@ -32,6 +40,7 @@ struct GatekeeperOptions {
   // Connections whose clients are not known yet. Those of the node's own machine do not count.
   size_t visits_max = 1000;
   size_t visits_per_address_max = 500;
+  CheckInDirectory directory = {};  // empty: the methods ldap and oidc admit no client
 };
 
 // How a client was let in or sent away, for log and audit. Valid during the call.
@@ -59,6 +68,7 @@ class Visit {
   const std::string& peer() const { return peer_; }                     // as ByteStream::peer()
   const std::optional<IpAddress>& address() const { return address_; }  // absent: a unix socket
   MonoTime deadline() const { return deadline_; }                       // for the login
+  bool is_local() const { return origin_.empty(); }                     // the client is on the node's machine
   // The client is known, and waits no more.
   void LeaveGate();
 
@@ -93,6 +103,9 @@ class Gatekeeper {
   ScramVerifier MockVerifier(std::string_view user) const;
   // A wrong password came from there: how long to keep its sender waiting.
   Duration NoteFailure(const Visit& visit);
+  // Returns what the client is told, and sets `reason` for the log. Waits after wrong passwords.
+  Status AskDirectory(const runtime::Context& context, const Visit& visit, const DirectoryLogin& login,
+                      std::string& reason);
   void Tell(const LoginReport& report) const {
     if (report_) report_(report);
   }

@@ -40,7 +40,7 @@ struct PlainCredentials {
   std::string user;
   std::string database;
   std::optional<std::string_view> password;  // absent: the client has not shown any
-  bool is_proven = false;                    // the password of this role was right before, on this connection
+  std::string proof = {};                    // of the earlier login of this role on this connection
   std::optional<runtime::TlsPeer> tls;
   std::string client_name;
   // Where rules want a password, the role's own certificate does as well, unless they ask for a certificate beside it.
@@ -51,7 +51,7 @@ struct PlainCredentials {
 
 struct PlainLoginResult {
   std::unique_ptr<ClientSession> session;
-  bool is_proven = false;
+  std::string proof;  // names what has checked the password; empty: nothing has
   RoleId role = 0;
 };
 // 28P01 without a password where one is needed: NeedsPassword tells that from a wrong one. Waits after wrong ones.

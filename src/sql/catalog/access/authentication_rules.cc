@@ -6,6 +6,8 @@
 #include <charconv>
 #include <set>
 
+#include "sql/catalog/access/directory_options.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -183,13 +185,15 @@ class RuleReader {
     else if (name == "scram-sha-256" || name == "md5") rule_.method = AuthenticationMethod::kScram;
     else if (name == "password") rule_.method = AuthenticationMethod::kPassword;
     else if (name == "cert") rule_.method = AuthenticationMethod::kCert;
+    else if (name == "ldap") rule_.method = AuthenticationMethod::kLdap;
+    else if (name == "oidc") rule_.method = AuthenticationMethod::kOidc;
     else return Fail(WhyNot(name));
     return true;
   }
 
   static std::string WhyNot(const std::string& method) {
     std::string why = "invalid authentication method \"" + method + "\"";
-    for (const std::string_view known : {"ident", "peer", "gss", "sspi", "pam", "bsd", "ldap", "radius"}) {
+    for (const std::string_view known : {"ident", "peer", "gss", "sspi", "pam", "bsd", "radius"}) {
       if (method == known) why += ": not supported by this build";
     }
     return why;
@@ -210,6 +214,10 @@ class RuleReader {
 
   bool ReadOption(const std::string& name, const std::string& value) {
     if (name == "map" || name == "clientname") return Fail("authentication option \"" + name + "\" is not supported");
+    if (rule_.uses_directory() && name != "clientcert") {
+      rule_.options.emplace_back(name, value);
+      return true;
+    }
     if (name != "clientcert") return Fail("unrecognized authentication option name: \"" + name + "\"");
     if (rule_.type != Rule::Type::kHostSsl) return Fail("clientcert can only be configured for \"hostssl\" rows");
     if (value == "verify-full") {
@@ -225,6 +233,7 @@ class RuleReader {
   }
 
   bool CheckWhole() {
+    if (std::string fault = FaultOfDirectoryOptions(rule_); !fault.empty()) return Fail(std::move(fault));
     if (rule_.method == AuthenticationMethod::kCert) {
       if (rule_.type != Rule::Type::kHostSsl) {
         return Fail("cert authentication is only supported on hostssl connections");

@@ -52,11 +52,13 @@ class AuthenticationRulesView final : public VirtualTable {
     const Datum line = Datum::Int(rule.line_number);
     if (!rule.error.empty()) return {line, {}, {}, {}, {}, {}, {}, {}, text(rule.error)};
     const bool is_local = rule.type == AuthenticationRule::Type::kLocal;
-    Datum options;
+    std::vector<Datum> options;
     if (rule.certificate != AuthenticationRule::Certificate::kNotAsked) {
       const bool is_own = rule.certificate == AuthenticationRule::Certificate::kOwn;
-      options = Array::OfList(oid::kText, {Text(is_own ? "clientcert=verify-full" : "clientcert=verify-ca")}).Pack();
+      options.push_back(Text(is_own ? "clientcert=verify-full" : "clientcert=verify-ca"));
     }
+    for (const auto& [name, value] : rule.options)
+      options.push_back(Text(name + "=" + (name == "ldapbindpasswd" ? "********" : value)));
     return {line,
             text(rule.type_name),
             NameArray(rule.databases),
@@ -66,7 +68,7 @@ class AuthenticationRulesView final : public VirtualTable {
                               : "all"),
             text(rule.mask ? ToString(*rule.mask) : ""),
             text(rule.method_name),
-            std::move(options),
+            options.empty() ? Datum() : Array::OfList(oid::kText, options).Pack(),
             {}};
   }
 
