@@ -1,6 +1,6 @@
 import { type Row, integer, query, useRows } from "../api";
 import { DataTable, column, number } from "../DataTable";
-import { seconds, time } from "../format";
+import { bytes, seconds, time } from "../format";
 import { Action, Card, badge, code } from "../widgets";
 
 // pg_blocking_pids() asks every node, so it is called only for the longest waits.
@@ -13,6 +13,10 @@ const ACTIVITY = `
         FROM pg_stat_activity WHERE pid <> pg_backend_pid()) a
   ORDER BY xact_start, pid`;
 const OPEN_RECORDS = "SELECT * FROM orrery.transaction_records WHERE state IN ('pending', 'staging') ORDER BY started";
+const TEAMS = "SELECT * FROM orrery.team_usage WHERE connections > 0 OR stored_bytes > 0 ORDER BY kind DESC, name";
+
+const usage = (key: string, quota: string, title: string) =>
+  column(key, title, (used, row) => used && bytes(Number(used)) + (row[quota] && ` of ${bytes(Number(row[quota]))}`));
 
 function actions(_: string, { pid, state }: Row) {
   return state && (
@@ -47,6 +51,13 @@ export function Connections() {
     <Card title="All connections">
       <DataTable source={{ ...activity, data: clients }} identity="pid" columns={columnsWith("wait", "Wait event")}
         empty="No client is connected." />
+    </Card>
+    <Card title="Roles and databases" note="What they use of this node. Stored data is measured only under a quota.">
+      <DataTable source={useRows(TEAMS, 3)} empty="None is in use."
+        columns={[column("name", "Name"), column("kind", "Kind"), number("connections", "Connections"),
+          usage("memory_bytes", "memory_quota", "Memory"),
+          usage("temp_file_bytes", "temp_file_quota", "Temporary files"),
+          usage("stored_bytes", "storage_quota", "Stored"), number("weight", "Weight")]} />
     </Card>
     <Card title="Transaction records" note="Short transactions commit without one.">
       <DataTable source={useRows(OPEN_RECORDS)} empty="None are open."

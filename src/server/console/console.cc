@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "orrery/base/hash.h"
 #include "orrery/monitoring/json_text.h"
@@ -70,13 +71,14 @@ CallerCredentials ConsoleCredentials(const HttpRequest& request, const nlohmann:
 }  // namespace
 
 StatusOr<nlohmann::json> ParseConsoleRequest(const std::string& text) {
-  constexpr size_t kFieldBytesMax = 1024;
+  constexpr size_t kFieldBytesMax = 1024, kTokenBytesMax = 16384;
   if (!IsSmallFlatObject(text)) return InvalidArgumentError("the request has nested values or too many fields");
   auto body = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!body.is_object()) return InvalidArgumentError("the request is not a JSON object");
   for (const auto& field : body.items()) {
     const auto* const value = field.value().get_ptr<const std::string*>();
-    if (value == nullptr || (field.key() != "sql" && value->size() > kFieldBytesMax))
+    const size_t bytes_max = field.key() == "password" ? kTokenBytesMax : kFieldBytesMax;
+    if (value == nullptr || (field.key() != "sql" && value->size() > bytes_max))
       return InvalidArgumentError("a field of the request is not a string, or is too long");
     RETURN_IF_ERROR(sql::CheckText(*value));
   }
@@ -204,6 +206,12 @@ StatusOr<nlohmann::json> Console::Query(const runtime::Context& context, const H
   const runtime::Context limited = context.WithDeadline(login.expires);
   ASSIGN_OR_RETURN(const auto session,
                    login_->OpenSession(limited, ConsoleCredentials(request, body, login.authorization)));
+  constexpr int kOrdinaryQueriesMax = 20;  // the other requests are for logins and superusers
+  const std::pair<std::string, std::string> of_superuser("is_superuser", "on");
+  const int ordinary = std::ranges::count(session->TakeReportedParameters(), of_superuser) == 0 ? 1 : 0;
+  const absl::Cleanup leave = [&] { ordinary_queries_ -= ordinary; };
+  if ((ordinary_queries_ += ordinary) > kOrdinaryQueriesMax && ordinary != 0)
+    return Status(Code::kResourceExhausted, "53300", "the remaining console requests are reserved for superusers");
   return RunScript(limited, *session, body.value("sql", ""));
 }
 

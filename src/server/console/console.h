@@ -2,6 +2,7 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
@@ -49,6 +50,7 @@ class Console {
 
   const std::vector<std::string> host_names_;
   CallerLogin* login_ = nullptr;  // set once, before `scope_`
+  std::atomic<int> ordinary_queries_ = 0;
   runtime::Mutex mutex_{"console"};
   runtime::CondVar idle_;
   std::optional<runtime::Context::Cancellable> scope_ ABSL_GUARDED_BY(mutex_);
