@@ -2,6 +2,7 @@
 """No role gains another's privileges through maintenance, a reused name or a read of the past."""
 
 import contextlib
+import itertools
 import json
 import pathlib
 
@@ -67,6 +68,53 @@ def reused_names(node: LoneNode) -> None:
         check(renamed("EXISTS postgres.public.shared:1") == 0, "a renamed role has lost its own privileges")
 
 
+def plain_keys(node: LoneNode) -> None:
+    with resp.Client(node.port + 300) as application:
+        application("SET myapp.auth.token:1 first")
+        succeeds(node.psql("CREATE DATABASE myapp OWNER team"))
+        succeeds(node.psql("CREATE SCHEMA auth; CREATE TABLE auth.token (key text PRIMARY KEY, value text, expires_at "
+                           "timestamptz); INSERT INTO auth.token VALUES ('1', 'row'); "
+                           "CREATE TABLE auth.other (id int PRIMARY KEY); INSERT INTO auth.other VALUES (1)",
+                           user="team", database="myapp"))
+        fails(node.psql("ALTER DATABASE myapp SET orrery.redis_rows = on", user="team"), "permission denied")
+        for setting, value, rows in (("ROLE ALL RESET orrery.redis_rows", b"first", 1),
+                                     ("ROLE ALL SET orrery.redis_rows = false", b"first", 0),
+                                     ("DATABASE myapp SET orrery.redis_rows = on", b"row", 1)):
+            succeeds(node.psql(f"ALTER {setting}"))
+            seen = application("GET myapp.auth.token:1"), application("EXISTS myapp.auth.other:1")
+            check(seen == (value, rows), f"after ALTER {setting}: {seen}")
+            check(len(application("KEYS myapp.auth.other:*")) == rows, "KEYS disagrees")
+
+
+def tracked_keys(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE SCHEMA hidden; CREATE TABLE hidden.people (id int PRIMARY KEY); "
+                       "CREATE TABLE closed (id int PRIMARY KEY); CREATE TABLE open (id int PRIMARY KEY); "
+                       "GRANT SELECT ON hidden.people, open TO team", database="shop"))
+    numbers = itertools.count()
+    for mode in "ON BCAST", "ON":
+        with resp.Client(node.port + 300) as client:
+            client("HELLO 3 AUTH team any")
+            client(f"CLIENT TRACKING {mode}")
+            heard = ""
+            while heard.count("public.open:") < 2:  # a change of the catalog invalidates all keys instead
+                number = next(numbers)
+                tables = "hidden.people", "public.closed", "public.open"
+                for table in tables:
+                    reply = client(f"EXISTS {table}:{number}")
+                    while isinstance(reply, resp.Push):
+                        heard, reply = heard + str(reply), client.read()
+                succeeds(node.psql(";".join(f"INSERT INTO {t} VALUES ({number})" for t in tables), database="shop"))
+            check("hidden" not in heard and "closed" not in heard, f"TRACKING {mode} reports {heard}")
+
+
+def flushed_scripts(node: LoneNode) -> None:
+    with resp.Client(node.port + 300) as admin, resp.Client(node.port + 300) as team:
+        team("AUTH team any")
+        scripts = admin.request("SCRIPT", "LOAD", "return 1"), team.request("SCRIPT", "LOAD", "return 2")
+        team("SCRIPT FLUSH")
+        check(admin.request("SCRIPT", "EXISTS", *scripts) == [1, 0], "SCRIPT FLUSH removes another role's script")
+
+
 def the_past(node: LoneNode) -> None:
     succeeds(node.psql("CREATE USER revoked; CREATE USER earlier; CREATE USER later; "
                        "CREATE TABLE people AS SELECT g AS id, g AS age, 'n' || g AS ssn FROM generate_series(1, 3) g; "
@@ -121,6 +169,9 @@ def test(run: Run) -> None:
     succeeds(node.psql(DEFINITIONS, user="team", database="shop"))
     maintenance(node)
     reused_names(node)
+    plain_keys(node)
+    tracked_keys(node)
+    flushed_scripts(node)
     the_past(node)
     audited_copies(run, node, log)
     if LONG:  # the first sweep comes a minute after the start

@@ -26,6 +26,7 @@ PURPOSES = {
     "slow_statements": "Recent [slow executions](monitoring.md#slow-statements-and-traces).",
     "statement_plans": "The plans that each statement has used, with the rows of a sampled execution.",
     "statements": "[Statement statistics](monitoring.md#statements) of all nodes.",
+    "team_usage": "What [roles and databases](security.md#quotas-and-weights) use of this node.",
     "traces": "The steps of [traced statements](monitoring.md#slow-statements-and-traces).",
     "transaction_records": "The stored transaction records; short transactions have none. `key` is for superusers.",
     "backup_schedules": "The [backup schedules](backup.md#schedules) and their latest results.",

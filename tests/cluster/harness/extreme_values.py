@@ -1,0 +1,131 @@
+"""Large, deep and repetitive arguments and statements, for bounded_calls.py."""
+
+from typing import Any, Iterator
+
+
+def listed(item: str, count: int, separator: str = ",") -> str:
+    return f"(SELECT string_agg({item}, '{separator}') FROM generate_series(1, {count}) i)"
+
+
+def nested(opening: str, middle: str, closing: str, depth: int) -> str:
+    return f"repeat('{opening}', {depth}) || '{middle}' || repeat('{closing}', {depth})"
+
+
+# By type and shape: the first argument of that type, and the later ones. They nearly match, so searches are slow.
+TEXT = {"repetitive": ("repeat('a', 400000)", "repeat('a', 200000) || 'b'"),
+        "disjoint": ("repeat('a ', 150000)", "repeat('b', 200000) || 'a '"),
+        "pattern": ("repeat('a', 400000)", "'%' || repeat('a', 200000) || 'b'"),
+        "deep": (nested("(", "a", ")", 100000),),
+        "large": ("repeat('a,', 10000000)", "',' || ''")}
+JSON = {"repetitive": ("'[' || repeat('1,', 50000) || '2]'", "'[' || repeat('2,', 50000) || '2]'"),
+        "deep": ("repeat('[', 900) || repeat('1,', 50000) || '1' || repeat(']', 900)",),
+        "large": ("'[' || repeat('1,', 2000000) || '1]'",)}
+ARRAY = {"repetitive": ("array_fill(1, ARRAY[60000]) || 2", "array_fill(2, ARRAY[60000])"),
+         "disjoint": ("ARRAY(SELECT generate_series(1, 60000))", "ARRAY(SELECT generate_series(70000, 130000))"),
+         "large": ("array_fill(1, ARRAY[2000000])",)}
+BITS = {"repetitive": ("repeat('0', 400000)", "repeat('0', 200000) || '1'")}
+SHAPES: dict[str, dict[str, Any]] = {
+    "text": TEXT, "citext": TEXT, "bytea": TEXT, "bpchar": TEXT, "varchar": TEXT, "json": JSON, "jsonb": JSON,
+    "integer[]": ARRAY, "text[]": ARRAY, "real[]": ARRAY, "double precision[]": ARRAY, "numeric[]": ARRAY,
+    "ltree[]": {"repetitive": ("array_fill('a'::text, ARRAY[30000])",)},
+    "lquery[]": {"repetitive": ("array_fill('b'::text, ARRAY[30000])",)},
+    "varbit": BITS,
+    "numeric": {"repetitive": ("repeat('7', 60000)", "repeat('31', 20000) || '.7'"),
+                "deep": ("'1.' || repeat('0', 16000) || '1'",)},
+    "xml": {"repetitive": ("'<a>' || repeat('<b>x</b>', 30000) || '</a>'",), "deep": (nested("<a>", "", "</a>", 250),)},
+    "jsonpath": {"repetitive": ("'$[*] ? (@ > $[*])'",), "deep": ("'$.**.**.**.** ? (@ == 3)'",)},
+    "tsvector": {"repetitive": (listed("'a' || i || ':' || i", 16000, " "),)},
+    "tsquery": {"repetitive": (listed("'a' || i || ':*'", 900, "&"),), "deep": (listed("'a:*'", 900, "<->"),)},
+    "hstore": {"repetitive": (listed("i || '=>1'", 30000),)},
+    "ltree": {"repetitive": ("repeat('a.', 60000) || 'a'", "repeat('a.', 30000) || 'b'")},
+    "lquery": {"repetitive": ("repeat('*.a.', 400) || 'b'",)},
+    "ltxtquery": {"repetitive": ("repeat('b|', 900) || 'b'",)},
+    "query_int": {"repetitive": ("repeat('0|', 900) || '0'",)},
+    "vector": {"repetitive": ("array_fill(1, ARRAY[16000])",)},
+    "int4multirange": {"repetitive": tuple(f"SELECT range_agg(int4range(4 * i + {n}, 4 * i + {n + 1})) "
+                                           "FROM generate_series(1, 30000) i" for n in (0, 2))},
+    "path": {"repetitive": (listed("i || ',1'", 30000),)},
+    "polygon": {"repetitive": (listed("i || ',1'", 30000),)},
+}
+CHOSEN_TYPES = {'"any"': "text", "anyarray": "integer[]", "anycompatiblearray": "integer[]", "anyelement": "integer",
+                "anycompatible": "integer", "anynonarray": "text", "anymultirange": "int4multirange",
+                "anyrange": "int4range", "bit": "varbit", "bit varying": "varbit", "character": "bpchar",
+                "character varying": "varchar"}
+NUMBERS = {"integer": ("200000000", "1"), "bigint": ("9000000000000000000", "32000")}
+PLAIN = {"regconfig": "english", "regdictionary": "english_stem", "int4range": "[1,9]", "interval": "1 us",
+         "date": "epoch", "timestamp with time zone": "epoch", "timestamp without time zone": "epoch", "name": "UTF8",
+         '"char"': "A"}
+INPUTS = ["repeat('1', 300000)", nested("(", "1", ")", 100000), nested("{", "1", "}", 100000),
+          nested("[", "1", "]", 100000), "repeat('a.', 150000)"]
+
+
+def argument_lists(declared: list[str], with_large: bool) -> Iterator[tuple[str, list[str]]]:
+    """The name of each shape that applies to these types, with an expression for each argument."""
+    types = [CHOSEN_TYPES.get(name, name) for name in declared]
+    shapes = dict.fromkeys(shape for name in types for shape in SHAPES.get(name, ()) if with_large or shape != "large")
+    for number, shape in enumerate(shapes or ["huge", "small"]):
+        values = []
+        for position, name in enumerate(types):
+            if name in SHAPES:
+                choices = SHAPES[name].get(shape, SHAPES[name]["repetitive"])
+                values.append(f"({choices[-1 if name in types[:position] else 0]})::{name}")
+            else:
+                values.append(f"'{NUMBERS[name][number % 2] if name in NUMBERS else PLAIN.get(name, 1)}'::{name}")
+        yield shape, values
+
+
+def xpath(path: str, document: str) -> str:
+    return f"SELECT xpath('{path}', ({document})::xml) IS NULL"
+
+
+LARGE_STATEMENTS = {
+    "subscript": "DO $$DECLARE a int[]; BEGIN a[1] := 1; a[130000000] := 1; END$$",
+    "format": "SELECT length(format('%1000000000s%1000000000s', 'a', 'b'))",
+    "array_fill": "SELECT cardinality(array_fill(repeat('x', 100000), ARRAY[40000]))",
+    "many arguments": "SELECT num_nulls(" + ", ".join(
+        f"repeat(repeat('x', 1000), {20000 + i})" for i in range(60)) + ")",
+    "nested rows": "SELECT " + "ROW(" * 34 + "'\"'" + ")" * 34,
+    "many statements": "SELECT 1;" * 1500000,
+    "xpath strings": xpath("//a != //a", "repeat('<a>', 250) || repeat('x', 9000000) || repeat('</a>', 250)"),
+    "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
+                                             '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
+}
+SLOW_STATEMENTS = {
+    "rows": "SELECT sum(length(factorial(32000 + i % 2)::text)) FROM generate_series(1, 1000) i",
+    "many CTEs": "WITH " + ", ".join(f"c{i} AS (SELECT 1)" for i in range(30000)) + " SELECT 1",
+    "doubling CTEs": "WITH c0 AS (SELECT 1), " + ", ".join(
+        f"c{i + 1} AS NOT MATERIALIZED (TABLE c{i} UNION ALL TABLE c{i})" for i in range(29)
+    ) + " SELECT count(*) FROM c29",
+    "comments": "SELECT " + "/*" * 500000 + "*/" * 500000 + " 1",
+    "regexp_replace": "SELECT length(regexp_replace(repeat('x', 60000), 'x', repeat('y', 60000), 'g'))",
+    "normalize": r"SELECT length(normalize(repeat(U&'\0301', 100000) || repeat(U&'\0316', 100000)))",
+    "xpath siblings": xpath("count(//b/following-sibling::b)", "'<a>' || repeat('<b>x</b>', 5000) || '</a>'"),
+    "xpath union": xpath("count(//b | //b/text())", "'<a>' || repeat('<b>x</b>', 60000) || '</a>'"),
+}
+MEGABYTE = "repeat(repeat('x', 1000), 1000)"
+RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",
+            f"SELECT set_config('a.b{{0}}', {MEGABYTE}, false) IS NULL",
+            f"SAVEPOINT s; SELECT set_config('a.b', {MEGABYTE}, true) IS NULL"]
+
+LONG_WORD = "a" * 4000
+REDIS_KEYS = {"string": ["SET", "string", "a" * 300000], "list": ["RPUSH", "list", LONG_WORD],
+              "set": ["SADD", "set", "a"], "sortedset": ["ZADD", "sortedset", "1", "a"],
+              "hash": ["HSET", "hash", "a", LONG_WORD], "stream": ["XADD", "stream", "*", "a", LONG_WORD]}
+REDIS_EXTRA = {"bitop": ["XOR", "result"] + ["string"] * 50000, "eval": ["while true do end", "0"]}
+
+
+def redis_requests(command: list[Any]) -> Iterator[list[str]]:
+    """Requests for an entry of COMMAND and for its subcommands."""
+    for part in command[9]:
+        yield from redis_requests(part)
+    name = command[0].decode().split("|")
+    key = next((kind for kind in REDIS_KEYS if f"@{kind}" in command[6]), "string")
+    count = abs(command[1]) - len(name) + (command[1] < 0)
+    if name[0] in REDIS_EXTRA:
+        yield name + REDIS_EXTRA[name[0]]
+    for filler in "-1099511627776", "4000000000", "*a" * 2000 + "b", key:
+        words = ([key] if command[3] else []) + [filler] * count
+        if "blocking" not in command[2] and name != ["wait"] or not filler.isdigit():  # it would be a timeout
+            yield name + words[:count]
+    if command[1] < 0 and command[3]:
+        yield name + [key] * (count + 1999)
