@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -60,20 +61,27 @@ StatusOr<Oid> SchemaLookup::FindType(const runtime::Context& context, std::strin
   return FindTypeInSchemas(context, *this, scope_.role(), schema, name);
 }
 
-bool UsesType(Oid column, Oid type) {
+// Each composite type is visited once, because the paths to it can double at each level.
+static bool ReachesType(Oid column, Oid type, std::set<Oid>& visited) {
   for (int depth = 0; column >= kFirstUserOid && depth < 100; ++depth) {
     const UserType* const made = FindUserType(column);
     if (made == nullptr) return false;
     if (made->info.oid == type) return true;
     if (made->info.kind == 'c') {
+      if (!visited.insert(made->info.oid).second) return false;
       return std::any_of(made->fields.begin(), made->fields.end(), [&](const UserType::Field& field) {
-        return !field.dropped && UsesType(field.type.oid, type);
+        return !field.dropped && ReachesType(field.type.oid, type, visited);
       });
     }
     if (made->info.kind != 'd' || made->info.oid != column) return false;
     column = made->below;
   }
   return false;
+}
+
+bool UsesType(Oid column, Oid type) {
+  std::set<Oid> visited;
+  return ReachesType(column, type, visited);
 }
 
 namespace {

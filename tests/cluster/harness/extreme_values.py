@@ -86,6 +86,8 @@ LARGE_STATEMENTS = {
         f"repeat(repeat('x', 1000), {20000 + i})" for i in range(60)) + ")",
     "nested rows": "SELECT " + "ROW(" * 34 + "'\"'" + ")" * 34,
     "many statements": "SELECT 1;" * 1500000,
+    "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
+        f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",
     "xpath strings": xpath("//a != //a", "repeat('<a>', 250) || repeat('x', 9000000) || repeat('</a>', 250)"),
     "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
                                              '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
