@@ -55,7 +55,7 @@ const std::map<std::string, Layers, std::less<>>& Arrows() {
       {"cache", above_sql({"sql/pgwire", "kv/changes"})},
       {"services", above_sql({})},
       {"feeds", above_sql({"services", "cache"})},
-      {"replication", above_sql({"services", "feeds", "backup", "sql/pgwire"})},
+      {"replication", above_sql({"services", "feeds", "backup", "backup_jobs", "sql/pgwire"})},
       {"cold", above_sql({"services", "backup"})},
       {"monitoring", above_sql({"kv/store", "kv/cluster", "storage/engine"})},
       {"audit", above_sql({"services", "backup"})},
