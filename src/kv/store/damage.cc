@@ -119,7 +119,7 @@ RangeTrouble StoreImpl::CountTrouble() const {
       voting += health != ReplicaHealth::kLogLost;
     }
     if (first != options_.node) continue;
-    trouble.under_replicated += sound < std::max(voters, wanted);
+    trouble.under_replicated += sound < std::max(voters | 1, wanted);  // an even number lacks one (R10)
     trouble.unavailable += voting * 2 <= voters;
   }
   return trouble;
