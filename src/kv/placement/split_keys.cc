@@ -16,12 +16,18 @@ constexpr size_t kRunSamplesMin = 12;
 constexpr size_t kMiddleSamplesMin = 200;
 constexpr double kStraddlingShareMax = 0.1;
 
+// Empty unless the request reads from its sampled key onwards.
+std::string_view ScanEndOf(const RequestSample& sample) {
+  return !sample.writes && sample.first == sample.key ? std::string_view(sample.last) : std::string_view();
+}
+
 class SplitKeyFinder {
  public:
   explicit SplitKeyFinder(const std::deque<RequestSample>& samples) : samples_(samples) {
     const std::string user_data = TablePrefix(DescriptorId(100));  // the system tables stay together
     for (size_t i = 0; i < samples.size(); ++i) {
-      if (samples[i].key >= user_data) points_.push_back({samples[i].key, samples[i].gateway, i * 4 / samples.size()});
+      if (samples[i].key >= user_data)
+        points_.push_back({samples[i].key, samples[i].gateway, i * 4 / samples.size(), ScanEndOf(samples[i])});
     }
     std::ranges::stable_sort(points_, {}, &Point::key);
     for (size_t i = 1; i < points_.size(); ++i) {
@@ -34,7 +40,15 @@ class SplitKeyFinder {
   std::vector<std::string> FindGatewayBoundaries() const {
     std::vector<std::string> keys;
     if (points_.empty()) return keys;
-    for (const size_t cut : FindCuts(FindRuns(0, points_.size()))) keys.push_back(KeyBefore(cut));
+    size_t begin = 0;
+    for (const size_t cut : FindCuts(FindRuns(0, points_.size()))) {
+      // A scan is sampled at its start, where there need not be any row. It would only visit one more range.
+      const std::string key = KeyBefore(cut);
+      const auto crosses = [&](const Point& point) { return key < point.scan_end; };
+      if (2 * size_t(std::count_if(points_.data() + begin, points_.data() + cut, crosses)) < cut - begin)
+        keys.push_back(key);
+      begin = cut;
+    }
     return keys;
   }
 
@@ -59,7 +73,8 @@ class SplitKeyFinder {
   struct Point {
     std::string_view key;
     NodeId gateway;
-    size_t quarter = 0;       // of the sampled time
+    size_t quarter = 0;  // of the sampled time
+    std::string_view scan_end;
     size_t depth = kSameKey;  // the number of bytes that it shares with the previous key
   };
   // Consecutive points.

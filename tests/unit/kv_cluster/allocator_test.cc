@@ -216,10 +216,14 @@ TEST(SplitKeys, RandomKeysHaveAMiddleAndNoHomes) {
   }
 }
 
-TEST(SplitKeys, NoneForRisingKeysOneKeyOrDividedCommits) {
+TEST(SplitKeys, NoneForRisingKeysOneKeyScansOrDividedCommits) {
   const std::function<RequestSample(uint64_t, uint64_t)> loads[] = {
       [](uint64_t time, uint64_t) { return RequestSample{.key = ModelKey(time), .gateway = NodeId(1 + time / 100)}; },
       [](uint64_t, uint64_t random) { return RequestSample{.key = "hot", .gateway = NodeId(1 + random % 3)}; },
+      [](uint64_t time, uint64_t) {
+        const std::string start = "orders" + std::string(time % 2, '\0');
+        return RequestSample{start, start, "ordert", NodeId(1 + time % 2), false};
+      },
       [](uint64_t, uint64_t random) {
         return RequestSample{ModelKey(random), ModelKey(random), "log", NodeId(1), true};
       }};
