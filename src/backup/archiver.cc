@@ -250,7 +250,9 @@ void ArchiverTask::NoteFailure(const Context& context, const Status& status) {
   is_behind_ = false;
   const std::string error = status.ToString();
   if (status_.error == error) return;
-  deps_.log.Warning("the archive does not go on", {{"cause", status}, {"watermark", ShownTime(status_.watermark)}});
+  // Each attempt names another object, so only the first error of an outage is an event.
+  if (status_.error.empty())
+    deps_.log.Warning("the archive does not go on", {{"cause", status}, {"watermark", ShownTime(status_.watermark)}});
   const Status noted = Change(context, [&](ArchiveStatus& now) {
     if (now.error.empty()) now.failing_since_ns = deps_.runtime.clock().WallNowNs();
     now.error = error;
