@@ -13,6 +13,22 @@ constexpr Duration kApplyBatchTime = 20ms;  // for which a local transaction wai
 constexpr Duration kApplyHeartbeat = 500ms;
 constexpr Duration kPublisherSilenceMax = 60s;
 
+// Subscriptions match tables by name. The target of dbctl migrate must stay equal to its source, so it needs more.
+StatusOr<uint32_t> FindPinnedOid(const runtime::Context& context, const services::DataSources& sources,
+                                 const sql::SubscriptionDescriptor& subscription, RemoteServer& publisher,
+                                 const sql::Table& table) {
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));
+  const sql::DatabaseDescriptor* const database = access->FindDatabase(subscription.database);
+  const auto is_source = [&](const std::string& setting) {
+    return setting.starts_with("dbctl.source_" + subscription.name + "=");
+  };
+  if (database == nullptr || std::ranges::none_of(database->settings, is_source)) return uint32_t{0};
+  ASSIGN_OR_RETURN(
+      const std::string oid,
+      publisher.Value(context, "SELECT " + QuotedText(services::QualifiedName(table)) + "::regclass::oid"));
+  return uint32_t(std::strtoul(oid.c_str(), nullptr, 10));
+}
+
 }  // namespace
 
 ApplyWorker::ApplyWorker(const services::DataSources& sources, jobs::Job& job, sql::ClientSession& session,
@@ -119,6 +135,9 @@ Status ApplyWorker::CopyTables(const ConnectToServer& connect) {
     ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(subscribed.id));
     if (table) RETURN_IF_ERROR(CopyTable(publisher, *table).Annotate("copying " + services::QualifiedName(*table)));
     subscribed = {subscribed.id, false, snapshot};
+    if (table) {
+      ASSIGN_OR_RETURN(subscribed.remote, FindPinnedOid(context_, sources_, subscription_, publisher.server(), *table));
+    }
     has_copied_ = true;
     state_.error.clear();
     RETURN_IF_ERROR(Commit());
@@ -242,6 +261,11 @@ StatusOr<const TargetTable*> ApplyWorker::TargetOf(uint32_t relation) {
     }
     ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(id));
     if (!table) return Status(Code::kFailedPrecondition, "55000", "replicated table " + name + " does not exist");
+    if (subscribed->remote != 0 && subscribed->remote != relation) {
+      return Status(
+          Code::kFailedPrecondition, "55000",
+          "table " + name + " was replaced on the publisher; drop and create it here, and repeat dbctl migrate");
+    }
     ASSIGN_OR_RETURN(targets_[relation], TargetTable::Match(remote, table));
   }
   return &targets_.at(relation);

@@ -113,10 +113,11 @@ void AddSubscriptionStatus(services::RecordViewRead& read, const sql::Subscripti
   const auto ready = std::ranges::count_if(state.tables, [&](const SubscribedTable& table) {
     return !table.needs_copy && table.copied_at <= state.applied;
   });
-  const char* const word = !subscription.enabled              ? "disabled"
-                           : !state.error.empty()             ? "interrupted"
-                           : ready < std::ssize(state.tables) ? "copying"
-                                                              : "following";
+  const char* const word = !subscription.enabled                    ? "disabled"
+                           : read.access.cluster().is_standby       ? "standby"
+                           : !state.error.empty() || state.job == 0 ? "interrupted"
+                           : ready < std::ssize(state.tables)       ? "copying"
+                                                                    : "following";
   read.rows.push_back({cell::Text(subscription.name), cell::Text(word), cell::Int(state.tables.size()),
                        cell::Int(ready), LsnCell(state.applied), AgeCell(read, state.current_as_of),
                        state.job != 0 ? cell::Int(state.job) : sql::Datum(), cell::Text(state.error)});

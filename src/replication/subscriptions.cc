@@ -3,6 +3,7 @@
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/publications.h"
 #include "replication/apply_worker.h"
+#include "replication/standby/standby_records.h"
 
 namespace orrery::replication {
 namespace {
@@ -218,11 +219,16 @@ Status Subscriptions::Work(jobs::Job& job, const SubscriptionState& payload, pgo
   ASSIGN_OR_RETURN(SubscriptionState state, services::EditClusterRecord<SubscriptionState>(context, sources_.database,
                                                                                            payload.name(), take_over));
   if (state.job != id) return OkStatus();
+  // A freeze that commits after this read raises the epoch again.
+  ASSIGN_OR_RETURN(const auto standby,
+                   services::ReadClusterRecord<StandbyRecord>(context, sources_.database, kStandbyRecord));
+  if (standby.role != StandbyRole::kPrimary) return UnavailableError("the cluster is not a primary");
   RETURN_IF_ERROR(CheckSlotIsOwn(context, sources_, payload.name()));
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
   const auto& all = access->descriptor().subscriptions;
   const auto subscription = std::ranges::find(all, payload.id, &sql::SubscriptionDescriptor::id);
   if (subscription == all.end()) return NotFoundError("the subscription does not exist");
+  if (job.record().description != subscription->name) job.SetDescription(subscription->name);
   Status status;
   {
     ASSIGN_OR_RETURN(const auto session, OpenSession(context, *access, *subscription));

@@ -16,11 +16,13 @@ struct SubscribedTable {
   DescriptorId id;
   bool needs_copy = false;
   pgoutput::Lsn copied_at = 0;  // the copy has all earlier commits
+  uint32_t remote = 0;          // the publisher's OID of the copied table, if it must stay the same
   template <class V>
   void Visit(V& v) {
     v(1, id);
     v(2, needs_copy);
     v(3, copied_at);
+    v(4, remote);
   }
 };
 

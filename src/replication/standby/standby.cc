@@ -18,12 +18,46 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/password.h"
 #include "orrery/sql/types/version_19.h"
+#include "replication/standby/standby_duties.h"
 #include "replication/standby/standby_job.h"
+#include "replication/standby/standby_rewind.h"
+#include "replication/takeover/fence_job.h"
 
 namespace orrery::replication {
 namespace {
 
 constexpr char kStandbyJobs[] = "standby";
+constexpr char kTakeoverJobs[] = "takeover";  // the payload is the number of seconds before it acts
+
+// The options of a command. An earlier dbctl sends only the value of the first.
+class StandbyArguments {
+ public:
+  StandbyArguments(const std::string& text, const char* first)
+      : json_(nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false)) {
+    if (!json_.is_object()) json_ = nlohmann::json::object({{first, text}});
+  }
+  std::string Text(const char* name) const {
+    return json_.contains(name) && json_[name].is_string() ? json_[name].get<std::string>() : "";
+  }
+  bool Flag(const char* name) const { return json_.contains(name) && json_[name] == true; }
+
+ private:
+  nlohmann::json json_;
+};
+
+// What a promoted cluster sends to its former primary.
+struct FenceRequest {
+  std::string primary, former;
+  Timestamp promoted;
+  StandbyDuties duties;
+  template <class V>
+  void Visit(V& v) {
+    v(1, primary);
+    v(2, former);
+    v(3, promoted);
+    v(4, duties);
+  }
+};
 
 Status StandbyRefusal(const std::string& message) { return {Code::kFailedPrecondition, "55000", message}; }
 
@@ -38,18 +72,40 @@ class StandbyCommand {
     if (command == "serve") return Serve(argument);
     ASSIGN_OR_RETURN(record_, services::ReadClusterRecord<StandbyRecord>(context_, database_, kStandbyRecord));
     if (command == "compare") return Compare();
+    if (command == "rejoin") return Rejoin({argument, "url"});
     if (command == "follow") RETURN_IF_ERROR(Follow(argument));
-    else if (command == "freeze") RETURN_IF_ERROR(Freeze(argument));
+    else if (command == "freeze") RETURN_IF_ERROR(Freeze({argument, "standby"}));
     else if (command == "unfreeze") RETURN_IF_ERROR(Unfreeze());
     else if (command == "take_over") RETURN_IF_ERROR(TakeOver());
-    else if (command == "promote") RETURN_IF_ERROR(Promote(argument));
+    else if (command == "promote") RETURN_IF_ERROR(Promote({argument, "margin"}));
     else if (command == "hand_over") RETURN_IF_ERROR(HandOver(argument));
+    else if (command == "fence") RETURN_IF_ERROR(AcceptFence(argument));
+    else if (command == "fence_database") RETURN_IF_ERROR(StartDatabaseFence(context_, sources_, argument));
+    else if (command == "forget") RETURN_IF_ERROR(Forget(argument));
     else if (command == "probe") return Probe(argument);
     else if (command != "status") return Status(Code::kInvalidArgument, "22023", "unknown command of orrery.standby()");
     return Describe();
   }
 
+  // Finishes or undoes what the command that created the job has left open.
+  Status Supervise(uint64_t job) {
+    ASSIGN_OR_RETURN(record_, services::ReadClusterRecord<StandbyRecord>(context_, database_, kStandbyRecord));
+    if (record_.job != job || record_.own != identity_) return OkStatus();
+    if (record_.is_forked()) return SendFence();
+    if (record_.role == StandbyRole::kFrozen) {
+      RETURN_IF_ERROR(Unfreeze());
+      sources_.log.Event("an abandoned switchover was undone");
+      return OkStatus();
+    }
+    const std::string connection = record_.connection;
+    if (connection.empty()) return OkStatus();
+    RETURN_IF_ERROR(CallPeer(connection, "take_over").status());
+    return Follow(connection);
+  }
+
  private:
+  using Also = sql::StandbyCatalog::Also;
+
   StatusOr<std::string> Serve(const std::string& argument) const {
     StandbyRequest request;
     const std::optional<std::string> bytes = sql::FromBase64(argument);
@@ -83,14 +139,31 @@ class StandbyCommand {
 
   StatusOr<std::string> Describe() const {
     constexpr const char* kRoles[] = {"primary", "standby", "frozen", "handed over"};
-    nlohmann::ordered_json out{{"role", kRoles[size_t(record_.role) % std::size(kRoles)]},
-                               {"cluster", identity_},
-                               {"peer", record_.peer},
-                               {"state", nullptr},
-                               {"lag_s", nullptr},
-                               {"bytes", 0},
-                               {"frozen_at", record_.frozen_at.wall_ns},
-                               {"switched_at", record_.switched_at.wall_ns}};
+    nlohmann::ordered_json out{
+        {"role", record_.is_fenced() ? "fenced" : kRoles[size_t(record_.role) % std::size(kRoles)]},
+        {"cluster", identity_},
+        {"peer", record_.peer},
+        {"state", nullptr},
+        {"lag_s", nullptr},
+        {"bytes", 0},
+        {"frozen_at", record_.frozen_at.wall_ns},
+        {"switched_at", record_.switched_at.wall_ns}};
+    out["forked_at"] = record_.is_forked() ? record_.position.wall_ns : 0;
+    out["promoted_at"] = record_.is_forked() ? record_.target.wall_ns : 0;
+    out["standbys"] = nlohmann::ordered_json::array();
+    ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context_, database_));
+    for (const std::string prefix = StandbyProtection(""); const kv::Protection& one : protections) {
+      if (!one.owner.starts_with(prefix)) continue;
+      out["standbys"].push_back({{"cluster", one.owner.substr(prefix.size())},
+                                 {"lag_s", double(database_.Now().wall_ns - one.since.wall_ns) / 1e9}});
+    }
+    DutyList list;
+    if (record_.role == StandbyRole::kFollowing) {
+      ASSIGN_OR_RETURN(const StandbyDuties duties, StoredDuties());
+      ASSIGN_OR_RETURN(list, ListDuties(context_, sources_, duties));
+    }
+    out["duties"] = list.movable;
+    out["left_behind"] = list.left_behind;
     if (record_.role == StandbyRole::kFollowing) {
       const StatusOr<jobs::Record> job = sources_.jobs.Find(context_, record_.job);
       if (job.status().code() != Code::kNotFound) RETURN_IF_ERROR(job.status());
@@ -100,6 +173,25 @@ class StandbyCommand {
       if (!record_.position.IsZero()) out["lag_s"] = double(database_.Now().wall_ns - record_.position.wall_ns) / 1e9;
     }
     return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  }
+
+  StatusOr<StandbyDuties> StoredDuties() const {
+    ASSIGN_OR_RETURN(StandbyDuties duties,
+                     services::ReadClusterRecord<StandbyDuties>(context_, database_, kDutiesRecord));
+    if (duties.as_of < record_.position) return StandbyDuties();
+    return duties;
+  }
+
+  StatusOr<StandbySource> ConnectToPeer(const std::string& peer, const std::string& connection) const {
+    return StandbySource::Remote(context_, connect_, {.own = identity_, .peer = peer, .connection = connection});
+  }
+
+  StatusOr<StandbyDuties> DutiesOfPeer(const std::string& peer, const std::string& connection) const {
+    ASSIGN_OR_RETURN(const StandbySource source, ConnectToPeer(peer, connection));
+    ASSIGN_OR_RETURN(const StandbyResponse response, source.Ask({StandbyRequest::Kind::kDuties}));
+    StandbyDuties duties;
+    RETURN_IF_ERROR(wire::Decode(response.duties, duties));
+    return duties;
   }
 
   // Fails if another command has intervened. The job's progress since the record was read is kept.
@@ -113,6 +205,7 @@ class StandbyCommand {
   }
   Status Committed(const Status& status) {
     if (status.ok()) record_ = edited_;
+    sources_.update_conditions();
     return status;
   }
   Status Edit(const std::function<void(StandbyRecord&)>& edit) {
@@ -127,8 +220,11 @@ class StandbyCommand {
   }
 
   Status Follow(const std::string& connection) {
-    ASSIGN_OR_RETURN(const nlohmann::json peer, CallPeer(connection, "status"));
+    ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
     if (peer["cluster"] == identity_) return StandbyRefusal("a cluster cannot be its own standby");
+    if (record_.role != StandbyRole::kFollowing && peer["peer"] == identity_ &&
+        peer.value("forked_at", nlohmann::json(0)) != 0)
+      return StandbyRefusal("the cluster is the former primary of the other one: use dbctl standby rejoin");
     const bool is_new = record_.role == StandbyRole::kPrimary;
     if (is_new) RETURN_IF_ERROR(CheckIsNew());
     if (!is_new && peer["cluster"] != record_.peer)
@@ -139,15 +235,29 @@ class StandbyCommand {
     const Timestamp start{turns ? peer["switched_at"].get<int64_t>() : 0, 0};
     if (turns && (start.IsZero() || peer["frozen_at"] != record_.frozen_at.wall_ns))
       return StandbyRefusal("the other cluster has not taken over from this one");
-    jobs::Record job{.kind = kStandbyJobs,
-                     .description = "follow cluster " + peer["cluster"].get<std::string>(),
-                     .progress = {.phase = "starting"}};
+    ASSIGN_OR_RETURN(const StandbyDuties moved, turns ? DutiesOfPeer(record_.peer, connection) : StandbyDuties());
+    const auto commit = [&](const Also& also) {
+      return catalog_.BecomeStandby([&](kv::Txn& txn) {
+        // Subscriptions that a primary of an earlier release has not taken over resume after a switch back.
+        if (!moved.subscriptions.empty()) RETURN_IF_ERROR(DutyChange(context_, sources_, txn).ForgetSubscriptions());
+        if (turns) RETURN_IF_ERROR(DutyChange(context_, sources_, txn).Shed(moved));
+        return also(txn);
+      });
+    };
+    return BeginFollowing({.peer = peer["cluster"], .connection = connection, .position = start}, commit);
+  }
+
+  // `commit` runs its argument in a transaction. A cluster that already follows keeps its position.
+  Status BeginFollowing(StandbyRecord next, const std::function<Status(const Also&)>& commit) {
+    next.role = StandbyRole::kFollowing;
+    jobs::Record job{
+        .kind = kStandbyJobs, .description = "follow cluster " + next.peer, .progress = {.phase = "starting"}};
     RETURN_IF_ERROR(sources_.jobs.Reserve(context_, job));
-    RETURN_IF_ERROR(Committed(catalog_.BecomeStandby([&](kv::Txn& txn) {
+    RETURN_IF_ERROR(Committed(commit([&](kv::Txn& txn) {
       RETURN_IF_ERROR(sources_.jobs.Create(context_, txn, job));
       return Edit(txn, [&](StandbyRecord& record) {
-        if (is_new || turns) record = {.role = StandbyRole::kFollowing, .peer = peer["cluster"], .position = start};
-        record.connection = connection;
+        if (record.role != StandbyRole::kFollowing) record = next;
+        record.connection = next.connection;
         record.job = job.id;
       });
     })));
@@ -156,13 +266,110 @@ class StandbyCommand {
     return kv::EndProtection(context_, database_, StandbyProtection(record_.peer));
   }
 
-  Status Freeze(const std::string& standby) {
+  Status Forget(const std::string& standby) const {
+    ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context_, database_));
+    if (std::ranges::count(protections, StandbyProtection(standby), &kv::Protection::owner) == 0)
+      return StandbyRefusal("the cluster has no standby " + standby);
+    return kv::EndProtection(context_, database_, StandbyProtection(standby));
+  }
+
+  Status SendFence() const {
+    ASSIGN_OR_RETURN(const nlohmann::json peer, CallPeer(record_.connection, "status"));
+    const bool is_former = peer["cluster"] == record_.peer;
+    FenceRequest request{identity_, record_.peer, record_.target};
+    ASSIGN_OR_RETURN(request.duties, ReadDuties(context_, sources_, database_.Now()));
+    if (is_former)
+      RETURN_IF_ERROR(CallPeer(record_.connection, "fence", sql::ToBase64(wire::Encode(request))).status());
+    sources_.log.Event(is_former ? "the former primary was fenced" : "the former primary was replaced",
+                       {{"former_primary", record_.peer}});
+    return OkStatus();
+  }
+
+  Status AcceptFence(const std::string& argument) {
+    FenceRequest request;
+    if (!wire::Decode(sql::FromBase64(argument).value_or(""), request).ok())
+      return InvalidArgumentError("malformed fence");
+    RETURN_IF_ERROR(CheckFence(request));
+    return Fence(request);
+  }
+
+  Status CheckFence(const FenceRequest& request) const {
+    // After promotions in both directions, each cluster remembers the other as its former primary.
+    const Timestamp own = record_.is_forked() ? record_.target : record_.switched_at;
+    if (request.former == identity_ && own < request.promoted) return OkStatus();
+    return StandbyRefusal("the other cluster was not promoted in the place of this one");
+  }
+
+  Status Fence(const FenceRequest& request) {
+    if (record_.role == StandbyRole::kFollowing || record_.is_fenced()) return OkStatus();
+    return Committed(catalog_.BecomeStandby([&](kv::Txn& txn) {
+      const DutyChange duties(context_, sources_, txn);
+      RETURN_IF_ERROR(duties.InterruptSubscriptions());
+      RETURN_IF_ERROR(duties.Shed(request.duties));
+      return Edit(txn,
+                  [&](StandbyRecord& record) { record = {.role = StandbyRole::kHandedOver, .peer = request.primary}; });
+    }));
+  }
+
+  // Returns what the cluster loses. Without `applies`, it changes nothing.
+  StatusOr<std::string> Rejoin(const StandbyArguments& arguments) {
+    const std::string connection = arguments.Text("url");
+    ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
+    if (record_.role == StandbyRole::kFollowing) return StandbyRefusal("the cluster is already a standby");
+    if (!peer["forked_at"].is_number_integer() || !peer["promoted_at"].is_number_integer() || !peer["peer"].is_string())
+      return StandbyRefusal("the other cluster runs an earlier release");
+    FenceRequest request{
+        peer["cluster"].get<std::string>(), peer["peer"].get<std::string>(), {peer["promoted_at"].get<int64_t>(), 0}};
+    RETURN_IF_ERROR(CheckFence(request));
+    StandbyRewind rewind(context_, sources_, {peer["forked_at"].get<int64_t>(), 0});
+    if (arguments.Flag("applies")) {
+      ASSIGN_OR_RETURN(request.duties, DutiesOfPeer(request.primary, connection));
+      RETURN_IF_ERROR(Fence(request));
+      RETURN_IF_ERROR(catalog_.AwaitWriters().Annotate("waiting for writers"));
+    }
+    RETURN_IF_ERROR(rewind.Survey());
+    nlohmann::ordered_json lost{{"tables", nlohmann::ordered_json::array()},
+                                {"catalog_records", rewind.lost_definitions()}};
+    for (const auto& [table, rows] : rewind.lost_rows())
+      lost["tables"].push_back({{"table", table},
+                                {"inserted", rows.inserted},
+                                {"updated", rows.updated},
+                                {"deleted", rows.deleted},
+                                {"keys", rows.keys}});
+    const std::string report = lost.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    if (!arguments.Flag("applies")) return report;
+    if ((!rewind.lost_rows().empty() || rewind.lost_definitions() > 0) && !arguments.Flag("discards"))
+      return StandbyRefusal("the cluster has commits that the primary lacks");
+    ASSIGN_OR_RETURN(const StandbySource primary, ConnectToPeer(request.primary, connection));
+    RETURN_IF_ERROR(primary.Ask({StandbyRequest::Kind::kProtect, request.promoted}).status());
+    RETURN_IF_ERROR(rewind.CheckEquals(primary, request.promoted));
+    RETURN_IF_ERROR(BeginFollowing({.peer = request.primary, .connection = connection, .position = request.promoted},
+                                   [&](const Also& also) {
+                                     return rewind.Apply([&](kv::Txn& txn) {
+                                       RETURN_IF_ERROR(DutyChange(context_, sources_, txn).ForgetSubscriptions());
+                                       return also(txn);
+                                     });
+                                   }));
+    return report;
+  }
+
+  Status Freeze(const StandbyArguments& arguments) {
+    const std::string standby = arguments.Text("standby"), seconds = arguments.Text("seconds");
     if (record_.role == StandbyRole::kFollowing || (record_.role != StandbyRole::kPrimary && record_.peer != standby))
       return StandbyRefusal("the cluster is not a primary");
     if (record_.role == StandbyRole::kHandedOver) return OkStatus();
+    jobs::Record job{.kind = kTakeoverJobs,
+                     .description = "limit the switchover to cluster " + standby,
+                     .payload = seconds.empty() ? "120" : seconds};
+    RETURN_IF_ERROR(sources_.jobs.Reserve(context_, job));
+    const StandbyRecord frozen{
+        .role = StandbyRole::kFrozen, .peer = standby, .connection = arguments.Text("url"), .job = job.id};
     RETURN_IF_ERROR(Committed(catalog_.BecomeStandby([&](kv::Txn& txn) {
-      return Edit(txn, [&](StandbyRecord& record) { record = {.role = StandbyRole::kFrozen, .peer = standby}; });
+      RETURN_IF_ERROR(DutyChange(context_, sources_, txn).InterruptSubscriptions());
+      RETURN_IF_ERROR(sources_.jobs.Create(context_, txn, job));
+      return Edit(txn, [&](StandbyRecord& record) { record = frozen; });
     })));
+    sources_.jobs.Launch(job);
     RETURN_IF_ERROR(catalog_.AwaitWriters().Annotate("waiting for writers"));
     const Timestamp end{database_.Now().wall_ns + sources_.clock_offset_max.count(), 0};
     return Edit([&](StandbyRecord& record) { record.frozen_at = end; });
@@ -202,19 +409,31 @@ class StandbyCommand {
     RETURN_IF_ERROR(StopJob());
     ASSIGN_OR_RETURN(const StandbyResponse now,
                      local_.Ask({.kind = StandbyRequest::Kind::kProtect, .standby = record_.peer}));
-    return BecomePrimary(
-        0, {.switched_at = {now.readable.wall_ns, 0}, .frozen_at = {peer["frozen_at"].get<int64_t>(), 0}});
+    return BecomePrimary(0,
+                         {.switched_at = {now.readable.wall_ns, 0}, .frozen_at = {peer["frozen_at"].get<int64_t>(), 0}},
+                         /*takes_duties=*/true);
   }
 
-  Status Promote(const std::string& argument) {
+  // Without a fence, the former primary may continue, so the cluster leaves the duties to it.
+  Status Promote(const StandbyArguments& arguments) {
+    constexpr uint64_t kSkippedIds = 10'000;
     uint64_t margin = 0;
-    if (!absl::SimpleAtoi(argument, &margin)) return InvalidArgumentError("the sequence margin must be a number");
+    if (!absl::SimpleAtoi(arguments.Text("margin"), &margin))
+      return InvalidArgumentError("the sequence margin must be a number");
     if (record_.role == StandbyRole::kPrimary) return OkStatus();
     if (record_.role == StandbyRole::kFrozen) return Unfreeze();
     if (record_.role == StandbyRole::kFollowing && record_.position.IsZero())
       return StandbyRefusal("the first copy is not complete");
     RETURN_IF_ERROR(StopJob());
-    return BecomePrimary(margin, {});
+    const bool was_primary = record_.role == StandbyRole::kHandedOver;
+    if (was_primary || !arguments.Flag("fences")) return BecomePrimary(margin, {}, /*takes_duties=*/was_primary);
+    // The former primary may have used further IDs for tables whose spans it has yet to erase.
+    RETURN_IF_ERROR(database_.AllocateIds(context_, kv::kNextDescriptorId, kSkippedIds).status());
+    ASSIGN_OR_RETURN(const StandbyResponse now,
+                     local_.Ask({.kind = StandbyRequest::Kind::kProtect, .standby = record_.peer}));
+    return BecomePrimary(
+        margin, {.connection = record_.connection, .position = record_.position, .target = {now.readable.wall_ns, 0}},
+        /*takes_duties=*/true);
   }
 
   // Afterwards nothing is applied, and nothing remains of an unfinished interval.
@@ -230,10 +449,20 @@ class StandbyCommand {
     return OkStatus();
   }
 
-  Status BecomePrimary(uint64_t margin, StandbyRecord next) {
+  Status BecomePrimary(uint64_t margin, StandbyRecord next, bool takes_duties) {
     next.peer = record_.peer;
-    RETURN_IF_ERROR(Committed(catalog_.Promote(
-        margin, [&](kv::Txn& txn) { return Edit(txn, [&](StandbyRecord& record) { record = next; }); })));
+    ASSIGN_OR_RETURN(const StandbyDuties duties, takes_duties ? StoredDuties() : StandbyDuties());
+    std::vector<jobs::Record> created;
+    RETURN_IF_ERROR(Committed(catalog_.Promote(margin, [&](kv::Txn& txn) -> Status {
+      ASSIGN_OR_RETURN(created, DutyChange(context_, sources_, txn).Take(duties));
+      if (next.is_forked()) {
+        created.push_back({.kind = kTakeoverJobs, .description = "fence cluster " + next.peer});
+        RETURN_IF_ERROR(sources_.jobs.Create(context_, txn, created.back()));
+        next.job = created.back().id;
+      }
+      return Edit(txn, [&](StandbyRecord& record) { record = next; });
+    })));
+    for (const jobs::Record& job : created) sources_.jobs.Launch(job);
     sources_.log.Event("the standby was promoted", {{"former_primary", record_.peer}});
     return OkStatus();
   }
@@ -289,6 +518,54 @@ Standby::Standby(const services::DataSources& sources, std::string cluster_id, C
     while (!status.ok() && job.AwaitRetry(status, backoff).ok()) status = Follow(job);
     if (const auto outcome = job.OutcomeOf(node, status)) job.Conclude(node, *outcome);
   });
+  sources.jobs.SetResumer(kTakeoverJobs, [this](const runtime::Context& node, jobs::Job& job) {
+    const Status status = PersistInJob(job, [&] { return Supervise(job); });
+    if (const auto outcome = job.OutcomeOf(node, status)) job.Conclude(node, *outcome);
+  });
+  sources.jobs.SetResumer(kDatabaseFenceJobs, [this](const runtime::Context& node, jobs::Job& job) {
+    ResumeDatabaseFence(node, sources_, connect_, job);
+  });
+}
+
+Status Standby::Supervise(jobs::Job& job) const {
+  const runtime::Context& context = job.context();
+  const int64_t seconds = std::strtoll(job.record().payload.c_str(), nullptr, 10);
+  while (Duration(sources_.database.Now().wall_ns - job.record().started_wall_ns) / 1s < seconds) {
+    ASSIGN_OR_RETURN(const auto record,
+                     services::ReadClusterRecord<StandbyRecord>(context, sources_.database, kStandbyRecord));
+    if (record.job != job.record().id) return OkStatus();
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+  }
+  ASSIGN_OR_RETURN(std::string identity, StandbyIdentity(context, sources_.database, cluster_id_));
+  return StandbyCommand(context, sources_, connect_, std::move(identity)).Supervise(job.record().id);
+}
+
+StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context) const {
+  constexpr Duration kLagMax = 30s, kReportedLagMax = 1min;  // a standby reports its position every 20 s
+  const auto age = [&](Timestamp ts) { return Duration(sources_.database.Now().wall_ns - ts.wall_ns); };
+  StandbyTroubles troubles;
+  ASSIGN_OR_RETURN(const auto record,
+                   services::ReadClusterRecord<StandbyRecord>(context, sources_.database, kStandbyRecord));
+  if (record.is_fenced()) {
+    troubles.pauses.emplace_back("the cluster is fenced, because its standby was promoted: see dbctl standby rejoin");
+  } else if (record.role == StandbyRole::kFollowing) {
+    const StatusOr<jobs::Record> job = sources_.jobs.Find(context, record.job);
+    if (job.status().code() != Code::kNotFound) RETURN_IF_ERROR(job.status());
+    if (!job.ok() || job->state != jobs::State::kRunning || job->request != jobs::Request::kRun ||
+        job->progress.phase.starts_with("retrying") || (!record.position.IsZero() && age(record.position) > kLagMax))
+      troubles.stuck.emplace_back("this standby does not keep up with its primary: see dbctl standby status");
+  } else if (record.role != StandbyRole::kPrimary) {
+    troubles.pauses.emplace_back("a switchover has paused writes: repeat it if it was interrupted");
+  }
+  ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context, sources_.database));
+  for (const kv::Protection& protection : protections) {
+    const bool is_for_rejoin =
+        record.is_forked() && protection.owner == StandbyProtection(record.peer) && protection.since <= record.target;
+    if (protection.owner.starts_with(StandbyProtection("")) && !is_for_rejoin &&
+        age(protection.since) > kReportedLagMax)
+      troubles.stuck.push_back("the " + protection.owner + " is over a minute behind: see dbctl standby --help");
+  }
+  return troubles;
 }
 
 Status Standby::Follow(jobs::Job& job) const {

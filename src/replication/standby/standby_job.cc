@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "orrery/services/cluster_records.h"
+#include "replication/standby/standby_duties.h"
 
 namespace orrery::replication {
 
@@ -56,10 +57,14 @@ Status StandbyJob::Advance(Timestamp to) {
   }
   if (!added.empty()) RETURN_IF_ERROR(CopyAhead(to, std::move(added)));
   const StandbyRecord next{record_.role, record_.own, record_.peer, record_.connection, record_.job, to};
+  ASSIGN_OR_RETURN(const StandbyResponse duties, primary_.Ask({StandbyRequest::Kind::kDuties, {}, to}));
   progress_.phase = "following";
   RETURN_IF_ERROR(sql::StandbyCatalog(context_, sources_.catalog).Apply(catalog, [&](kv::Txn& txn) {
     RETURN_IF_ERROR(primary_.Read(kept, record_.position, to,
                                   [&](sql::CopiedRecords& page, const std::string&) { return Write(txn, page); }));
+    kv::Batch write;
+    write.Put(kv::ClusterKey(kDutiesRecord), duties.duties);
+    RETURN_IF_ERROR(txn.Run(context_, write));
     return Save(txn, next);
   }));
   job_.SetProgress(progress_);

@@ -15,8 +15,9 @@ inline constexpr std::string_view kStandbyRecord = "standby";
 enum class StandbyRole : uint8_t {
   kPrimary = 0,
   kFollowing = 1,
-  kFrozen = 2,      // a primary that is handing over to its standby
-  kHandedOver = 3,  // the standby has all its changes, and may be accepting writes
+  kFrozen = 2,  // a primary that is handing over to its standby
+  kHandedOver =
+      3,  // the standby has all its changes, and may be accepting writes. Without `frozen_at`: it was promoted
 };
 
 struct StandbyRecord {
@@ -24,7 +25,7 @@ struct StandbyRecord {
   std::string own;   // the identity of this cluster when it took the role
   std::string peer;  // and that of the other one
   std::string connection;
-  uint64_t job = 0;    // the only one that may apply changes
+  uint64_t job = 0;    // the only one that may apply changes, end a freeze, or fence the former primary
   Timestamp position;  // W35: the data equals the peer's at this time. Zero until the first copy is complete
   // While new spans are copied ahead of their descriptors: as of when, and what is left of them.
   Timestamp target;
@@ -32,6 +33,9 @@ struct StandbyRecord {
   std::string copied_to;
   Timestamp switched_at;  // of a primary: its data at this time equals that of its frozen predecessor
   Timestamp frozen_at;    // identifies the switchover, on both sides
+  // A promoted cluster's data at its own time `target` equals the former primary's at `position`.
+  bool is_forked() const { return role == StandbyRole::kPrimary && !position.IsZero(); }
+  bool is_fenced() const { return role == StandbyRole::kHandedOver && frozen_at.IsZero(); }
   template <class V>
   void Visit(V& v) {
     v(1, role);
@@ -54,6 +58,7 @@ struct StandbyRequest {
     kProtect = 1,  // as kTime, and retains the history since `from`
     kRead = 2,     // the newest versions in (from, to]
     kDigest = 3,   // a checksum of each span at `to`
+    kDuties = 4,   // as of `to`. Earlier releases treat it as kTime
   };
   Kind kind = Kind::kTime;
   Timestamp from = {};
@@ -79,6 +84,7 @@ struct StandbyResponse {
   std::string resume;  // the first key that was not read; empty: none
   std::vector<uint64_t> digests;
   uint64_t keys = 0;
+  std::string duties;  // encoded StandbyDuties
   template <class V>
   void Visit(V& v) {
     v(1, identity);
@@ -89,6 +95,7 @@ struct StandbyResponse {
     v(6, resume);
     v(7, digests);
     v(8, keys);
+    v(9, duties);
   }
 };
 

@@ -15,6 +15,7 @@
 #include "orrery/kv/client/protection.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/types/password.h"
+#include "replication/standby/standby_duties.h"
 
 namespace orrery::replication {
 namespace {
@@ -102,6 +103,11 @@ StatusOr<StandbyResponse> ServeStandby(const runtime::Context& context, const se
         context.runtime().scheduler().SleepFor(context, Duration(request.to.wall_ns - out.readable.wall_ns)));
   if (request.kind == kRead) RETURN_IF_ERROR(ReadStandbyPage(context, sources, request, out));
   if (request.kind == kDigest) RETURN_IF_ERROR(DigestSpans(StandbySource::Local(context, sources), request, out));
+  if (request.kind == kDuties) {
+    ASSIGN_OR_RETURN(const StandbyDuties duties, ReadDuties(context, sources, request.to.IsZero() ? now : request.to));
+    out.duties = wire::Encode(duties);
+    return out;
+  }
   const Status gone = FailedPreconditionError("the primary no longer has the changes that the standby needs")
                           .WithHint("Create a new standby.");
   const Timestamp since = request.kind == kRead && request.from.IsZero() ? request.to : request.from;

@@ -1,0 +1,53 @@
+// Identifies a database of PostgreSQL or OrreryDB, and keeps its clients from writing (docs/design/operations.md).
+// dbctl and the nodes share these steps. Each can be repeated.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "orrery/replication/remote_server.h"
+
+namespace orrery::replication {
+
+// The FROM and WHERE clauses for the user's relations, as `c`.
+inline constexpr char kUserRelations[] =
+    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
+    "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
+inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datname = current_database())";
+
+// A setting of a migration's target while a cutover has paused writes: the paused side ("source", "target", or "none"
+// if it was read-only before), a space, and the name of the migration.
+inline constexpr char kPauseSetting[] = "dbctl.pause";
+// The query with which a session claims the migration of that name, on either side. It returns a boolean.
+std::string ClaimMigrationQuery(std::string_view name);
+
+// The server's system identifier, a slash, and the OID of the database. `server` was opened with `connection`.
+StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteServer& server,
+                                       const ConnectToServer& connect, const std::string& connection);
+
+// Not thread-safe. The arguments must outlive it.
+class DatabaseFence {
+ public:
+  DatabaseFence(const runtime::Context& context, RemoteServer& server) : context_(context), server_(server) {}
+
+  // Makes the database read-only, ends its other sessions and adds the triggers. All its commits are then flushed.
+  Status Close() const;
+  // Lets new sessions write. The triggers have no effect from then on.
+  Status Open() const;
+  // The triggers refuse writes whatever a session has set, as long as the database is read-only by default.
+  Status AddTriggers() const;
+  // Fails rather than wait long for a table, because the application would queue behind it.
+  Status RemoveTriggers() const;
+  StatusOr<bool> HasTriggers() const;
+
+ private:
+  Status RunGenerated(const std::string& query) const;
+  Status SetReadOnlyDefault(const std::string& value) const;
+  Status EndSessions() const;
+  Status CheckNothingPrepared() const;
+
+  const runtime::Context& context_;
+  RemoteServer& server_;
+};
+
+}  // namespace orrery::replication

@@ -1,0 +1,128 @@
+#include "orrery/replication/database_fence.h"
+
+#include "absl/strings/str_cat.h"
+#include "orrery/base/hash.h"
+#include "orrery/runtime/runtime.h"
+
+namespace orrery::replication {
+namespace {
+
+std::string FenceFunction(const char* signature, const char* condition, const char* hint, const char* ending) {
+  return absl::StrCat(
+      "CREATE OR REPLACE FUNCTION dbctl_fence.", signature,
+      " LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$BEGIN IF ", condition,
+      " AND EXISTS (SELECT FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = ", kOwnDatabase,
+      " AND 'default_transaction_read_only=on' = ANY (setconfig)) THEN "
+      "RAISE EXCEPTION 'this database is read-only, because another one accepts its writes' USING ERRCODE = '25006', "
+      "HINT = '",
+      hint, "'; END IF; ", ending, "END$$;");
+}
+
+}  // namespace
+
+std::string ClaimMigrationQuery(std::string_view name) {
+  return absl::StrCat("SELECT pg_try_advisory_lock(", Hash64("dbctl migrate " + std::string(name)) >> 1, ")");
+}
+
+StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteServer& server,
+                                       const ConnectToServer& connect, const std::string& connection) {
+  ASSIGN_OR_RETURN(const std::string database, server.Value(context, absl::StrCat("SELECT ", kOwnDatabase)));
+  StatusOr<std::string> system = server.Value(context, "SELECT system_identifier FROM pg_control_system()");
+  if (!system.ok()) {  // OrreryDB lacks the function, and a managed service may withhold it
+    ASSIGN_OR_RETURN(const auto sender, connect(context, {connection, "dbctl migrate", /*is_replication=*/true}));
+    system = sender->Value(context, "IDENTIFY_SYSTEM");
+  }
+  RETURN_IF_ERROR(system.status());
+  return *system + "/" + database;
+}
+
+Status DatabaseFence::RunGenerated(const std::string& query) const {
+  ASSIGN_OR_RETURN(const auto statements, server_.Query(context_, query, 1));
+  for (const auto& statement : statements) RETURN_IF_ERROR(server_.Run(context_, statement[0]));
+  return OkStatus();
+}
+
+Status DatabaseFence::SetReadOnlyDefault(const std::string& value) const {
+  return RunGenerated("SELECT format('ALTER DATABASE %I SET default_transaction_read_only TO " + value +
+                      "', current_database())");
+}
+
+Status DatabaseFence::EndSessions() const {
+  ASSIGN_OR_RETURN(const std::string now, server_.Value(context_, "SELECT clock_timestamp()"));
+  const std::string terminate =
+      "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() "
+      "AND backend_type = 'client backend' AND pid <> pg_backend_pid() "
+      "AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid) AND backend_start <= " +
+      QuotedText(now);
+  // Twice in a row, because a session that is just starting is not listed yet.
+  for (int quiet = 0; quiet < 2;) {
+    ASSIGN_OR_RETURN(const std::string count, server_.Value(context_, terminate));
+    quiet = count == "0" ? quiet + 1 : 0;
+    RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, 50ms));
+  }
+  return OkStatus();
+}
+
+Status DatabaseFence::CheckNothingPrepared() const {
+  ASSIGN_OR_RETURN(const std::string prepared,
+                   server_.Value(context_, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()"));
+  if (prepared.empty()) return OkStatus();
+  return FailedPreconditionError("the database has the prepared transaction " + QuotedText(prepared));
+}
+
+Status DatabaseFence::Close() const {
+  RETURN_IF_ERROR(server_.Run(context_, "SET synchronous_commit = local"));
+  RETURN_IF_ERROR(SetReadOnlyDefault("on"));
+  RETURN_IF_ERROR(EndSessions());
+  RETURN_IF_ERROR(CheckNothingPrepared());
+  RETURN_IF_ERROR(AddTriggers());
+  return SetReadOnlyDefault("on");  // this commit flushes the asynchronous ones before it
+}
+
+Status DatabaseFence::Open() const { return SetReadOnlyDefault("DEFAULT"); }
+
+// Each trigger waits for the writers of its table, in a separate transaction so that it cannot deadlock with them.
+Status DatabaseFence::AddTriggers() const {
+  RETURN_IF_ERROR(server_.Run(context_, "CREATE SCHEMA IF NOT EXISTS dbctl_fence"));
+  // The schema's owner could replace the functions, and so run code as any role that writes.
+  ASSIGN_OR_RETURN(const std::string stranger,
+                   server_.Value(context_,
+                                 "SELECT rolname FROM pg_namespace JOIN pg_roles r ON r.oid = nspowner "
+                                 "WHERE nspname = 'dbctl_fence' AND NOT rolsuper AND rolname <> current_user"));
+  if (!stranger.empty())
+    return FailedPreconditionError("the schema dbctl_fence belongs to the role " + stranger).WithHint("Drop it.");
+  RETURN_IF_ERROR(server_.Run(
+      context_, FenceFunction("refuse_write() RETURNS trigger", "true",
+                              "To repair rows here, set session_replication_role to replica.", "RETURN NULL; ")));
+  const std::string event_trigger =
+      FenceFunction("refuse_definition() RETURNS event_trigger",
+                    "current_setting('default_transaction_read_only')::bool",
+                    "To change the schema here, set default_transaction_read_only to off.", "") +
+      "CREATE EVENT TRIGGER dbctl_fence ON ddl_command_start EXECUTE FUNCTION dbctl_fence.refuse_definition()";
+  RETURN_IF_ERROR(RunGenerated("SELECT " + QuotedText(event_trigger) +
+                               " WHERE current_setting('is_superuser')::bool AND version() NOT LIKE '%OrreryDB%' "
+                               "AND NOT EXISTS (SELECT FROM pg_event_trigger WHERE evtname = 'dbctl_fence')"));
+  return RunGenerated(
+      absl::StrCat("SELECT format('CREATE TRIGGER dbctl_fence BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s "
+                   "EXECUTE FUNCTION dbctl_fence.refuse_write()', c.oid::regclass)",
+                   kUserRelations,
+                   " AND c.relkind IN ('r', 'p') AND (c.relpersistence = 'p' OR pg_has_role(c.relowner, 'USAGE')) "
+                   "AND c.oid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgname = 'dbctl_fence') ORDER BY c.oid"));
+}
+
+StatusOr<bool> DatabaseFence::HasTriggers() const {
+  ASSIGN_OR_RETURN(const std::string found,
+                   server_.Value(context_, "SELECT 1 FROM pg_namespace WHERE nspname = 'dbctl_fence'"));
+  return !found.empty();
+}
+
+Status DatabaseFence::RemoveTriggers() const {
+  ASSIGN_OR_RETURN(const bool has_triggers, HasTriggers());
+  if (!has_triggers) return OkStatus();
+  RETURN_IF_ERROR(
+      RunGenerated("SELECT format('SET LOCAL lock_timeout = 2000; DROP TRIGGER dbctl_fence ON %s', tgrelid::regclass) "
+                   "FROM pg_trigger WHERE tgname = 'dbctl_fence'"));
+  return server_.Run(context_, "DROP SCHEMA dbctl_fence CASCADE");
+}
+
+}  // namespace orrery::replication

@@ -1,0 +1,80 @@
+#include "replication/takeover/fence_job.h"
+
+#include "orrery/replication/database_fence.h"
+#include "orrery/runtime/backoff.h"
+#include "orrery/services/cluster_records.h"
+
+namespace orrery::replication {
+namespace {
+
+constexpr char kFenceRecords[] = "fence/";  // docs/formats/keys.md
+
+// It is not the job's payload, because it may contain a password.
+struct FenceRecord {
+  uint64_t job = 0;
+  std::string connection;
+  template <class V>
+  void Visit(V& v) {
+    v(1, job);
+    v(2, connection);
+  }
+};
+
+Status TryDatabaseFence(const services::DataSources& sources, const ConnectToServer& connect, const jobs::Job& job) {
+  const runtime::Context context = job.context().WithTimeout(1min);
+  const std::string& identity = job.record().payload;
+  ASSIGN_OR_RETURN(const auto record,
+                   services::ReadClusterRecord<FenceRecord>(context, sources.database, kFenceRecords + identity));
+  if (record.job != job.record().id) return OkStatus();
+  if (!connect) return UnsupportedError("a connection from this node");
+  ASSIGN_OR_RETURN(const auto server, connect(context, {record.connection, "fence"}));
+  ASSIGN_OR_RETURN(const std::string found, IdentifyDatabase(context, *server, connect, record.connection));
+  if (found == identity) RETURN_IF_ERROR(DatabaseFence(context, *server).Close());
+  sources.log.Event(found == identity ? "the former primary was fenced" : "the former primary was replaced",
+                    {{"former_primary", identity}});
+  return OkStatus();
+}
+
+}  // namespace
+
+Status PersistInJob(jobs::Job& job, const std::function<Status()>& attempt) {
+  constexpr Duration kPatience = 7 * 24h;
+  for (runtime::Backoff backoff({100ms, 1s});;) {
+    RETURN_IF_ERROR(job.Pace());
+    const Status status = attempt();
+    const Duration age(job.context().runtime().clock().WallNowNs() - job.record().started_wall_ns);
+    if (status.ok() || age > kPatience) return status;
+    RETURN_IF_ERROR(job.AwaitRetry(status, backoff));
+  }
+}
+
+Status StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
+                          const std::string& source) {
+  const size_t space = source.find(' ');
+  if (space == std::string::npos) return InvalidArgumentError("a fence needs an identity and a connection string");
+  const std::string identity = source.substr(0, space);
+  jobs::Record job{.kind = kDatabaseFenceJobs, .description = "fence database " + identity, .payload = identity};
+  RETURN_IF_ERROR(sources.database.RunTxn(context, "fence", [&](kv::Txn& txn) {
+    RETURN_IF_ERROR(sources.jobs.Create(context, txn, job));
+    return services::WriteClusterRecord(context, txn, kFenceRecords + identity,
+                                        FenceRecord{job.id, source.substr(space + 1)});
+  }));
+  sources.jobs.Launch(job);
+  return OkStatus();
+}
+
+void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,
+                         const ConnectToServer& connect, jobs::Job& job) {
+  const auto outcome = job.OutcomeOf(node, PersistInJob(job, [&] { return TryDatabaseFence(sources, connect, job); }));
+  const auto forget = [&](FenceRecord& record) {
+    if (record.job == job.record().id) record = {};
+    return OkStatus();
+  };
+  // Otherwise the job is adopted again.
+  if (outcome &&
+      services::EditClusterRecord<FenceRecord>(node, sources.database, kFenceRecords + job.record().payload, forget)
+          .ok())
+    job.Conclude(node, *outcome);
+}
+
+}  // namespace orrery::replication

@@ -1,0 +1,24 @@
+// The job that fences the source of a promoted database as soon as it responds (docs/design/operations.md).
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "orrery/jobs/job.h"
+#include "orrery/replication/remote_server.h"
+#include "orrery/services/data_sources.h"
+
+namespace orrery::replication {
+
+inline constexpr char kDatabaseFenceJobs[] = "database fence";
+
+// `source` is the result of IdentifyDatabase, a space, and a connection string. It replaces an earlier job.
+Status StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
+                          const std::string& source);
+void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,
+                         const ConnectToServer& connect, jobs::Job& job);
+
+// Repeats `attempt` about every second until it succeeds, for at most a week since the job began.
+Status PersistInJob(jobs::Job& job, const std::function<Status()>& attempt);
+
+}  // namespace orrery::replication
