@@ -16,6 +16,7 @@ namespace orrery::server {
 
 inline constexpr auto kHealthReportMethod = runtime::Method(81);  // nothing → the JSON of /api/health
 inline constexpr auto kInheritanceMethod = runtime::Method(83);   // server/inheritance.h
+inline constexpr auto kMembershipMethod = runtime::Method(88);    // server/api/membership_messages.h
 
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
@@ -33,6 +34,7 @@ inline std::vector<runtime::Method> AdministrativeMethods() {
           kv::kRangeAdminMethod,
           kHealthReportMethod,
           kInheritanceMethod,
+          kMembershipMethod,
           kRecoveryMethod};
 }
 

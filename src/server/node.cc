@@ -528,7 +528,7 @@ Status NodeImpl::UntilItCanBeRead(const runtime::Context& context,
 }
 
 Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& group) {
-  retirement_ = std::make_unique<NodeRetirement>(*membership_, client_->database(), log_);
+  retirement_ = std::make_unique<NodeRetirement>(*membership_, *placement_, client_->database(), log_);
   functions_ = sql::BuildFunctionCatalog();
   time_zones_ = std::make_unique<sql::TimeZoneDatabase>(
       [this](std::string_view name) { return runtime_.file_system().ReadFile(TimeZoneFile(name)); });

@@ -4,6 +4,7 @@
 
 #include "orrery/kv/store/range_checks.h"
 #include "orrery/server/admin_messages.h"
+#include "server/administration.h"
 #include "server/node.h"
 #include "server/range_admin.h"
 #include "server/survivor.h"
@@ -117,6 +118,11 @@ void NodeImpl::RegisterRangeHandlers() {
       return FailedPreconditionError("the node was not started with --recovery");
     ASSIGN_OR_RETURN(const SurvivorReport report, ReportSurvivor(engine_, *identity_));
     return wire::Encode(report);
+  });
+  ServeAdministration(kMembershipMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+    if (!ready_) return Unready();
+    RETURN_IF_ERROR(retirement_->Change(c, bytes));
+    return std::string();
   });
   ServeAdministration(kUpgradeMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
     UpgradeRequest request;

@@ -5,6 +5,8 @@
 
 #include "orrery/kv/api/keys.h"
 #include "orrery/server/admin_messages.h"
+#include "server/administration.h"
+#include "server/api/membership_messages.h"
 
 namespace orrery::server {
 
@@ -35,32 +37,108 @@ Status NodeRetirement::Load(const runtime::Context& context) {
   RETURN_IF_ERROR(database_.Read(context, batch));
   ASSIGN_OR_RETURN(const kv::RetiredNodes record, Parse(batch));
   membership_.Retire(record.nodes);
+  membership_.Retire(record.withdrawn);
   return OkStatus();
 }
 
 Status NodeRetirement::Record(const runtime::Context& context, kv::RetiredNode node) {
   const std::string key = kv::ClusterKey(kv::kRetiredNodes);
   bool is_news = false;
+  kv::RetiredNode decided;
   RETURN_IF_ERROR(database_.RunTxn(context, "decommission", [&](kv::Txn& txn) -> Status {
     kv::Batch batch;
     batch.Get(key, kv::LockStrength::kExclusive);
     RETURN_IF_ERROR(txn.Run(context, batch));
     ASSIGN_OR_RETURN(kv::RetiredNodes record, Parse(batch));
-    auto known = std::ranges::find_if(record.nodes, [&](const kv::RetiredNode& r) { return r.node == node.node; });
-    is_news = known == record.nodes.end() || known->gone < node.gone;
-    if (!is_news) return OkStatus();
-    if (known == record.nodes.end()) {
-      record.nodes.push_back(node);
-    } else {
-      known->gone = node.gone;
+    std::optional<kv::RetiredNode> known;
+    for (std::vector<kv::RetiredNode>* const list : {&record.nodes, &record.withdrawn}) {
+      const auto found = std::ranges::find(*list, node.node, &kv::RetiredNode::node);
+      if (found == list->end()) continue;
+      known = *found;
+      list->erase(found);
     }
+    decided = known.value_or(node);
+    is_news = known ? known->gone == 0 && (node.gone != 0 || known->is_withdrawn() != node.is_withdrawn()) : true;
+    if (!is_news) return OkStatus();
+    decided.gone = node.gone;
+    if (decided.is_withdrawn() != node.is_withdrawn()) ++decided.decision;
+    (decided.is_withdrawn() ? record.withdrawn : record.nodes).push_back(decided);
     batch.Clear();
     batch.Put(key, wire::Encode(record));
     return txn.Run(context, batch);
   }));
   if (is_news)
-    log_.Event(node.gone ? "a node has left the cluster" : "a node is decommissioned", {{"other", node.node}});
-  membership_.Retire({node});
+    log_.Event(node.gone             ? "a node has left the cluster"
+               : node.is_withdrawn() ? "a node is recommissioned"
+                                     : "a node is decommissioned",
+               {{"other", node.node}});
+  membership_.Retire({decided});
+  return OkStatus();
+}
+
+Status NodeRetirement::CheckRedundancy(const runtime::Context& context, const std::vector<NodeId>& leaving) const {
+  std::vector<kv::PlacementNode> others = placement_.Nodes();
+  std::erase_if(others, [&](const auto& node) {
+    return !node.live || !node.stays() || std::ranges::count(leaving, node.node) > 0;
+  });
+  const auto rules = placement_.rules();
+  ASSIGN_OR_RETURN(const auto ranges,
+                   database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
+  for (const kv::RangeDescriptor& range : ranges) {
+    if (std::ranges::none_of(leaving, [&](NodeId node) { return range.FindNode(node) != nullptr; })) continue;
+    // The rule of the system ranges adapts to the number of nodes.
+    const kv::PlacementRule rule =
+        rules && range.start >= kv::UserDataStart() ? rules->Find(range.start) : kv::PlacementRule();
+    const auto allowed =
+        size_t(std::ranges::count_if(others, [&](const auto& node) { return rule.Allows(node.locality); }));
+    const size_t needed = std::min<size_t>(rule.voters, range.VoterCount());
+    if (allowed >= needed) continue;
+    return FailedPreconditionError("range " + ToString(range.range) + " needs " + std::to_string(needed) +
+                                   " live nodes for its replicas, but " + std::to_string(allowed) +
+                                   " would remain; add a node first, or give up the redundancy with --force");
+  }
+  return OkStatus();
+}
+
+// A node of an earlier release would go on removing the replicas.
+Status NodeRetirement::CheckAllCanRecommission(const runtime::Context& context) const {
+  for (const kv::NodeState& node : membership_.Nodes()) {
+    const NodeId id = node.descriptor.node;
+    if (!node.live || id == membership_.self()) continue;
+    const Status asked = context.runtime().transport().Call(context, id, kMembershipMethod, "").status();
+    if (!asked.ok())
+      return FailedPreconditionError("node " + ToString(id) +
+                                     " must be ready and run this release: " + std::string(asked.message()));
+  }
+  return OkStatus();
+}
+
+Status NodeRetirement::Change(const runtime::Context& context, std::string_view bytes) {
+  MembershipRequest request;
+  RETURN_IF_ERROR(wire::Decode(bytes, request));
+  RETURN_IF_ERROR(Load(context));
+  const std::vector<kv::NodeState> nodes = membership_.Nodes();
+  std::vector<NodeId> changed;
+  for (const NodeId id : request.nodes) {
+    const auto state = std::ranges::find_if(nodes, [&](const auto& node) { return node.descriptor.node == id; });
+    if (state != nodes.end()) {
+      if (state->retired == request.recommissions) changed.push_back(id);
+    } else if (std::ranges::count(membership_.Retired(), id, &kv::RetiredNode::node) == 0) {
+      return NotFoundError("the cluster has no node " + ToString(id));
+    } else if (request.recommissions) {
+      return FailedPreconditionError("node " + ToString(id) + " has left the cluster; start it with an empty store");
+    }
+  }
+  if (changed.empty()) return OkStatus();
+  const auto remains = [&](const auto& node) {
+    return CanTakeReplicas(node) && std::ranges::count(changed, node.descriptor.node) == 0;
+  };
+  if (request.recommissions) RETURN_IF_ERROR(CheckAllCanRecommission(context));
+  else if (std::ranges::none_of(nodes, remains))
+    return FailedPreconditionError("no other live node would remain in the cluster");
+  else if (!request.is_forced) RETURN_IF_ERROR(CheckRedundancy(context, changed));
+  if (request.only_checks) return OkStatus();
+  for (const NodeId id : changed) RETURN_IF_ERROR(Record(context, {id, 0, request.recommissions ? 1U : 0U}));
   return OkStatus();
 }
 
@@ -74,10 +152,8 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   const std::vector<kv::NodeState> nodes = membership_.Nodes();
   const auto state = std::ranges::find_if(nodes, [&](const auto& n) { return n.descriptor.node == request.node; });
   if (state == nodes.end()) return NotFoundError("the cluster has no node " + ToString(request.node));
-  const bool others = std::ranges::any_of(
-      nodes, [&](const auto& n) { return CanTakeReplicas(n) && n.descriptor.node != request.node; });
-  if (!others) return FailedPreconditionError("no other live node would remain in the cluster");
-  if (!state->retired) RETURN_IF_ERROR(Record(context, {request.node, 0}));
+  if (!state->retired) RETURN_IF_ERROR(Change(context, wire::Encode(MembershipRequest{{request.node}})));
+  const bool shrinks_to_one = std::ranges::count_if(placement_.Nodes(), &kv::PlacementNode::stays) == 1;
   response.live = state->live;
   ASSIGN_OR_RETURN(const auto ranges,
                    database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
@@ -85,7 +161,7 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
     if (!range.FindNode(request.node)) continue;
     ++response.replicas_left;
     response.stuck +=
-        state->live && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
+        state->live && !shrinks_to_one && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
           return CanTakeReplicas(n) && n.descriptor.node != request.node && !range.FindNode(n.descriptor.node);
         });
   }

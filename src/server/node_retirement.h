@@ -4,9 +4,11 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/kv/client/database.h"
 #include "orrery/kv/cluster/membership.h"
+#include "orrery/kv/placement/placement.h"
 #include "orrery/observability/log.h"
 
 namespace orrery::server {
@@ -17,19 +19,26 @@ Status HasLeftCluster();
 class NodeRetirement {
  public:
   // Collaborators outlive it.
-  NodeRetirement(kv::Membership& membership, kv::Database& database, observability::Logger& log)
-      : membership_(membership), database_(database), log_(log) {}
+  NodeRetirement(kv::Membership& membership, const kv::MembershipPlacement& placement, kv::Database& database,
+                 observability::Logger& log)
+      : membership_(membership), placement_(placement), database_(database), log_(log) {}
 
   // What was decided before this node started.
   Status Load(const runtime::Context& context);
   // Handler of kRetireNodeMethod.
   StatusOr<std::string> Handle(const runtime::Context& context, std::string_view request);
+  // Handler of kMembershipMethod.
+  Status Change(const runtime::Context& context, std::string_view bytes);
 
  private:
-  // Adds it to the record, if it is news.
+  // That the other nodes can hold as many replicas as the ranges have and need.
+  Status CheckRedundancy(const runtime::Context& context, const std::vector<NodeId>& leaving) const;
+  Status CheckAllCanRecommission(const runtime::Context& context) const;
+  // Adds it to the record, if it is news. Its `decision` is 0 or 1.
   Status Record(const runtime::Context& context, kv::RetiredNode node);
 
   kv::Membership& membership_;
+  const kv::MembershipPlacement& placement_;
   kv::Database& database_;
   observability::Logger& log_;
 };

@@ -39,6 +39,12 @@ bool Membership::IsGoneLocked(NodeId node) const {
 bool Membership::RetireLocked(const std::vector<RetiredNode>& nodes) {
   bool changed = false;
   for (const RetiredNode& node : nodes) {
+    uint64_t& decision = decisions_[node.node];
+    decision = std::max(decision, node.decision);
+    if (decision % 2 == 1 && node.gone == 0 && !IsGoneLocked(node.node)) {
+      retired_.erase(node.node);
+      continue;
+    }
     bool& gone = retired_[node.node];
     gone = gone || node.gone != 0;
     if (gone) changed |= peers_.erase(node.node) != 0;
@@ -123,6 +129,7 @@ void Membership::Absorb(const GossipMessage& message) {
     runtime::MutexLock lock(mutex_);
     const MonoTime now = runtime_.clock().MonoNow();
     changed = RetireLocked(message.retired);
+    RetireLocked(message.withdrawn);
     left = IsGoneLocked(id_);
     changed |= LearnLocked(message.self);
     for (const NodeDescriptor& node : message.nodes) changed |= LearnLocked(node);
@@ -204,6 +211,7 @@ uint64_t Membership::DirectoryHashLocked() const {
   uint64_t sum = hash(id_, self_.started_at_ns);
   for (const auto& [id, peer] : peers_) sum += IsInDirectoryLocked(peer) ? hash(id, peer.descriptor.started_at_ns) : 0;
   for (const auto& [id, gone] : retired_) sum += hash(id, gone ? -1 : -2);
+  for (const auto& [id, decision] : decisions_) sum += decision == 0 ? 0 : hash(id, -2 - int64_t(decision));
   if (first_range_) sum += hash(NodeId(), int64_t(first_range_->generation.value()));
   return sum | 1;
 }
@@ -220,7 +228,8 @@ GossipMessage Membership::MessageForLocked(const Peer* peer, MonoTime now) const
       if (other.learned_at > known && IsInDirectoryLocked(other)) message.nodes.push_back(other.descriptor);
     }
     message.first_range = first_range_;
-    for (const auto& [node, gone] : retired_) message.retired.push_back({node, gone});
+    for (const auto& [node, decision] : decisions_)
+      (retired_.contains(node) ? message.retired : message.withdrawn).push_back({node, IsGoneLocked(node), decision});
   }
   if (options_.version) message.cluster_version = options_.version->active();
   message.wall_ns = runtime_.clock().WallNowNs();

@@ -32,6 +32,21 @@ PlacementAction ReplaceLost(const RangeLayout& layout, NodeId self, const Placem
   return {};
 }
 
+// When all nodes but one are decommissioned, their replicas must go while they still form a majority with it.
+PlacementAction ShrinkToLastNode(const RangeLayout& layout, const std::vector<PlacementNode>& nodes, NodeId self,
+                                 const PlacementQuestion& question) {
+  if (std::ranges::count_if(nodes, &PlacementNode::stays) != 1) return {};
+  const NodeId last = std::ranges::find_if(nodes, &PlacementNode::stays)->node;
+  const auto is_active = [&](NodeId node) { return std::ranges::count(question.active_voters, node) > 0; };
+  PlacementAction action;
+  for (const ReplicaDescriptor& replica : question.descriptor.replicas) {
+    if (replica.node == last) continue;
+    if (!layout.NodeOf(replica.node).is_decommissioned || !is_active(last)) return {};
+    if (!action.remove || !is_active(replica.node)) action.remove = replica;
+  }
+  return action.remove && self != last ? PlacementAction{.lease_to = last} : action;
+}
+
 // From one voter, the way through two loses nothing: neither number survives a failure.
 PlacementAction Grow(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, RangeDescriptor range) {
   const auto add_next = [&] {
@@ -92,6 +107,7 @@ PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const 
   const PlacementRule assumed = rule.value_or(PlacementRule());
   const RangeLayout layout(assumed, nodes, range);
   PlacementAction action = ReplaceLost(layout, self, question);
+  if (action.empty()) action = ShrinkToLastNode(layout, nodes, self, question);
   if (!action.empty()) return action;
   const size_t voters = range.VoterCount();
   if (voters < layout.VotersWanted()) {
@@ -152,7 +168,8 @@ std::vector<PlacementNode> PlacementNodes(const std::vector<NodeState>& states, 
                      .draining = state.load.draining != 0,
                      .retired = state.retired || state.descriptor.role == NodeRole::kSql,
                      .range_count = state.load.range_count,
-                     .locality = Locality(state.descriptor.locality)});
+                     .locality = Locality(state.descriptor.locality),
+                     .is_decommissioned = state.retired});
   }
   return nodes;
 }

@@ -46,17 +46,29 @@ struct NodeLoad {
   }
 };
 
-// A node that is to leave the cluster for good, or has left it. Node ids are not used again, so this is never taken
-// back: whoever hears of it adds it to what he knows.
+// A node that is to leave the cluster for good, or has left it. Of two decisions about a node, the later one wins,
+// except that leaving is final.
 struct RetiredNode {
   NodeId node;
   uint8_t gone = 0;  // 1: no replica of it is left, and nobody listens to it any more
-  template <class V> void Visit(V& v) { v(1, node); v(2, gone); }
+  uint64_t decision = 0;  // counts them; an odd one recommissions the node
+  bool is_withdrawn() const { return gone == 0 && decision % 2 == 1; }
+  template <class V>
+  void Visit(V& v) {
+    v(1, node);
+    v(2, gone);
+    v(3, decision);
+  }
 };
 inline constexpr std::string_view kRetiredNodes = "retired_nodes";  // a record of the cluster span (keys.h)
 struct RetiredNodes {
   std::vector<RetiredNode> nodes;
-  template <class V> void Visit(V& v) { v(1, nodes); }
+  std::vector<RetiredNode> withdrawn;  // apart, because earlier releases would take them for retired
+  template <class V>
+  void Visit(V& v) {
+    v(1, nodes);
+    v(2, withdrawn);
+  }
 };
 
 // Method::kGossip, one-way between members, as a call by address to find a first member.
@@ -74,10 +86,12 @@ struct GossipMessage {
   std::vector<RetiredNode> retired;            // all that the sender knows of
   // Of the sender's nodes, retired nodes and range 1. It omits those while the receiver's hash is the same. 0: it never does.
   uint64_t directory_hash = 0;
+  std::vector<RetiredNode> withdrawn;  // as in RetiredNodes
   template <class V> void Visit(V& v) {
     v(1, self); v(2, load); v(3, nodes); v(4, first_range); v(5, wall_ns); v(6, sent_mono_ns);
     v(7, echo_mono_ns); v(8, held_ns); v(9, cluster_version); v(10, time_ns); v(11, retired);
     v(12, directory_hash);
+    v(13, withdrawn);
   }
 };
 
@@ -191,6 +205,7 @@ class Membership final : public NodeLiveness {
   MonoTime started_ ABSL_GUARDED_BY(mutex_);
   std::optional<MonoTime> clock_fault_since_ ABSL_GUARDED_BY(mutex_);
   std::map<NodeId, bool> retired_ ABSL_GUARDED_BY(mutex_);  // true: gone
+  std::map<NodeId, uint64_t> decisions_ ABSL_GUARDED_BY(mutex_);  // the latest, also for recommissioned nodes
   std::optional<RangeDescriptor> first_range_ ABSL_GUARDED_BY(mutex_);
 };
 

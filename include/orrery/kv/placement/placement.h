@@ -24,6 +24,7 @@ struct PlacementNode {
   uint64_t range_count = 0;
   bool is_doubtful = false;  // a replica that was made there lately came to nothing, or was damaged: others first
   Locality locality{};
+  bool is_decommissioned = false;
 
   bool stays() const { return !gone && !retired; }
   bool accepts() const { return live && !draining && stays(); }
