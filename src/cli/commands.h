@@ -43,6 +43,7 @@ struct StartSettings {
   bool no_console = false;
   std::vector<std::string> console_hosts;
   std::string alert_webhook;
+  std::string trace_collector;
   std::string audit_log;         // a file, or "log"
   std::string audit_classes = "login,schema,role,setting,read,write";
   bool insecure_listen = false;  // addresses may be other than loopback though nothing asks clients who they are

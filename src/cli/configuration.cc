@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::string_view kPrefix = "ORRERY_";
 // Nobody is shown them.
-constexpr std::array<std::string_view, 5> kSecrets = {"encryption-key-command", "token", "alert-webhook",
-                                                      "s3-secret-key", "s3-session-token"};
+constexpr std::array<std::string_view, 6> kSecrets = {"trace-collector", "encryption-key-command", "token",
+                                                      "alert-webhook",   "s3-secret-key",          "s3-session-token"};
 // Credentials by the names that the tools of S3 use.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kUsualNames = {
     {{"AWS_ACCESS_KEY_ID", "s3-access-key"},

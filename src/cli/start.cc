@@ -338,6 +338,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
   hooks.post = NewPoster(Environment());
   hooks.connect = &ConnectWithLibpq;
   hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
+  hooks.post_traces = NewAlertPoster(settings.trace_collector, Environment());
   hooks.on_waiting = [&] {
     if (settings.auto_init) {
       std::printf("Waiting for the other nodes of --join: the cluster is created once all of them are up.\n");
@@ -552,6 +553,16 @@ void AddHiddenTestOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--test-restless", s.test_restless)->group("");
 }
 
+void AddReceiverOptions(CLI::App& app, StartSettings& s) {
+  const auto is_http = [](const std::string& url) {
+    return url.empty() || url.starts_with("http://") || url.starts_with("https://") ? ""
+                                                                                    : "must be an HTTP or HTTPS URL";
+  };
+  app.add_option("--alert-webhook", s.alert_webhook, "URL that receives alerts")->check(is_http);
+  app.add_option("--trace-collector", s.trace_collector, "OTLP/HTTP URL that receives traced and slow statements")
+      ->check(is_http);
+}
+
 void AddRedisOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--resp-addr", s.resp_address, "Redis clients connect here (default: nowhere)");
   app.add_option("--resp-namespace", s.resp_namespace,
@@ -612,10 +623,7 @@ void AddStartOptions(CLI::App& app, StartSettings& s) {
   app.add_option("--http-addr", s.http_address, "The console, health and metrics")->capture_default_str();
   app.add_flag("--no-console", s.no_console, "Serve only health and metrics there");
   app.add_option("--console-host", s.console_hosts, "Further host names of the console")->delimiter(',');
-  app.add_option("--alert-webhook", s.alert_webhook, "URL that receives alerts")->check([](const std::string& url) {
-    return url.empty() || url.starts_with("http://") || url.starts_with("https://") ? ""
-                                                                                    : "must be an HTTP or HTTPS URL";
-  });
+  AddReceiverOptions(app, s);
   AddRedisOptions(app, s);
   app.add_option("--advertise-addr", s.advertise_address,
                  "Host or host:port at which other nodes reach this node (default: --rpc-addr)");

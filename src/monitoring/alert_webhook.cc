@@ -5,10 +5,9 @@
 namespace orrery::monitoring {
 
 void AlertWebhook::Enqueue(std::string json) {
-  constexpr size_t kWaitingMax = 200;
   if (!post_) return;
   const runtime::MutexLock lock(mutex_);
-  if (queue_.size() == kWaitingMax) queue_.pop_front();
+  if (queue_.size() == waiting_max_) queue_.pop_front();
   queue_.push_back(std::move(json));
   filled_.NotifyAll();
 }
@@ -28,7 +27,7 @@ Status AlertWebhook::Run(const runtime::Context& context) {
     for (Duration pause = 1s;; pause = std::min<Duration>(2 * pause, 30s)) {
       const Status status = post_(context.WithTimeout(10s), json);
       if (status.ok()) break;
-      if (pause == 1s && !context.cancelled()) log_.Warning("the alert webhook failed", {{"cause", status}});
+      if (pause == 1s && !context.cancelled()) log_.Warning(failure_, {{"cause", status}});
       if (status.code() == Code::kInvalidArgument) break;
       if (!context.runtime().scheduler().SleepFor(context, pause).ok()) return OkStatus();
     }

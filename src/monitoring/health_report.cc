@@ -15,6 +15,7 @@ nlohmann::json AlertJson(const MonitorSources& sources, const Alert& alert) {
   const std::string origin = (sources.has_tls ? "https://" : "http://") + sources.parts().self.http_address;
   return {{"id", alert.id},
           {"alert", alert.name},
+          {"title", TitleOf(alert)},
           {"subject", alert.subject},
           {"node", alert.node},
           {"severity", alert.is_critical ? "critical" : "warning"},
@@ -28,6 +29,7 @@ nlohmann::json AlertJson(const MonitorSources& sources, const Alert& alert) {
 nlohmann::json NodeHealthJson(const kv::NodeState& node, const MonitorResponse* response) {
   const auto or_null = [](std::optional<double> value) { return value ? nlohmann::json(*value) : nlohmann::json(); };
   const char* const state = response != nullptr && !response->vitals.ready ? "not ready"
+                            : response == nullptr && node.live             ? "unreachable"
                             : node.retired                                 ? "decommissioning"
                             : node.live                                    ? "live"
                             : node.load.draining != 0                      ? "stopped"
@@ -54,15 +56,43 @@ nlohmann::json NodeHealthJson(const kv::NodeState& node, const MonitorResponse* 
   return json;
 }
 
-}  // namespace
+// Each node derives some conditions from the same records of the cluster.
+bool IsSameProblem(const Alert& one, const Alert& other) {
+  constexpr std::string_view kShared[] = {"audit_faults", "lost_changes", "recovered", "stuck_follower",
+                                          "writes_paused"};
+  if (one.name != other.name || one.subject != other.subject) return false;
+  return one.id == other.id ||
+         (one.name == "condition" && std::ranges::count(kShared, std::string_view(one.subject)) > 0);
+}
+
+// Zero for a cluster that is meant to have a single replica.
+uint64_t CountLackingRanges(const ReplicaCensus& census, const std::vector<MonitorResponse>& responses) {
+  constexpr uint64_t kReplicas = 3;
+  const auto expects_replicas = [](const MonitorResponse& one) { return one.vitals.expected_stores >= kReplicas; };
+  return census.lacking +
+         (census.stores >= kReplicas || std::ranges::any_of(responses, expects_replicas) ? census.unreplicated : 0);
+}
+
+// An alert outlasts its cause by two ticks.
+bool IsRefuted(const Alert& alert, const MonitorResponse& reporter, const std::vector<MonitorResponse>& all) {
+  if (alert.resolved != 0) return false;
+  if (alert.name == "ranges_unavailable") return reporter.vitals.ready && reporter.vitals.unavailable_ranges == 0;
+  if (alert.name != "node_dead" && alert.name != "network_partition") return false;
+  const auto is_subject = [&](const MonitorResponse& one) {
+    return ToString(one.node) == alert.subject && one.vitals.ready;
+  };
+  const auto hears_all = [&](const MonitorResponse& one) { return one.vitals.live_peers.size() == all.size(); };
+  return std::ranges::any_of(all, is_subject) && std::ranges::all_of(all, hears_all);
+}
 
 std::vector<Alert> MergeAlerts(const std::vector<MonitorResponse>& responses) {
   constexpr int64_t kSameIncidentSeconds = 30;
   std::vector<Alert> merged;
   for (const MonitorResponse& response : responses) {
     for (const Alert& alert : response.alerts) {
+      if (IsRefuted(alert, response, responses)) continue;
       const auto known = std::ranges::find_if(merged, [&](const Alert& other) {
-        return std::abs(other.resolved - alert.resolved) <= kSameIncidentSeconds && other.id == alert.id;
+        return std::abs(other.resolved - alert.resolved) <= kSameIncidentSeconds && IsSameProblem(other, alert);
       });
       if (known == merged.end()) merged.push_back(alert);
       else known->raised = std::min(known->raised, alert.raised);
@@ -76,14 +106,39 @@ std::vector<Alert> MergeAlerts(const std::vector<MonitorResponse>& responses) {
   return merged;
 }
 
+}  // namespace
+
+Diagnosis MeasureHealth(const runtime::Context& context, Monitor& monitor) {
+  Diagnosis diagnosis{.responses = monitor.Gather(context, {.probes = true})};
+  const NodeId self = monitor.sources().parts().self.node;
+  const auto own = std::ranges::find(diagnosis.responses, self, &MonitorResponse::node);
+  const auto has = [&](std::string Alert::*field, std::string_view value) {
+    return std::ranges::any_of(own->alerts,
+                               [&](const Alert& alert) { return alert.resolved == 0 && alert.*field == value; });
+  };
+  if (own != diagnosis.responses.end() && own->vitals.ready && !has(&Alert::subject, "writes_failing") &&
+      !has(&Alert::name, "ranges_under_replicated")) {
+    const StatusOr<ReplicaCensus> census = monitor.sources().census(context.WithTimeout(5s));
+    const uint64_t lacking = census.ok() ? CountLackingRanges(*census, diagnosis.responses) : 1;
+    Alert alert = NewAlert(AlertRuleNamed("ranges_under_replicated"), self.value(), "", double(lacking));
+    if (!census.ok()) alert.summary = "The replicas of the ranges could not be counted";
+    alert.raised = Duration(context.runtime().clock().WallNowNs()) / 1s;
+    if (lacking > 0) own->alerts.push_back(std::move(alert));
+  }
+  diagnosis.alerts = MergeAlerts(diagnosis.responses);
+  diagnosis.time = context.runtime().clock().MonoNow();
+  return diagnosis;
+}
+
 std::optional<double> DaysUntilFull(const NodeVitals& vitals) {
   const double growth = vitals.disk_bytes_per_day.value_or(0);
   if (growth * 3650 <= double(vitals.disk_free_bytes)) return std::nullopt;
   return double(vitals.disk_free_bytes) / growth;
 }
 
-std::string HealthReport(const runtime::Context& context, Monitor& monitor) {
-  const std::vector<MonitorResponse> responses = monitor.Gather(context, {});
+std::string HealthReport(const runtime::Context& context, Monitor& monitor, Duration age_max) {
+  const Diagnosis diagnosis = monitor.Diagnose(context, age_max);
+  const std::vector<MonitorResponse>& responses = diagnosis.responses;
   const StatusParts parts = monitor.sources().parts();
   std::vector<kv::NodeState> members(1);
   members[0].descriptor = parts.self;
@@ -98,12 +153,14 @@ std::string HealthReport(const runtime::Context& context, Monitor& monitor) {
     if (!node.live && (node.retired || std::ranges::any_of(members, is_successor))) continue;
     const auto response = std::ranges::find(responses, node.descriptor.node, &MonitorResponse::node);
     nodes.push_back(NodeHealthJson(node, response == responses.end() ? nullptr : &*response));
-    live += node.live && nodes.back()["state"] != "not ready";
+    live += node.live && response != responses.end() && response->vitals.ready;
   }
-  const std::vector<Alert> merged = MergeAlerts(responses);
+  const std::vector<Alert>& merged = diagnosis.alerts;
   for (const Alert& alert : merged) alerts.push_back(AlertJson(monitor.sources(), alert));
   const auto firing = std::ranges::count(merged, 0, &Alert::resolved);
-  const bool is_critical = 2 * live <= nodes.size() || (firing > 0 && merged[0].is_critical);
+  const bool is_critical =
+      2 * live <= nodes.size() ||
+      std::any_of(merged.begin(), merged.begin() + firing, [](const Alert& alert) { return alert.is_critical; });
   std::string summary = absl::StrCat(live, " of ", nodes.size(), nodes.size() == 1 ? " node" : " nodes", " serving");
   const bool is_healthy = firing == 0 && live == nodes.size();
   if (is_healthy) summary = "The cluster is healthy: " + summary + ", no alerts";

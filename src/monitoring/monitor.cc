@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "monitoring/trace_export.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/store/transaction_records.h"
 #include "orrery/monitoring/health_report.h"
 #include "orrery/runtime/serial_work.h"
@@ -13,6 +15,8 @@ namespace orrery::monitoring {
 namespace {
 
 constexpr Duration kMonitorTick = 10s;
+constexpr Duration kWriteProbeTimeout = 3s;
+constexpr std::string_view kWritesFailing = "writes_failing";
 
 // A least-squares line through the free space, with each point weighted by its interval.
 // Most mutexes are hardly used, and would only fill the history.
@@ -49,6 +53,20 @@ void AddTrends(const std::vector<TimeSeries>& history, double cpus, NodeVitals& 
     vitals.disk_bytes_per_day = -(weight * xy - x * y) / (weight * xx - x * x);
 }
 
+bool IsServing(const MonitorSources& sources) {
+  return sources.parts().ready &&
+         std::ranges::count(sources.health.Conditions(), observability::Health::Effect::kBlocks,
+                            &observability::Health::Condition::effect) == 0;
+}
+
+std::vector<sql::ActivityRow> ListOpenTransactions(sql::SessionFactory* sessions) {
+  if (sessions == nullptr) return {};
+  std::vector<sql::ActivityRow> rows = sessions->Activity();
+  std::erase_if(rows, [](const sql::ActivityRow& row) { return row.state == sql::ActivityRow::State::kIdle; });
+  for (sql::ActivityRow& row : rows) row.query.clear();
+  return rows;
+}
+
 }  // namespace
 
 Monitor::Monitor(MonitorSources sources)
@@ -59,11 +77,12 @@ Monitor::Monitor(MonitorSources sources)
       webhook_(sources_.log, sources_.post_alert) {
   RegisterMetrics();
   sources_.runtime.transport().Serve(
-      kMonitorMethod, [this](const runtime::Context&, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
+      kMonitorMethod,
+      [this](const runtime::Context& context, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
         if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may request statistics");
         MonitorRequest request;
         RETURN_IF_ERROR(wire::Decode(bytes, request));
-        return wire::Encode(Respond(request));
+        return wire::Encode(Respond(context, request));
       });
 }
 
@@ -96,6 +115,8 @@ void Monitor::RegisterMetrics() {
 
 void Monitor::Start(runtime::TaskGroup& group) {
   group.Spawn({.name = "alert webhook"}, [this](const runtime::Context& context) { return webhook_.Run(context); });
+  if (sources_.post_traces)
+    group.Spawn({.name = "trace export"}, [this](const runtime::Context& context) { return collector_.Run(context); });
   group.Spawn({.name = "monitor"}, [this](const runtime::Context& context) {
     constexpr int kTicksPerSave = 12;
     history_.Load();
@@ -104,9 +125,11 @@ void Monitor::Start(runtime::TaskGroup& group) {
     for (int tick = 1; sources_.runtime.scheduler().SleepFor(context, pause).ok(); ++tick) {
       CheckEncryption(context);
       Tick(context);
+      RecordStatements();
       if (tick % kTicksPerSave == 0) (void)history_.Save().ok();
       pause = kMonitorTick - Duration(sources_.runtime.clock().WallNowNs()) % kMonitorTick + 100ms;
     }
+    RecordStatements();
     if (!readings_.empty() && !sources_.parts().cluster_id.empty()) (void)history_.Save().ok();
     return OkStatus();
   });
@@ -115,7 +138,10 @@ void Monitor::Start(runtime::TaskGroup& group) {
 void Monitor::Tick(const runtime::Context& context) {
   runtime::Clock& clock = sources_.runtime.clock();
   const AlertEvaluator::Moment now{Duration(clock.WallNowNs()) / 1s, (clock.MonoNow() - started_) / 1s};
-  signals_.Update(context, {values_, SampleRangeLoad(context, now.unix_seconds), [&] { return Gather(context, {}); }});
+  if (std::ranges::count(sources_.health.Conditions(), kWritesFailing, &observability::Health::Condition::name) > 0)
+    Probe(context);
+  signals_.Update(context, {values_, SampleRangeLoad(context, now.unix_seconds),
+                            [&](const MonitorRequest& request) { return Gather(context, request); }});
   std::vector<observability::Reading> readings = sources_.metrics.Read();
   const MonoTime read_before = std::exchange(read_at_, clock.MonoNow());
   MetricValues values = ValuesBetween(readings_, readings, (read_at_ - read_before) / 1.0s);
@@ -127,15 +153,66 @@ void Monitor::Tick(const runtime::Context& context) {
   history_.Record(Duration(clock.WallNowNs()) / 1s, readings);
   for (const Alert& alert : evaluator_.Evaluate(values, sources_.parts().self.node.value(), now)) Announce(alert);
   std::vector<Alert> alerts = evaluator_.Alerts();
-  for (const observability::Health::Condition& condition : sources_.health.Conditions()) {
-    for (Alert& alert : alerts) {
-      if (alert.name == "condition" && alert.subject == condition.name && alert.resolved == 0)
-        alert.summary += ": " + sources_.public_reason(condition.name, condition.reason);
-    }
-  }
   const runtime::MutexLock lock(mutex_);
   values_ = std::move(values);
   alerts_ = std::move(alerts);
+}
+
+// A node that is not ready already says why.
+void Monitor::Probe(const runtime::Context& context) {
+  const Status status = IsServing(sources_) ? sources_.probe(context.WithTimeout(kWriteProbeTimeout)) : OkStatus();
+  if (context.cancelled()) return;
+  if (status.ok()) return sources_.health.Clear(kWritesFailing);
+  sources_.health.Set(kWritesFailing, observability::Health::Effect::kWarns,
+                      "a test write or read through this node has failed, or has taken over 3 s", {{"error", status}});
+}
+
+Diagnosis Monitor::Diagnose(const runtime::Context& context, Duration age_max) {
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (diagnosis_ && sources_.runtime.clock().MonoNow() - diagnosis_->time < age_max) return *diagnosis_;
+  }
+  // A caller's short timeout must not make the nodes appear to fail.
+  Diagnosis diagnosis = MeasureHealth(context.Detached(), *this);
+  const runtime::MutexLock lock(mutex_);
+  diagnosis_ = diagnosis;
+  return diagnosis;
+}
+
+// A report has the conditions of this moment. Only notifications wait for them to last.
+std::vector<Alert> Monitor::CurrentAlerts() {
+  std::vector<Alert> alerts;
+  for (const observability::Health::Condition& condition : sources_.health.Conditions()) {
+    Alert& alert = alerts.emplace_back(
+        NewAlert(AlertRuleNamed("condition"), sources_.parts().self.node.value(), condition.name, 1));
+    alert.summary += ": " + sources_.public_reason(condition.name, condition.reason);
+    alert.is_critical |= condition.effect == observability::Health::Effect::kBlocks;
+    alert.raised = Duration(condition.since_wall_ns) / 1s;
+  }
+  const runtime::MutexLock lock(mutex_);
+  std::ranges::copy_if(alerts_, std::back_inserter(alerts),
+                       [](const Alert& alert) { return alert.name != "condition" || alert.resolved != 0; });
+  return alerts;
+}
+
+std::vector<sql::StatementRun> Monitor::TakeNewRuns(sql::StatementStatistics::Log log) {
+  std::vector<sql::StatementRun> runs = statements_.Runs(log);
+  const auto taken = std::exchange(taken_runs_[size_t(log)], {});
+  for (const sql::StatementRun& run : runs) taken_runs_[size_t(log)].emplace(run.pid, run.started);
+  std::erase_if(runs, [&](const sql::StatementRun& run) { return taken.contains({run.pid, run.started}); });
+  return runs;
+}
+
+void Monitor::RecordStatements() {
+  if (!sources_.usage || sources_.parts().membership == nullptr) return;  // the history needs a store on a disk
+  const std::vector<sql::StatementRun> slow = TakeNewRuns(sql::StatementStatistics::Log::kSlow);
+  // A tick comes just after the end of the ten seconds that it covers.
+  IgnoreError(periods_.Record(Duration(sources_.runtime.clock().WallNowNs()) / 1s - 1, slow, signals_.lock_waits()),
+              "the next tick stores the period again, and a full or failing disk has its own alert");
+  if (!sources_.post_traces) return;
+  std::vector<sql::StatementRun> runs = TakeNewRuns(sql::StatementStatistics::Log::kTraced);
+  runs.insert(runs.end(), slow.begin(), slow.end());
+  if (!runs.empty()) collector_.Enqueue(EncodeTraces(sources_.parts(), statements_, runs));
 }
 
 // The first live node samples for all, and only while there are clients, so that an idle cluster stays quiesced.
@@ -204,8 +281,7 @@ NodeVitals Monitor::Vitals() {
   const StatusParts parts = sources_.parts();
   const NodeUsage usage = sources_.usage ? sources_.usage() : NodeUsage();
   NodeVitals vitals;
-  vitals.ready = parts.ready && std::ranges::count(sources_.health.Conditions(), observability::Health::Effect::kBlocks,
-                                                   &observability::Health::Condition::effect) == 0;
+  vitals.ready = IsServing(sources_);
   vitals.memory_bytes = usage.memory_bytes;
   vitals.disk_free_bytes = usage.disk_free_bytes;
   vitals.store_key = parts.store_key;
@@ -213,6 +289,7 @@ NodeVitals Monitor::Vitals() {
   if (parts.membership != nullptr) {
     vitals.ranges = parts.store->GetMetrics().range_count;
     vitals.unavailable_ranges = parts.store->CountTrouble().unavailable;
+    if (parts.membership->Retired().empty()) vitals.expected_stores = sources_.join_count;
     vitals.leases = parts.store->GetMetrics().lease_count;
     for (const kv::NodeState& node : parts.membership->Nodes()) {
       if (node.live) vitals.live_peers.push_back(node.descriptor.node);
@@ -240,13 +317,22 @@ void Monitor::AddScans(MonitorResponse& response) const {
   }
 }
 
-MonitorResponse Monitor::Respond(const MonitorRequest& request) {
+MonitorResponse Monitor::Respond(const runtime::Context& context, const MonitorRequest& request) {
   const StatusParts parts = sources_.parts();
   MonitorResponse response;
   response.node = parts.self.node;
   response.uptime_seconds = (sources_.runtime.clock().MonoNow() - started_) / 1s;
   switch (request.topic) {
-    case Topic::kHealth: response.vitals = Vitals(); break;
+    case Topic::kHealth:
+      if (request.probes) Probe(context);
+      response.vitals = Vitals();
+      response.alerts = CurrentAlerts();
+      break;
+    case Topic::kPeriods:
+      if (auto periods = periods_.Read(request.hours); periods.ok()) response.periods = std::move(*periods);
+      else response.error = periods.status().message();
+      break;
+    case Topic::kOpenTransactions: response.sessions = ListOpenTransactions(sources_.sql().sessions); break;
     case Topic::kStatements:
     case Topic::kStatementsWithPlans:
       statements_.ForEach([&](const sql::StatementRecord& record) {
@@ -279,7 +365,6 @@ MonitorResponse Monitor::Respond(const MonitorRequest& request) {
     default: break;
   }
   const runtime::MutexLock lock(mutex_);
-  if (request.topic == Topic::kHealth) response.alerts = alerts_;
   if (request.topic == Topic::kRangeLoad) response.load.assign(load_.begin(), load_.end());
   if (request.topic == Topic::kAdvice) response.advice.assign(advice_.begin(), advice_.end());
   return response;
@@ -287,21 +372,25 @@ MonitorResponse Monitor::Respond(const MonitorRequest& request) {
 
 std::vector<MonitorResponse> Monitor::Gather(const runtime::Context& context, const MonitorRequest& request) {
   const StatusParts parts = sources_.parts();
-  if (parts.membership == nullptr) return {Respond(request)};
+  if (parts.membership == nullptr) return {Respond(context, request)};
   const std::vector<kv::NodeState> nodes = parts.membership->Nodes();
   std::vector<MonitorResponse> responses(nodes.size());
   const bool is_health = request.topic == Topic::kHealth;
-  runtime::TaskGroup group(context.WithTimeout(is_health ? 1s : 5s), "monitors");
+  const Duration timeout = request.probes ? kWriteProbeTimeout + 1s : Duration(is_health ? 1s : 5s);
+  runtime::TaskGroup group(context.WithTimeout(timeout), "monitors");
   for (size_t i = 0; i < nodes.size(); ++i) {
     const kv::NodeDescriptor& node = nodes[i].descriptor;
     // A node that waits for its clock is not live, but can say why.
     if ((!nodes[i].live && !is_health) || kv::UnderstoodBy(node) < uint32_t(kv::Feature::kMonitoring)) continue;
-    group.Spawn({.name = "monitor request"}, [&, i, id = node.node](const runtime::Context& task) {
-      if (id == parts.self.node) responses[i] = Respond(request);
-      else if (!CallMessage(task.runtime().transport(), task, id, kMonitorMethod, request, responses[i]).ok())
-        responses[i] = {};
-      return OkStatus();
-    });
+    group.Spawn({.name = "monitor request", .stack_bytes = size_t{1} << 20},
+                [&, i, id = node.node](const runtime::Context& task) {
+                  if (id == parts.self.node) responses[i] = Respond(task, request);
+                  else if (!CallMessage(task.runtime().transport(), nodes[i].live ? task : task.WithTimeout(1s), id,
+                                        kMonitorMethod, request, responses[i])
+                                .ok())
+                    responses[i] = {};
+                  return OkStatus();
+                });
   }
   (void)group.Join().ok();
   std::erase_if(responses, [](const MonitorResponse& response) { return !response.node; });

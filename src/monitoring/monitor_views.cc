@@ -50,7 +50,8 @@ Status FillMetricHistory(ViewRead& read) {
 }
 
 Status FillAlerts(ViewRead& read) {
-  for (const Alert& alert : MergeAlerts(read.monitor.Gather(read.context, {}))) {
+  const Diagnosis diagnosis = read.monitor.Diagnose(read.context, kPublicDiagnosisAge);
+  for (const Alert& alert : diagnosis.alerts) {
     read.rows.push_back({cell::Text(alert.name), cell::Text(alert.is_critical ? "critical" : "warning"),
                          cell::Int(alert.node), cell::Text(alert.subject), cell::Text(alert.summary),
                          cell::UnixTime(alert.raised), cell::UnixTime(alert.resolved),

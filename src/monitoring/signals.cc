@@ -13,6 +13,7 @@ namespace {
 
 // Limits the series whose labels are statements or processes.
 constexpr size_t kSubjectsMax = 5;
+constexpr size_t kLockKeyBytesMax = 48;  // enough to find the table
 
 constexpr std::pair<const char*, const char*> kSignalHelp[] = {
     {"orrery_kv_hot_key_requests_per_second", "Requests for a key that dominates the cluster's load."},
@@ -49,6 +50,18 @@ bool IsKnownToRun(const runtime::Context& context, const kv::NodeDescriptor& nod
          context.runtime().network().Connect(context.WithTimeout(1s), node.sql_address).ok();
 }
 
+void NameBlockers(const std::vector<MonitorResponse>& responses, std::vector<PeriodLockWait>& waits) {
+  for (const MonitorResponse& response : responses) {
+    for (PeriodLockWait& wait : waits) {
+      const auto blocker = std::ranges::find(response.sessions, wait.blocker, &sql::ActivityRow::pid);
+      if (blocker == response.sessions.end()) continue;
+      wait.blocker_role = blocker->role;
+      wait.blocker_application = blocker->application_name;
+      wait.blocker_address = blocker->client_address;
+    }
+  }
+}
+
 }  // namespace
 
 const kv::RangeSummary* FindHotKey(const std::vector<kv::RangeSummary>& ranges) {
@@ -79,6 +92,7 @@ void Signals::Set(const std::string& metric, double value, observability::Labels
 }
 
 void Signals::Update(const runtime::Context& context, const Inputs& inputs) {
+  lock_waits_.clear();
   UpdateDisk();
   UpdateStatements();
   UpdateDeviations(inputs.previous);
@@ -86,7 +100,8 @@ void Signals::Update(const runtime::Context& context, const Inputs& inputs) {
     UpdatePeers(context.WithTimeout(4s), parts, inputs);
     UpdateReplicas(parts, inputs.previous);
   }
-  if (sql::SessionFactory* const sessions = sources_.sql().sessions) UpdateBlockers(context.WithTimeout(3s), *sessions);
+  if (sql::SessionFactory* const sessions = sources_.sql().sessions)
+    UpdateBlockers(context.WithTimeout(3s), *sessions, inputs);
   const kv::RangeSummary* const hot = FindHotKey(inputs.load);
   Set("orrery_kv_hot_key_requests_per_second", hot != nullptr ? hot->requests_per_second * hot->hot_key_share : 0);
   const runtime::MutexLock lock(mutex_);
@@ -106,7 +121,7 @@ void Signals::UpdatePeers(const runtime::Context& context, const StatusParts& pa
       Set("orrery_node_round_trip_seconds", node.round_trip / 1.0s, {{"peer", ToString(id)}});
     }
     if (!sources_.is_silent(id)) continue;
-    if (others.empty()) others = inputs.health();
+    if (others.empty()) others = inputs.gather({});
     if (IsKnownToRun(context, node.descriptor, others)) cut_off.push_back(id);
     else Set("orrery_node_peer_down", 1, {{"peer", ToString(id)}});
   }
@@ -169,8 +184,9 @@ void Signals::UpdateReplicas(const StatusParts& parts, const MetricValues& previ
   for (const auto& [node, lag] : lag_) Set("orrery_raft_lag_entries", lag, {{"peer", ToString(node)}});
 }
 
-void Signals::UpdateBlockers(const runtime::Context& context, sql::SessionFactory& sessions) {
-  const sql::TimestampUs recent = sql::FromUnixUs(sources_.runtime.clock().WallNowNs() / 1000) - 500ms / 1us;
+void Signals::UpdateBlockers(const runtime::Context& context, sql::SessionFactory& sessions, const Inputs& inputs) {
+  const std::map<uint32_t, std::string> before = std::exchange(blockers_, {});
+  const sql::TimestampUs now = sql::FromUnixUs(sources_.runtime.clock().WallNowNs() / 1000), recent = now - 500ms / 1us;
   const auto has_waited = [&](const sql::ActivityRow& row) {
     return row.query_started < recent && (row.wait_type == "Lock" || row.wait_event == "RemoteRequest");
   };
@@ -184,20 +200,33 @@ void Signals::UpdateBlockers(const runtime::Context& context, sql::SessionFactor
   if (std::ranges::none_of(activity, has_waited)) return;
   const std::vector<kv::LockReport> locks = sources_.locks(context);
   std::set<uint32_t> waiters;
-  std::multimap<std::string_view, kv::LockStrength> waits;
+  std::multimap<std::string_view, const kv::LockReport*> waits;
   for (const kv::LockReport& lock : locks) {
     if (lock.granted != 0 || sql::ReadAdvisoryLockKey(lock.key)) continue;  // applications wait for those on purpose
     waiters.insert(kv::OwnerOf(lock.txn.id));
-    waits.emplace(lock.key, lock.strength);
+    waits.emplace(lock.key, &lock);
   }
   std::map<uint32_t, double> blocked;
   for (const kv::LockReport& lock : locks) {
     const uint32_t pid = kv::OwnerOf(lock.txn.id);
     if (lock.granted == 0 || pid == 0 || waiters.contains(pid)) continue;
     for (auto [wait, end] = waits.equal_range(lock.key); wait != end; ++wait) {
-      if (wait->second == kv::LockStrength::kNone || storage::Conflicts(lock.strength, wait->second)) ++blocked[pid];
+      const kv::LockReport& wanted = *wait->second;
+      if (wanted.strength != kv::LockStrength::kNone && !storage::Conflicts(lock.strength, wanted.strength)) continue;
+      blockers_[pid] = lock.txn.id;
+      // A client of a hot row may be found blocking again and again, but each time with another transaction.
+      if (!before.contains(pid) || before.at(pid) == lock.txn.id) ++blocked[pid];
+      const auto own = std::ranges::find(activity, int32_t(kv::OwnerOf(wanted.txn.id)), &sql::ActivityRow::pid);
+      if (own == activity.end() || !has_waited(*own)) continue;
+      lock_waits_.push_back({{own->query_id, own->database.value(), own->role},
+                             own->query_started,
+                             own->pid,
+                             double(now - own->query_started) / 1000,
+                             lock.key.substr(0, kLockKeyBytesMax),
+                             int32_t(pid)});
     }
   }
+  if (!lock_waits_.empty()) NameBlockers(inputs.gather({MonitorRequest::Topic::kOpenTransactions}), lock_waits_);
   while (blocked.size() > kSubjectsMax) blocked.erase(std::prev(blocked.end()));
   for (const auto& [pid, count] : blocked)
     Set("orrery_sql_blocked_statements", count, {{"blocker", std::to_string(pid)}});

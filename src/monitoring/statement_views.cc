@@ -1,10 +1,13 @@
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "orrery/kv/api/keys.h"
 #include "orrery/monitoring/json_text.h"
 #include "orrery/monitoring/monitor_views.h"
+#include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::monitoring {
@@ -136,6 +139,68 @@ Status FillTraces(ViewRead& read) {
   return OkStatus();
 }
 
+// The rows of `add` begin with the hour, the period and the node. The nodes send a day at a time.
+Status ForEachPeriod(ViewRead& read, const std::function<void(const StatementPeriod&, const sql::ViewRow&)>& add) {
+  constexpr size_t kRowsMax = 250'000, kHoursAtOnce = 24;
+  constexpr int64_t kHour = StatementHistory::kHourSeconds;
+  std::set<sql::TimestampUs> wanted;
+  for (const sql::Datum& hour : read.wanted)
+    if (hour.kind() == sql::Datum::Kind::kInt) wanted.insert(hour.as_int());
+  const int64_t last = Duration(read.context.runtime().clock().WallNowNs()) / 1s / kHour * kHour;
+  MonitorRequest request{Monitor::Topic::kPeriods};
+  for (int64_t hour = last - StatementHistory::kRetainedSeconds; hour <= last; hour += kHour) {
+    if (wanted.empty() || wanted.contains(sql::FromUnixUs(hour * 1'000'000))) request.hours.push_back(hour);
+    if (request.hours.size() < kHoursAtOnce && hour != last) continue;
+    for (const MonitorResponse& response : read.monitor.Gather(read.context, request)) {
+      if (!response.error.empty())
+        return DataLossError("the history of node " + ToString(response.node) + ": " + response.error);
+      for (const StatementPeriod& period : response.periods)
+        add(period, {cell::UnixTime(period.start / kHour * kHour), cell::UnixTime(period.start),
+                     cell::Int(response.node.value())});
+    }
+    request.hours.clear();
+    if (read.rows.size() <= kRowsMax) continue;
+    return Status(Code::kResourceExhausted, "54000", "too many rows of the history are requested")
+        .WithHint("Select the time with WHERE hour = '...' or WHERE hour IN (...).");
+  }
+  return OkStatus();
+}
+
+Status FillStatementHistory(ViewRead& read) {
+  return ForEachPeriod(read, [&](const StatementPeriod& period, const sql::ViewRow& head) {
+    for (const PeriodStatement& one : period.statements) {
+      sql::ViewRow row = head;
+      row.insert(row.end(), {cell::Text(one.text), cell::Int(one.calls), cell::Int(one.errors), cell::Int(one.retries),
+                             cell::Rounded(one.total_ms), cell::Rounded(one.max_ms), cell::Rounded(one.lock_wait_ms)});
+      AddStatementRow(read, one.key, std::move(row));
+    }
+  });
+}
+
+Status FillLockHistory(ViewRead& read) {
+  ASSIGN_OR_RETURN(const std::vector<sql::TablePtr> tables, read.source.catalog.ListTables(read.context));
+  std::map<std::string, DescriptorId, std::greater<>> by_prefix;
+  for (const sql::TablePtr& table : tables) by_prefix[kv::TablePrefix(table->descriptor.storage)] = table->id();
+  const auto relation_of = [&](const std::string& key) {
+    if (const auto lock = sql::TableLockKey::Decode(key)) return cell::Int(lock->table.value());
+    const auto found = by_prefix.lower_bound(key);
+    return found != by_prefix.end() && key.starts_with(found->first) ? cell::Int(found->second.value()) : sql::Datum();
+  };
+  return ForEachPeriod(read, [&](const StatementPeriod& period, const sql::ViewRow& head) {
+    for (const PeriodLockWait& wait : period.waits) {
+      const bool is_known = wait.blocker_role != 0;
+      sql::ViewRow row = head;
+      row.insert(
+          row.end(),
+          {cell::Time(wait.started), cell::Int(wait.pid), cell::Rounded(wait.waited_ms), relation_of(wait.lock),
+           cell::Int(wait.blocker), is_known ? cell::Text(read.access.NameOf(wait.blocker_role)) : sql::Datum(),
+           cell::Text(wait.blocker_application),
+           is_known && MaySeeStatementsOf(read, wait.blocker_role) ? cell::Text(wait.blocker_address) : sql::Datum()});
+      AddStatementRow(read, wait.key, std::move(row));
+    }
+  });
+}
+
 constexpr MonitorView kStatementViews[] = {
     {{15936, "pg_stat_statements",
       "userid oid, dbid oid, toplevel bool, queryid int8, query text, plans int8, total_plan_time float8, "
@@ -169,6 +234,17 @@ constexpr MonitorView kStatementViews[] = {
       "queryid int8, role name, database name, started timestamptz, pid int4, step int4, node int8, offset_ms float8, "
       "duration_ms float8, operation text, detail text"},
      &FillTraces},
+    {{15928, "statement_history",
+      "queryid int8, role name, database name, hour timestamptz, period timestamptz, node int8, query text, "
+      "calls int8, errors int8, retries int8, total_ms float8, max_ms float8, lock_wait_ms float8"},
+     &FillStatementHistory,
+     "hour"},
+    {{15929, "lock_history",
+      "queryid int8, role name, database name, hour timestamptz, period timestamptz, node int8, started timestamptz, "
+      "pid int4, waited_ms float8, relation oid, blocker_pid int4, blocker_role name, blocker_application text, "
+      "blocker_address text"},
+     &FillLockHistory,
+     "hour"},
 };
 
 }  // namespace

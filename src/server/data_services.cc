@@ -1,7 +1,10 @@
 #include "server/data_services.h"
 
 #include "orrery/audit/stale_entries.h"
+#include "orrery/base/ignore_error.h"
+#include "orrery/replication/abandoned_cutovers.h"
 #include "server/health/lost_changes.h"
+#include "server/health/stalled_work.h"
 #include "server/inheritance.h"
 
 namespace orrery::server {
@@ -32,6 +35,13 @@ void DataServices::WatchConditions(const runtime::Context& context) {
       const StatusOr<bool> is_raised = UpdateConditions(context.WithTimeout(1min));
       is_due = !is_raised.ok() || *is_raised;
     }
+    const bool is_paused = std::ranges::count(options_.health.Conditions(), std::string("writes_paused"),
+                                              &observability::Health::Condition::name) > 0;
+    if (is_paused && options_.is_first_node()) {
+      IgnoreError(replication::UndoAbandonedCutovers(context.WithTimeout(20s), sources_,
+                                                     options_.replication.sessions(), options_.replication.connect),
+                  "the condition stays, and the next round tries again");
+    }
     const runtime::Context pause = context.WithTimeout(is_due ? 1s : 20s);
     const runtime::MutexLock lock(mutex_);
     if (!has_changed_) (void)changed_.Wait(pause, mutex_).ok();
@@ -52,7 +62,17 @@ StatusOr<bool> DataServices::UpdateConditions(const runtime::Context& context) {
   show("recovered", inherited.items.empty() ? "" : kSuspended);
   ASSIGN_OR_RETURN(const std::string faults, audit::DescribeFaults(context, sources_.database));
   show("audit_faults", faults);
-  return !losses.empty() || !faults.empty() || !inherited.items.empty();
+  ASSIGN_OR_RETURN(const StalledWork stalled, FindStalledWork(context, sources_, replication_.standby()));
+  show("writes_paused", stalled.pauses);
+  show("stuck_follower", stalled.followers);
+  return !losses.empty() || !faults.empty() || !inherited.items.empty() || !stalled.pauses.empty() ||
+         !stalled.followers.empty();
+}
+
+Status DataServices::RefreshConditions(const runtime::Context& context) {
+  const StatusOr<bool> is_raised = UpdateConditions(context);
+  if (!is_raised.ok() || *is_raised) sources_.update_conditions();  // so that the node notices their end
+  return is_raised.status();
 }
 
 void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services) {

@@ -33,6 +33,8 @@ class DataServices {
   // After those of the backups.
   void AddFunctions(services::AdminFunctions& functions);
   audit::Sources AuditSources() const;
+  // Derives the node's conditions from the cluster's records immediately.
+  Status RefreshConditions(const runtime::Context& context);
 
  private:
   void Maintain(const runtime::Context& context);

@@ -13,6 +13,7 @@
 #include "server/api/public_status.h"
 #include "server/console/console.h"
 #include "server/data_services.h"
+#include "server/health/measurements.h"
 #include "server/node.h"
 #include "server/statement_logging.h"
 
@@ -68,13 +69,21 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
           },
       .is_silent = [this](NodeId node) { return silence_news_.IsSilent(node); },
       .locks = [this](const Context& c) { return ListLocks(c); },
-      .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); }});
+      .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
+      .probe =
+          [this](const Context& c) {
+            RETURN_IF_ERROR(ProbeWrites(c, client_->database(), self_.node));
+            return data_->RefreshConditions(c);
+          },
+      .census = [this](const Context& c) { return CompareReplicasWithRules(c, client_->database(), *placement_); },
+      .join_count = options_.join.size(),
+      .post_traces = hooks_.post_traces});
   monitor_->Start(group);
   ServeAdministration(kHealthReportMethod, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
-    return monitoring::HealthReport(c, *monitor_);
+    return monitoring::HealthReport(c, *monitor_, /*age_max=*/0s);
   });
   http_.Handle("/api/health", [this](const Context& c, const HttpRequest&) {
-    return HttpResponse{.body = monitoring::HealthReport(c, *monitor_)};
+    return HttpResponse{.body = monitoring::HealthReport(c, *monitor_, monitoring::kPublicDiagnosisAge)};
   });
   http_.Handle("/api/history",
                [this](const Context& c, const HttpRequest& request) { return ShowHistory(c, *monitor_, request); });

@@ -51,6 +51,12 @@ struct Alert {
   }
 };
 
+// A few words, such as "Disk filling".
+std::string TitleOf(const Alert& alert);
+// The alert that `rule` raises on `node` for that subject and value.
+Alert NewAlert(const AlertRule& rule, uint64_t node, const std::string& subject, double value);
+const AlertRule& AlertRuleNamed(std::string_view name);
+
 class AlertEvaluator {
  public:
   struct Moment {

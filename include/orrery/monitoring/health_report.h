@@ -13,12 +13,20 @@ namespace orrery::monitoring {
 class Monitor;
 struct MonitorSources;
 
-// Each problem once. Firing alerts come first, in the order of the rules.
-std::vector<Alert> MergeAlerts(const std::vector<MonitorResponse>& responses);
+// The one verdict behind dbctl doctor and node status, orrery.alerts and the console.
+struct Diagnosis {
+  MonoTime time;  // at which it was complete
+  std::vector<MonitorResponse> responses;
+  std::vector<Alert> alerts;  // each problem once; the firing ones first, in the order of the rules
+};
+// Measuring writes, so callers without privileges share a result for this long.
+inline constexpr Duration kPublicDiagnosisAge = 2s;
+Diagnosis MeasureHealth(const runtime::Context& context, Monitor& monitor);
+
 // Nothing unless the trend fills the disk within ten years.
 std::optional<double> DaysUntilFull(const NodeVitals& vitals);
 
-std::string HealthReport(const runtime::Context& context, Monitor& monitor);
+std::string HealthReport(const runtime::Context& context, Monitor& monitor, Duration age_max);
 std::string HistoryReport(const runtime::Context& context, Monitor& monitor, const HistoryQuery& query);
 std::string AlertNotification(const MonitorSources& sources, const Alert& alert);
 

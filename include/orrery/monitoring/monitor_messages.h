@@ -10,6 +10,7 @@
 #include "orrery/kv/api/transaction.h"
 #include "orrery/monitoring/alerts.h"
 #include "orrery/monitoring/metric_history.h"
+#include "orrery/monitoring/statement_periods.h"
 #include "orrery/runtime/transport.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/session/statement_records.h"
@@ -32,15 +33,21 @@ struct MonitorRequest {
     kTransactions = 9,
     kAdvice = 10,
     kResetStatements = 11,
+    kPeriods = 12,
+    kOpenTransactions = 13,
   };
   Topic topic = Topic::kHealth;
   HistoryQuery history = {};
   sql::StatementKey statements = {};  // zero fields match all
+  bool probes = false;                // before it reports its health
+  std::vector<int64_t> hours = {};    // of kPeriods, in Unix seconds
   template <class V>
   void Visit(V& v) {
     v(1, topic);
     v(2, history);
     v(3, statements);
+    v(4, probes);
+    v(5, hours);
   }
 };
 
@@ -59,6 +66,7 @@ struct NodeVitals {
   std::vector<NodeId> live_peers;
   std::string store_key;  // its ID; empty: not encrypted
   uint64_t unavailable_ranges = 0;
+  uint64_t expected_stores = 0;  // by its --join, unless nodes were decommissioned
   template <class V>
   void Visit(V& v) {
     v(1, ready);
@@ -75,6 +83,7 @@ struct NodeVitals {
     v(12, live_peers);
     v(13, store_key);
     v(14, unavailable_ranges);
+    v(15, expected_stores);
   }
 };
 
@@ -156,6 +165,9 @@ struct MonitorResponse {
   std::vector<RangeLoadSample> load;
   std::vector<kv::TxnRecord> transactions;  // without their spans
   std::vector<Advice> advice;
+  std::vector<StatementPeriod> periods;
+  std::vector<sql::ActivityRow> sessions;  // without their statements
+  std::string error;
   template <class V>
   void Visit(V& v) {
     v(1, node);
@@ -171,6 +183,9 @@ struct MonitorResponse {
     v(11, load);
     v(12, transactions);
     v(13, advice);
+    v(14, periods);
+    v(15, sessions);
+    v(16, error);
   }
 };
 

@@ -26,12 +26,19 @@ struct SqlParts {
   sql::StatisticsBook* statistics = nullptr;
 };
 
+// The ranges that have fewer live, well-placed replicas than their rules demand.
+struct ReplicaCensus {
+  uint64_t stores = 0;
+  uint64_t unreplicated = 0;  // they have a single replica, which is normal on a single node
+  uint64_t lacking = 0;       // all others
+};
+
 struct MonitorSources {
   runtime::Runtime& runtime;
   observability::Logger& log;
   observability::Registry& metrics;
   observability::Health& health;
-  const storage::Engine& engine;
+  storage::Engine& engine;
   std::string store_folder;
   Duration clock_offset_max;
   bool has_tls;
@@ -44,6 +51,11 @@ struct MonitorSources {
   std::function<bool(NodeId)> is_silent;  // although it should be running
   std::function<std::vector<kv::LockReport>(const runtime::Context&)> locks;
   kv::RangeAdmin ranges;
+  // These two need a node that is ready. The probe writes, reads, and refreshes the node's conditions.
+  std::function<Status(const runtime::Context&)> probe;
+  std::function<StatusOr<ReplicaCensus>(const runtime::Context&)> census;
+  size_t join_count;               // the addresses in --join
+  AlertWebhook::Post post_traces;  // may be empty
 };
 
 }  // namespace orrery::monitoring

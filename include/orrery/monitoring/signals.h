@@ -25,9 +25,11 @@ class Signals {
   struct Inputs {
     const MetricValues& previous;               // of the last tick
     const std::vector<kv::RangeSummary>& load;  // empty on all nodes but one
-    std::function<std::vector<MonitorResponse>()> health;
+    std::function<std::vector<MonitorResponse>(const MonitorRequest&)> gather;
   };
   void Update(const runtime::Context& context, const Inputs& inputs);
+  // Of this node's sessions, at the latest update.
+  const std::vector<PeriodLockWait>& lock_waits() const { return lock_waits_; }
 
  private:
   struct WatchedStatement {
@@ -42,7 +44,7 @@ class Signals {
   void UpdatePeers(const runtime::Context& context, const StatusParts& parts, const Inputs& inputs);
   void UpdateDisk();
   void UpdateReplicas(const StatusParts& parts, const MetricValues& previous);
-  void UpdateBlockers(const runtime::Context& context, sql::SessionFactory& sessions);
+  void UpdateBlockers(const runtime::Context& context, sql::SessionFactory& sessions, const Inputs& inputs);
   void UpdateStatements();
   void UpdateDeviations(const MetricValues& previous);
 
@@ -56,6 +58,8 @@ class Signals {
   double intents_ = 0;
   std::map<uint64_t, WatchedStatement> watched_;
   Baseline latency_, errors_;
+  std::map<uint32_t, std::string> blockers_;  // the transaction of each blocking process
+  std::vector<PeriodLockWait> lock_waits_;
   runtime::Mutex mutex_{"signals"};
   std::map<std::string, std::vector<observability::Sample>> shown_ ABSL_GUARDED_BY(mutex_);
 };

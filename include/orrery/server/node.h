@@ -91,6 +91,7 @@ struct NodeHooks {
   std::function<void()> return_freed_memory;              // to the system: statements need it (sql::MemoryPool)
   std::function<storage::LsmStatistics()> lsm = {};
   std::function<Status(const runtime::Context&, const std::string& json)> post_alert = {};  // AlertWebhook::Post
+  decltype(post_alert) post_traces = {};
   std::function<Status(const runtime::Context&, const std::string& url, std::vector<std::string> headers,
                        std::string_view body)>
       post = {};  // of change feeds

@@ -1,11 +1,13 @@
 #include "cli/faults/fault_schedule.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <numeric>
 #include <utility>
 
 #include "cli/faults/fault_types.h"
 #include "cli/faults/interruptible.h"
+#include "server/administration.h"
 
 namespace orrery::cli {
 namespace {
@@ -13,6 +15,44 @@ namespace {
 constexpr Duration kSinglePassTimeMax = 230s;
 constexpr Duration kCalmTime = 1500ms;  // between faults
 constexpr Duration kEvidencePatience = 30s;
+
+StatusOr<nlohmann::json> AskDoctor(LocalCluster& cluster, int node) {
+  ASSIGN_OR_RETURN(const std::string text, cluster.Call(node, server::kHealthReportMethod, "", 15s));
+  nlohmann::json report = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!report.is_object()) return DataLossError("malformed health report");
+  return report;
+}
+
+// A fault may come and go, so only a repeated contradiction counts.
+Status CheckDoctorDuringFault(LocalCluster& cluster, const std::vector<int>& nodes) {
+  constexpr int kContradictionsMax = 3;
+  Status written;
+  for (int round = 0; round < kContradictionsMax; ++round) {
+    const auto report = AskDoctor(cluster, nodes.back());
+    if (!report.ok() || report->value("status", "") != "healthy") return OkStatus();
+    const auto is_victim = [&](const nlohmann::json& node) {
+      return cluster.EndpointOf(nodes[0]).url.find(node.value("sql", "")) != std::string::npos;
+    };
+    const nlohmann::json members = report->value("nodes", nlohmann::json::array());
+    written = cluster.Probe(std::any_of(members.begin(), members.end(), is_victim) ? nodes[0] : nodes.back());
+    if (written.ok()) return OkStatus();
+  }
+  return written.Annotate("dbctl doctor calls the cluster healthy, but a write fails");
+}
+
+// Alerts about the load, or about a former store that is kept, may rightly remain.
+Status CheckDoctorAfterFault(LocalCluster& cluster) {
+  ASSIGN_OR_RETURN(nlohmann::json report, AskDoctor(cluster, 1));
+  for (nlohmann::json& node : report["nodes"])
+    if (node["state"] != "live") return UnavailableError("node " + node["node"].dump() + " is " + node["state"].dump());
+  for (nlohmann::json& alert : report["alerts"]) {
+    const std::string name = alert.value("alert", "");
+    const bool is_outage = name == "node_dead" || name == "network_partition" || name.starts_with("ranges_") ||
+                           alert["subject"] == "writes_failing";
+    if (is_outage && alert["status"] == "firing") return UnavailableError(alert.value("summary", ""));
+  }
+  return OkStatus();
+}
 
 class FaultInjector {
  public:
@@ -79,6 +119,8 @@ class FaultInjector {
     if (status.ok()) status = cluster_.AwaitRecovery();
     if (record.end == 0 || record.breaks_clock_bound) record.end = traffic_.Elapsed().count();
     record.recovered = traffic_.Elapsed().count();
+    if (status.ok())
+      status = cluster_.Await("dbctl doctor to see the recovery", [&] { return CheckDoctorAfterFault(cluster_); });
     records_.push_back(record);
     return status.Annotate(record.name);
   }
@@ -102,6 +144,7 @@ class FaultInjector {
     if (const int node = type.kind == FaultClass::kOneNode ? site.nodes[1] : fault.unaffected_node; node != 0) {
       RETURN_IF_ERROR(cluster_.Await("the majority to commit", [&] { return cluster_.Probe(node); }));
     }
+    RETURN_IF_ERROR(CheckDoctorDuringFault(cluster_, site.nodes));
     if (inner != nullptr) RETURN_IF_ERROR(Play(*inner, nullptr));
     record.end = traffic_.Elapsed().count();
     return fault.heal();

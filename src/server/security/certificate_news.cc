@@ -68,11 +68,12 @@ void CertificateNews::LookAtLife() {
   const runtime::CertificateLife life = certificates_->life();
   const int64_t left = life.to_s - clock_.WallNowNs() / 1'000'000'000;
   if (left > std::min(kWarnBeforeS, (life.to_s - life.from_s) / kWarnShare)) return health_.Clear(kExpires);
-  const std::string when =
-      left > 0 ? "expires in " + TimeLeft(left) : "has expired: other nodes and clients that check it refuse this node";
+  const std::string when = left > 0 ? "expires in " + TimeLeft(left)
+                                    : "or its CA has expired: other nodes and clients that check it refuse this node";
   health_.Set(kExpires, Health::Effect::kWarns,
               "the node's certificate " + when +
-                  ". Create a new one (dbctl cert create-node): the node loads it automatically");
+                  ". dbctl cert show lists the dates. Create a new one (dbctl cert create-node): the node loads it "
+                  "automatically");
 }
 
 void CertificateNews::TellRefusal(std::string_view peer, const Status& why) {

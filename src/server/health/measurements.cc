@@ -1,0 +1,54 @@
+#include "server/health/measurements.h"
+
+#include <algorithm>
+
+#include "orrery/services/cluster_records.h"
+
+namespace orrery::server {
+namespace {
+
+struct ProbeRecord {
+  uint64_t count = 0;
+  template <class V>
+  void Visit(V& v) {
+    v(1, count);
+  }
+};
+
+}  // namespace
+
+Status ProbeWrites(const runtime::Context& context, kv::Database& database, NodeId node) {
+  const std::string name = "probe/" + ToString(node);  // docs/formats/keys.md
+  const auto count = [](ProbeRecord& record) {
+    ++record.count;
+    return OkStatus();
+  };
+  ASSIGN_OR_RETURN(const auto written, services::EditClusterRecord<ProbeRecord>(context, database, name, count));
+  ASSIGN_OR_RETURN(const auto read, services::ReadClusterRecord<ProbeRecord>(context, database, name));
+  return read.count >= written.count ? OkStatus() : DataLossError("a read has missed a committed write");
+}
+
+StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Context& context, kv::Database& database,
+                                                             const kv::MembershipPlacement& placement) {
+  ASSIGN_OR_RETURN(const auto ranges,
+                   database.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
+  const std::vector<kv::PlacementNode> nodes = placement.Nodes();
+  const auto rules = placement.rules();
+  const kv::PlacementRule usual;
+  monitoring::ReplicaCensus census{.stores = uint64_t(std::ranges::count_if(nodes, &kv::PlacementNode::stays))};
+  for (const kv::RangeDescriptor& range : ranges) {
+    const kv::PlacementRule& rule = rules ? rules->Find(range.start) : usual;
+    size_t voters = 0, non_voters = 0;
+    for (const kv::ReplicaDescriptor& replica : range.replicas) {
+      const auto node = std::ranges::find(nodes, replica.node, &kv::PlacementNode::node);
+      if (node == nodes.end() || !node->live || !node->stays()) continue;
+      voters += replica.votes() && rule.Allows(node->locality);
+      non_voters += replica.type == kv::ReplicaType::kNonVoter;
+    }
+    if (voters >= rule.voters && non_voters >= rule.non_voters.size()) continue;
+    ++(voters == 1 && range.VoterCount() == 1 ? census.unreplicated : census.lacking);
+  }
+  return census;
+}
+
+}  // namespace orrery::server

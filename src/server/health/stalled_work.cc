@@ -1,0 +1,66 @@
+#include "server/health/stalled_work.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "orrery/backup/archive.h"
+#include "orrery/feeds/feed_job.h"
+#include "orrery/jobs/records.h"
+#include "orrery/replication/abandoned_cutovers.h"
+#include "orrery/replication/subscription_state.h"
+#include "orrery/services/cluster_records.h"
+
+namespace orrery::server {
+namespace {
+
+Status AddStuckSubscriptions(const runtime::Context& context, const services::DataSources& sources,
+                             const std::vector<jobs::Record>& running, std::vector<std::string>& stuck) {
+  using replication::SubscriptionState;
+  constexpr Duration kSilenceMax = 30s;  // a subscription requests a message twice a second
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));
+  const int64_t now = sql::FromUnixUs(sources.database.Now().wall_ns / 1000);
+  for (const sql::SubscriptionDescriptor& subscription : access->descriptor().subscriptions) {
+    const sql::DatabaseDescriptor* const database = access->FindDatabase(subscription.database);
+    const bool is_of_standby =
+        database != nullptr && std::ranges::count(database->settings, "dbctl.standby=" + subscription.name) > 0;
+    if (!subscription.enabled && !is_of_standby) continue;
+    ASSIGN_OR_RETURN(const auto state, services::ReadClusterRecord<SubscriptionState>(
+                                           context, sources.database, SubscriptionState{subscription.id}.name()));
+    const auto job = std::ranges::find(running, state.job, &jobs::Record::id);
+    if (job == running.end() || job->request != jobs::Request::kRun || !state.error.empty() ||
+        (job->progress.phase == "following" && state.heard_at != 0 && now - state.heard_at > kSilenceMax / 1us))
+      stuck.push_back("the subscription with OID " + ToString(subscription.id) + " does not advance");
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+StatusOr<StalledWork> FindStalledWork(const runtime::Context& context, const services::DataSources& sources,
+                                      const replication::Standby& standby) {
+  ASSIGN_OR_RETURN(replication::StandbyTroubles found, standby.FindTroubles(context));
+  ASSIGN_OR_RETURN(const auto running,
+                   services::ListClusterRecords<jobs::Record>(context, sources.database, jobs::kRunningJobs));
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccessIn(context, sql::kDatabaseId));
+  if (!access->cluster().is_standby) {
+    RETURN_IF_ERROR(AddStuckSubscriptions(context, sources, running, found.stuck));
+    for (const sql::DatabaseDescriptor& database : access->databases()) {
+      if (!replication::FindCutoverPause(database)) continue;
+      found.pauses.push_back("a cutover of the database with OID " + ToString(database.id) +
+                             " has paused writes: repeat it if it was interrupted");
+    }
+  }
+  for (const jobs::Record& job : running) {
+    if (job.kind == feeds::kFeedJobs && job.progress.phase.starts_with("retrying"))
+      found.stuck.push_back("the change feed of job " + std::to_string(job.id) + " cannot deliver");
+  }
+  ASSIGN_OR_RETURN(const backup::ArchiveSettings archive, backup::FindArchive(context, sources.database));
+  if (!archive.url.empty()) {
+    ASSIGN_OR_RETURN(const backup::ArchiveStatus status, backup::ReadArchiveStatus(context, sources.database));
+    if (!status.error.empty()) found.stuck.emplace_back("the archive cannot be written: see dbctl archive status");
+  }
+  return StalledWork{absl::StrJoin(found.pauses, "; "), absl::StrJoin(found.stuck, "; ")};
+}
+
+}  // namespace orrery::server
