@@ -10,7 +10,7 @@ export interface ScriptResponse { results: Result[]; notices: string[]; error?: 
 export type Row = Record<string, string>;
 
 export interface Alert {
-  id: string; alert: string; subject: string; node: number; severity: "warning" | "critical";
+  id: string; alert: string; title: string; subject: string; node: number; severity: "warning" | "critical";
   status: "firing" | "resolved"; summary: string; raised: number; resolved: number | null;
 }
 /** The optional fields are absent for a node that does not respond. */

@@ -8,10 +8,12 @@ import { Advice } from "./pages/Advice";
 import { Alerts, Runbook } from "./pages/Alerts";
 import { Connections } from "./pages/Connections";
 import { HeatMap } from "./pages/HeatMap";
+import { History } from "./pages/History";
 import { Backups, Jobs } from "./pages/Jobs";
 import { Capacity, NodePage } from "./pages/Nodes";
 import { Overview } from "./pages/Overview";
 import { Replication } from "./pages/Replication";
+import { Standby } from "./pages/Standby";
 import { Statements } from "./pages/Statements";
 import { Ranges, Tables } from "./pages/Tables";
 import { Traces } from "./pages/Traces";
@@ -25,6 +27,7 @@ const ROUTES: Route[] = [
   { name: "alerts", title: "Alerts", group: "Cluster", isPublic: true, page: Alerts },
   { name: "capacity", title: "Capacity", group: "Cluster", isPublic: true, page: Capacity },
   { name: "statements", title: "Statements", group: "Workload", page: Statements },
+  { name: "history", title: "History", group: "Workload", page: History },
   { name: "connections", title: "Connections", group: "Workload", page: Connections },
   { name: "traces", title: "Traces", group: "Workload", page: Traces },
   { name: "advice", title: "Advice", group: "Workload", page: Advice },
@@ -36,6 +39,7 @@ const ROUTES: Route[] = [
   { name: "verification", title: "Verification", group: "Data", page: Verification },
   { name: "backups", title: "Backups", group: "Data", page: Backups },
   { name: "replication", title: "Replication", group: "Data", page: Replication },
+  { name: "standby", title: "Standby", group: "Data", page: Standby },
   { name: "nodes", title: "Node", isPublic: true, page: NodePage },
   { name: "runbook", title: "Runbook", isPublic: true, page: Runbook },
 ];

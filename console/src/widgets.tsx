@@ -28,6 +28,7 @@ const TONES: Record<string, string> = {
   live: "healthy", done: "healthy", resolved: "healthy", active: "healthy", running: "healthy",
   critical: "critical", unreachable: "critical", failed: "critical", "not ready": "critical",
   following: "healthy", interrupted: "critical", lost: "critical", inactive: "warning",
+  primary: "healthy", frozen: "critical", "handed over": "critical", fenced: "critical", retrying: "critical",
   warning: "warning", stopped: "warning", paused: "warning", "idle in transaction": "warning",
 };
 export const badge = (text: string) => <span className={`badge ${TONES[text] ?? ""}`}>{text}</span>;

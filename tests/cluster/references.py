@@ -24,6 +24,8 @@ PURPOSES = {
     "metrics": "The current [metrics](metrics.md) of all nodes.",
     "range_load_history": "The 64 busiest ranges: every ten seconds for half an hour, and every ten minutes for a day.",
     "slow_statements": "Recent [slow executions](monitoring.md#slow-statements-and-traces).",
+    "statement_history": "[Past statements](monitoring.md#history). Restrict `hour`: at most 250,000 rows.",
+    "lock_history": "[Past lock waits](monitoring.md#history). Restrict `hour`.",
     "statement_plans": "The plans that each statement has used, with the rows of a sampled execution.",
     "statements": "[Statement statistics](monitoring.md#statements) of all nodes.",
     "team_usage": "What [roles and databases](security.md#quotas-and-weights) use of this node.",

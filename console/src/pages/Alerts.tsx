@@ -23,7 +23,9 @@ export function FiringAlerts({ alerts }: { alerts: Alert[] }) {
   return alerts.filter((alert) => !alert.resolved).map((alert) => (
     <div key={alert.id} className="alert" data-alert={alert.alert}>
       {badge(alert.severity)}
-      <span className="grow">{alert.summary} <span className="muted">since {time(alert.raised)}</span></span>
+      <span className="grow">
+        <b>{alert.title}</b> <span className="muted">since {time(alert.raised)}</span><br />{alert.summary}
+      </span>
       <a href={`#/${causeOf(alert)}`}>Show the cause</a>
       <a href={`#/runbook/${alert.alert}`}>What to do</a>
     </div>

@@ -1,7 +1,7 @@
 import { type Row, integer, query, useRows } from "../api";
 import { DataTable, column, number } from "../DataTable";
 import { bytes, count, seconds, time } from "../format";
-import { Action, Bar, Card, badge, code } from "../widgets";
+import { Action, Bar, Card, Failure, type PageProps, badge, code } from "../widgets";
 
 function controls(_: string, { job, state }: Row) {
   const labels = state === "running" ? ["Pause", "Cancel"] : state === "paused" ? ["Resume", "Cancel"] : [];
@@ -37,13 +37,15 @@ export const Jobs = () => <JobList title="Running and recent jobs" condition="tr
 const ARCHIVE = `SELECT min(value) AS lag, now() - min(value) * interval '1 second' AS reached
   FROM orrery.metrics WHERE name = 'orrery_backup_archive_lag_seconds' HAVING count(*) > 0`;
 
-export function Backups() {
+export function Backups({ health }: PageProps) {
+  const failure = health.alerts.find((alert) => !alert.resolved && alert.summary.includes("the archive"));
   const columns = (key: string, title: string) => [
     column("name", "Name"), column("url", "Location", code), column("every", "Every"), column(key, title, time),
     column("next_run", "Next run", time), number("failed_runs", "Failures"), column("last_error", "Last error"),
   ];
   return <>
     <Card title="Archive" note="dbctl archive status shows its location and any gaps.">
+      <Failure text={failure?.summary} />
       <DataTable source={useRows(ARCHIVE)} empty="Archiving is off. Start it with dbctl archive start."
         columns={[column("reached", "Newest recoverable time", time), number("lag", "Lag", seconds)]} />
     </Card>

@@ -17,9 +17,12 @@ const CHARTS: ChartSpec[] = [
 ];
 
 export function Overview({ health }: PageProps) {
+  const titles = [...new Set(health.alerts.filter((alert) => !alert.resolved).map((alert) => alert.title))];
+  // The summary says more than the alerts if the quorum is lost or the state is unknown.
+  const repeatsAlert = health.alerts.some((alert) => !alert.resolved && health.summary.startsWith(alert.summary));
   return <>
     <section className={`verdict ${health.status}`}>
-      <p role="status">{health.summary}</p>
+      <p role="status">{repeatsAlert ? titles.join(" · ") : health.summary}</p>
       <FiringAlerts alerts={health.alerts} />
     </section>
     <NodeMap nodes={health.nodes} />

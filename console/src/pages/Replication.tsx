@@ -4,7 +4,8 @@ import { DataTable, column, number } from "../DataTable";
 import { seconds } from "../format";
 import { Card, badge, code } from "../widgets";
 
-const FEEDS = `SELECT job, description, state, coalesce(error, phase) AS phase, rows_done, lag
+const FEEDS = `SELECT job, description, coalesce(error, phase) AS phase, rows_done, lag,
+    CASE WHEN state = 'running' AND phase LIKE 'retrying%' THEN 'retrying' ELSE state END AS state
   FROM orrery.jobs LEFT JOIN (SELECT labels, max(value) AS lag FROM orrery.metrics
     WHERE name = 'orrery_feed_lag_seconds' GROUP BY 1) m ON labels = format('feed="%s"', job)
   WHERE kind = 'change feed' AND state NOT IN ('done', 'cancelled') ORDER BY job`;
