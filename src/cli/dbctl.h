@@ -46,6 +46,9 @@ Status Ask(const Settings& settings, runtime::Method method, const Request& requ
 void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::string>& formats);
 // With the options that all commands have.
 CLI::App* AddCommand(CLI::App& parent, const char* name, const char* help, std::function<int(const Settings&)> run);
+// The first line of dbctl doctor.
+void PrintVerdict(const Settings& settings);
+void AddMembershipCommands(CLI::App& node);
 void AddEventsCommand(CLI::App& app);
 void AddPlacementCommands(CLI::App& range);
 void AddUpgradeCommands(CLI::App& app);

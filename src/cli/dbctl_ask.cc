@@ -7,14 +7,16 @@
 #include "cli/api_client.h"
 #include "cli/commands.h"
 #include "cli/dbctl.h"
+#include "cli/operation/terminal_text.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "server/administration.h"
 
 namespace orrery::cli {
 
 int Fail(const Status& status) {
-  std::fprintf(stderr, "dbctl: %s\n", std::string(status.message()).c_str());
-  if (!status.fields().hint.empty()) std::fprintf(stderr, "hint: %s\n", status.fields().hint.c_str());
+  std::fprintf(stderr, "dbctl: %s\n", MessageForTerminal(status.message()).c_str());
+  if (!status.fields().hint.empty())
+    std::fprintf(stderr, "hint: %s\n", MessageForTerminal(status.fields().hint).c_str());
   return 1;
 }
 

@@ -20,6 +20,7 @@
 #include "cli/dbctl_job.h"
 #include "cli/dbctl_s3.h"
 #include "cli/local_backups.h"
+#include "cli/operation/terminal_text.h"
 #include "cli/verify/receipt.h"
 
 namespace orrery::cli {
@@ -149,8 +150,8 @@ int Print(const Json& json) {
 
 void PrintTables(const std::vector<backup::TableTotals>& tables) {
   for (const backup::TableTotals& table : tables)
-    std::printf("  %s.%s.%s: %s\n", table.database.c_str(), table.schema.c_str(), table.name.c_str(),
-                CountText(table.rows, "row").c_str());
+    std::printf("  %s.%s.%s: %s\n", ForTerminal(table.database).c_str(), ForTerminal(table.schema).c_str(),
+                ForTerminal(table.name).c_str(), CountText(table.rows, "row").c_str());
 }
 
 // ---- backup ------------------------------------------------------------------------------------------------
@@ -174,9 +175,9 @@ int Create(const Settings& settings, const BackupWords& words) {
   if (settings.format == "json") return Print(BackupToJson(*done->made));
   const backup::Manifest& made = done->made->manifest;
   std::printf("Created %s backup %s of %s as of %s: %s, %s.\n",
-              made.kind == backup::Kind::kFull ? "full" : "incremental", made.id.c_str(), ExtentName(made).c_str(),
-              MomentText(made.to.wall_ns).c_str(), SizeText(done->made->bytes).c_str(),
-              CountText(made.tables.size(), "table").c_str());
+              made.kind == backup::Kind::kFull ? "full" : "incremental", made.id.c_str(),
+              ForTerminal(ExtentName(made)).c_str(), MomentText(made.to.wall_ns).c_str(),
+              SizeText(done->made->bytes).c_str(), CountText(made.tables.size(), "table").c_str());
   return 0;
 }
 
@@ -222,7 +223,8 @@ int List(const Settings& settings, const BackupWords& words) {
   for (const BackupReport& report : *backups) clusters.insert(report.manifest.cluster_id);
   for (const BackupReport& report : *backups) {
     const backup::Manifest& manifest = report.manifest;
-    const std::string of = ExtentName(manifest) + (clusters.size() > 1 ? " (" + manifest.cluster_id + ")" : "");
+    const std::string of =
+        ForTerminal(ExtentName(manifest)) + (clusters.size() > 1 ? " (" + manifest.cluster_id + ")" : "");
     std::printf("%-24s %-12s %-28s %12s  %s\n", manifest.id.c_str(), NameOf(manifest.kind),
                 MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(), of.c_str());
   }
@@ -244,8 +246,9 @@ int Show(const Settings& settings, const BackupWords& words) {
     const backup::Manifest& manifest = report.manifest;
     std::printf("backup   %s\nkind     %s\n", manifest.id.c_str(), NameOf(manifest.kind));
     if (!manifest.parent.empty()) std::printf("based on %s\n", manifest.parent.c_str());
-    std::printf("of       %s, cluster %s\nas of    %s\nsize     %s in %s%s\n", ExtentName(manifest).c_str(),
-                manifest.cluster_id.c_str(), MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(),
+    std::printf("of       %s, cluster %s\nas of    %s\nsize     %s in %s%s\n",
+                ForTerminal(ExtentName(manifest)).c_str(), manifest.cluster_id.c_str(),
+                MomentText(manifest.to.wall_ns).c_str(), SizeText(report.bytes).c_str(),
                 CountText(report.objects, "object").c_str(), manifest.key_check.empty() ? "" : ", encrypted");
     PrintTables(manifest.tables);
   }
@@ -305,7 +308,8 @@ int Delete(const Settings& settings, const BackupWords& words) {
   const auto done = RunAtPlace(settings, {.kind = JobKind::kDelete, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
   if (settings.format == "json") return Print({{"deleted", *ids}, {"notices", done->notices}});
-  for (const std::string& notice : done->notices) (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
+  for (const std::string& notice : done->notices)
+    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   for (const std::string& id : *ids) std::printf("Deleted %s.\n", id.c_str());
   return 0;
 }
@@ -355,7 +359,8 @@ int Restore(const Settings& settings, const BackupWords& words) {
                   {"notices", report.notices},
                   {"seconds", double(report.duration_ns) / double(kSecondNs)}});
   }
-  for (const std::string& notice : report.notices) (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
+  for (const std::string& notice : report.notices)
+    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   if (report.tables.empty() && !words.table.empty()) {  // a view or a sequence
     std::printf("%s %s as of %s.\n", words.dry_run ? "Would restore" : "Restored", words.table.c_str(),
                 MomentText(report.to.wall_ns).c_str());
@@ -398,7 +403,8 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
                   {"restore_seconds", double(report.restored.duration_ns) / double(kSecondNs)},
                   {"seconds", seconds}});
   }
-  for (const std::string& notice : report.restored.notices) (void)std::fprintf(stderr, "notice: %s\n", notice.c_str());
+  for (const std::string& notice : report.restored.notices)
+    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   std::printf("%s can be restored as of %s in %.1f s: %s verified, %s passed.\n", words.database.c_str(),
               MomentText(report.restored.to.wall_ns).c_str(), seconds,
               CountText(report.restored.tables.size(), "table").c_str(), CountText(report.checks, "check").c_str());
@@ -451,9 +457,9 @@ int Archive(const Settings& settings, const BackupWords& words) {
   }
   for (const backup::ArchiveGap& gap : archive.gaps) {
     std::printf("gap      %s to %s: %s\n", MomentText(gap.from.wall_ns).c_str(), MomentText(gap.to.wall_ns).c_str(),
-                gap.cause.c_str());
+                ForTerminal(gap.cause).c_str());
   }
-  if (!archive.last_error.empty()) std::printf("error    %s\n", archive.last_error.c_str());
+  if (!archive.last_error.empty()) std::printf("error    %s\n", ForTerminal(archive.last_error).c_str());
   return 0;
 }
 
@@ -537,7 +543,8 @@ void AddRestore(CLI::App& app) {
   restore.app->add_option("--table", words.table,
                           "Restore only this table, sequence or view: [[database.]schema.]name");
   restore.app->add_option("--as-schema", words.as_schema, "Schema to restore the table into; created if missing");
-  restore.app->add_option("--as-table", words.as_table, "Name of the restored table");
+  restore.app->add_option("--as-table", words.as_table,
+                          "Name of the restored table, taken literally: without SQL's quotes");
   restore.app->add_option("--database", words.database,
                           "Restore only this database; with --table, the table's database");
   restore.app->add_option("--as-database", words.as_database,

@@ -13,6 +13,7 @@
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/dbctl_account.h"
+#include "cli/operation/operation.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "server/security/certificate_desk.h"
@@ -32,6 +33,8 @@ struct CertSettings {
   std::string format = "table";
   uint64_t days = 365;
   bool force = false;
+  bool replaces_authority = false;
+  bool is_dry_run = false;
 };
 
 // The folders of a command, and what time it is.
@@ -119,20 +122,58 @@ int CreateAuthority(const CertSettings& settings, const std::string& name) {
   return PrintMade(settings, settings.folder + "/ca", made->certificate);
 }
 
+// All certificates of a file. There is at least one.
+StatusOr<std::vector<runtime::CertificateFacts>> ReadCertificates(CertFiles& files, const std::string& path) {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+  ASSIGN_OR_RETURN(const std::string text, files.files().ReadFile(path));
+  std::vector<runtime::CertificateFacts> all;
+  for (size_t at = std::min(text.find(kBegin), text.size()); at != std::string::npos; at = text.find(kBegin, at + 1)) {
+    ASSIGN_OR_RETURN(all.emplace_back(), runtime::ReadCertificate(text.substr(at)));
+  }
+  return all;
+}
+
+// While the CA is being changed, ca.crt has both, and must keep them.
+Status PlanTrust(const CertSettings& settings, CertFiles& files, const std::string& authority, Operation& operation) {
+  ASSIGN_OR_RETURN(const runtime::CertificateFacts issuer, runtime::ReadCertificate(authority));
+  operation.Identify("CA", issuer.subject + " (" + issuer.fingerprint + ")");
+  const std::string path = files.OutFolder() + "/ca.crt";
+  ASSIGN_OR_RETURN(const bool exists, files.files().Exists(path));
+  if (exists && !settings.replaces_authority) {
+    const auto trusted = ReadCertificates(files, path);
+    if (!trusted.ok()) return trusted.status().Annotate(path).WithHint("--replace-ca replaces the file.");
+    if (std::ranges::count(*trusted, issuer.fingerprint, &runtime::CertificateFacts::fingerprint) > 0)
+      return OkStatus();
+    if (std::ranges::any_of(*trusted, [&](const auto& one) { return one.life.to_s > files.now_s(); })) {
+      return FailedPreconditionError(path + " has another CA, so the other nodes may not trust this one")
+          .WithHint("Append the new CA to every ca.crt first. For another cluster, use --replace-ca.");
+    }
+  }
+  operation.Add({"Write " + path, [&files, path, authority] { return files.WritePublic(path, authority); }});
+  return OkStatus();
+}
+
 // `name`: of the files.
 int Create(const CertSettings& settings, const std::string& name, runtime::CertificateWish wish) {
   CertFiles files(settings);
   const auto authority = files.ReadAuthority();
   if (!authority.ok()) return Fail(authority.status());
   KeyAndCertificate made;
-  const Status done = [&]() -> Status {
+  const auto issue = [&]() -> Status {
     ASSIGN_OR_RETURN(made.key, runtime::MakePrivateKey());
     ASSIGN_OR_RETURN(wish.public_key, runtime::PublicKeyOf(made.key));
     ASSIGN_OR_RETURN(made.certificate, runtime::IssueCertificate(*authority, wish, files.Life()));
-    RETURN_IF_ERROR(files.Write(files.OutFolder(), name, made));
-    if (files.OutFolder() == settings.folder) return OkStatus();
-    return files.WritePublic(files.OutFolder() + "/ca.crt", authority->certificate);
-  }();
+    return files.Write(files.OutFolder(), name, made);
+  };
+  Operation operation;
+  operation.Add({"Write " + files.OutFolder() + "/" + name + ".key and .crt", issue});
+  if (const Status planned = PlanTrust(settings, files, authority->certificate, operation); !planned.ok())
+    return Fail(planned);
+  if (settings.is_dry_run) {
+    operation.PrintPlan(settings.format);
+    return 0;
+  }
+  const Status done = operation.Run();
   return done.ok() ? PrintMade(settings, files.OutFolder() + "/" + name, made.certificate) : Fail(done);
 }
 
@@ -156,30 +197,33 @@ int Show(const CertSettings& settings) {
   auto all = nlohmann::json::array();
   if (settings.format != "json") std::printf("%-24s %-9s %-21s %s\n", "file", "kind", "expires", "for");
   int status = 0;
+  std::vector<std::pair<std::string, runtime::CertificateFacts>> certificates;
   for (const std::string& name : *names) {
     if (!name.ends_with(".crt")) continue;
-    const auto text = files.files().ReadFile(settings.folder + "/" + name);
-    const auto facts = text.ok() ? runtime::ReadCertificate(*text) : StatusOr<runtime::CertificateFacts>(text.status());
-    if (!facts.ok()) {
-      status = Fail(facts.status().Annotate(name));
+    const auto read = ReadCertificates(files, settings.folder + "/" + name);
+    if (!read.ok()) {
+      status = Fail(read.status().Annotate(name));
       continue;
     }
-    const std::string expires = DateText(facts->life.to_s);
+    for (const runtime::CertificateFacts& facts : *read) certificates.emplace_back(name, facts);
+  }
+  for (const auto& [name, facts] : certificates) {
+    const std::string expires = DateText(facts.life.to_s);
     all.push_back({{"file", name},
-                   {"kind", NameOf(facts->kind)},
-                   {"subject", facts->subject},
-                   {"issuer", facts->issuer},
-                   {"serial", facts->serial},
-                   {"hosts", facts->hosts},
-                   {"fingerprint", facts->fingerprint},
-                   {"from", DateText(facts->life.from_s)},
+                   {"kind", NameOf(facts.kind)},
+                   {"subject", facts.subject},
+                   {"issuer", facts.issuer},
+                   {"serial", facts.serial},
+                   {"hosts", facts.hosts},
+                   {"fingerprint", facts.fingerprint},
+                   {"from", DateText(facts.life.from_s)},
                    {"expires", expires},
-                   {"expired", facts->life.to_s <= files.now_s()}});
+                   {"expired", facts.life.to_s <= files.now_s()}});
     if (settings.format == "json") continue;
-    std::string whom = facts->subject;
-    for (const std::string& host : facts->hosts) whom += " " + host;
-    std::printf("%-24s %-9s %-21s %s%s\n", name.c_str(), NameOf(facts->kind), expires.c_str(), whom.c_str(),
-                facts->life.to_s <= files.now_s() ? " (expired)" : "");
+    std::string whom = facts.subject;
+    for (const std::string& host : facts.hosts) whom += " " + host;
+    std::printf("%-24s %-9s %-21s %s%s\n", name.c_str(), NameOf(facts.kind), expires.c_str(), whom.c_str(),
+                facts.life.to_s <= files.now_s() ? " (expired)" : "");
   }
   if (settings.format == "json") std::printf("%s\n", all.dump().c_str());
   return status;
@@ -229,12 +273,16 @@ CLI::App* AddCert(CLI::App& parent, const char* name, const char* help, uint64_t
 
 // With --out, which the authority's own files do not have.
 CLI::App* AddIssue(CLI::App& parent, const char* name, const char* help, std::function<int(const CertSettings&)> run) {
-  auto out = std::make_shared<std::string>();
-  auto* command = AddCert(parent, name, help, 365, [out, run = std::move(run)](CertSettings settings) {
-    settings.out = *out;
+  auto own = std::make_shared<CertSettings>();
+  auto* command = AddCert(parent, name, help, 365, [own, run = std::move(run)](CertSettings settings) {
+    settings.out = own->out;
+    settings.replaces_authority = own->replaces_authority;
+    settings.is_dry_run = own->is_dry_run;
     return run(settings);
   });
-  command->add_option("--out", *out, "Directory for the new files, with a copy of ca.crt (default: --certs)");
+  command->add_option("--out", own->out, "Directory for the new files, with a copy of ca.crt (default: --certs)");
+  command->add_flag("--replace-ca", own->replaces_authority, "Replace a ca.crt there that has other CAs");
+  command->add_flag("--dry-run", own->is_dry_run, kDryRunHelp);
   return command;
 }
 

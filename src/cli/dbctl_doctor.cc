@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cli/dbctl.h"
+#include "cli/operation/terminal_text.h"
 #include "cli/table_printer.h"
 #include "orrery/monitoring/alerts.h"
 #include "server/administration.h"
@@ -35,7 +36,7 @@ int RunDoctor(const Settings& settings) {
     std::puts(report->dump(2).c_str());
     return exit_status;
   }
-  std::printf("%s.\n", report->value("summary", "").c_str());
+  std::printf("%s.\n", ForTerminal(report->value("summary", "")).c_str());
   for (const nlohmann::json& node : (*report)["nodes"]) {
     if (node.value("state", "") == "live") continue;
     std::printf("\nNode %d (%s) is %s.\n", node.value("node", 0), node.value("sql", "").c_str(),
@@ -46,7 +47,7 @@ int RunDoctor(const Settings& settings) {
     // Another node's clock may have given the time at which it was raised.
     const double seconds = std::max(0.0, report->value("time", 0.0) - alert.value("raised", 0.0));
     std::printf("\n%s (%s, for %.0f s)\n  %s.\n  What to do: %s\n", alert.value("alert", "").c_str(),
-                alert.value("severity", "").c_str(), seconds, alert.value("summary", "").c_str(),
+                alert.value("severity", "").c_str(), seconds, ForTerminal(alert.value("summary", "")).c_str(),
                 alert.value("runbook", "").c_str());
   }
   return exit_status;
@@ -120,6 +121,13 @@ void PrintAlertRules(const std::string& format) {
 }
 
 }  // namespace
+
+void PrintVerdict(const Settings& settings) {
+  const auto report = RequestHealth(settings);
+  const std::string verdict =
+      report.ok() ? report->value("summary", "") : "unknown: " + std::string(report.status().message());
+  std::printf("doctor: %s\n", ForTerminal(verdict).c_str());
+}
 
 void AddMonitoringCommands(CLI::App& app) {
   AddCommand(app, "doctor", "Say what is wrong with the cluster and what to do. Exit status 0: it is healthy",

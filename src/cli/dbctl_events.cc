@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "cli/dbctl.h"
+#include "cli/operation/terminal_text.h"
 #include "orrery/server/event_messages.h"
 
 namespace orrery::cli {
@@ -74,8 +75,9 @@ int Events(const Settings& settings, const std::string& since) {
   std::printf("%-24s %-5s %-8s %s\n", "time", "node", "severity", "event");
   for (const server::EventRecord& event : answer.events) {
     std::printf("%-24s %-5s %-8s %s%s%s%s%s\n", TimeText(event.wall_ns).c_str(), ToString(event.node).c_str(),
-                event.severity.c_str(), event.event.c_str(), event.cause.empty() ? "" : ": ", event.cause.c_str(),
-                event.evidence == "{}" ? "" : "  ", event.evidence == "{}" ? "" : event.evidence.c_str());
+                event.severity.c_str(), event.event.c_str(), event.cause.empty() ? "" : ": ",
+                ForTerminal(event.cause).c_str(), event.evidence == "{}" ? "" : "  ",
+                event.evidence == "{}" ? "" : ForTerminal(event.evidence).c_str());
   }
   return 0;
 }

@@ -20,6 +20,7 @@ void AddExamples(CLI::App& app) {
   add("init", {"--host db1:15532 --certs certs"});
   add("node status", {"--host 127.0.0.1:16532", "--certs /etc/orrery/certs --format json"});
   add("node decommission", {"4"});
+  add("node recommission", {"4"});
   add("range move", {"17 --to 4", "17 --to 4,5,6"});
   add("dr assess", {"--host db1:15532 --archive file:///var/backups/orrery"});
   add("dr plan", {"--host db1:15532", "--from archive --archive file:///var/backups/orrery"});
@@ -41,6 +42,7 @@ void AddExamples(CLI::App& app) {
     add(name, {"--primary postgresql://postgres@east --standby postgresql://postgres@west"});
   for (const char* name : {"standby status", "standby compare", "standby promote"})
     add(name, {"--standby postgresql://postgres@west"});
+  add("standby rejoin", {"--primary postgresql://postgres@west --standby postgresql://postgres@east"});
   add("promote", {"--to postgresql://postgres@standby/shop"});
   add("import",
       {"orders.csv orders --dry-run", "orders.xlsx orders --url postgresql://postgres@127.0.0.1:16432/postgres"});

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cli/backup_words.h"
+#include "cli/operation/terminal_text.h"
 #include "orrery/base/time.h"
 #include "orrery/runtime/threads_runtime.h"
 
@@ -61,7 +62,7 @@ class ProgressLine {
       line += "  " + SizeText(progress.bytes_done);
     }
     if (line == shown_) return;
-    (void)std::fprintf(stderr, "\r\033[K%s", line.c_str());
+    (void)std::fprintf(stderr, "\r\033[K%s", ForTerminal(line).c_str());
     shown_ = std::move(line);
   }
   void Clear() {

@@ -1,5 +1,6 @@
 // dbctl: administration of a cluster. Noun, verb; data on stdout, everything else on stderr; exit codes 0 done,
 // 1 failed, 2 wrong usage.
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
@@ -9,14 +10,12 @@
 #include <memory>
 #include <string>
 
-#include <CLI/CLI.hpp>
-
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/dbctl_words.h"
+#include "cli/operation/terminal_text.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/cluster_version.h"
-#include "orrery/runtime/threads_runtime.h"
 #include "orrery/server/admin_messages.h"
 #include "server/http/status_service.h"
 #include "server/range_admin.h"
@@ -97,7 +96,10 @@ int NodeStatus(const Settings& settings) {
   std::printf("%-5s %-9s %7s %7s %12s %12s  %-22s %-22s %s\n", "node", "state", "ranges", "leases", "connections", "memory",
               "sql", "rpc", "note");
   for (const auto& node : status->nodes) {
-    const char* state = !node.live        ? "down"
+    const bool is_replaced = std::ranges::any_of(status->nodes, [&](const server::NodeReport& other) {
+      return other.node.node > node.node.node && other.node.rpc_address == node.node.rpc_address;
+    });
+    const char* state = !node.live        ? (is_replaced ? "replaced" : "down")
                         : node.draining   ? "draining"
                         : node.retired    ? "leaving"
                         : node.ready      ? "ready"
@@ -109,42 +111,10 @@ int NodeStatus(const Settings& settings) {
                 node.node.rpc_address.c_str(), node.error.c_str());
     if (!node.store_key.empty()) std::printf("      encrypted with the key %s\n", node.store_key.c_str());
     for (const auto& condition : node.conditions)
-      std::printf("      %s: %s\n", condition.name.c_str(), condition.reason.c_str());
+      std::printf("      %s: %s\n", condition.name.c_str(), ForTerminal(condition.reason).c_str());
   }
   PrintRangeHealth(*status);
-  return 0;
-}
-
-void TellProgress(uint64_t node, const server::RetireNodeResponse& now) {
-  std::fprintf(stderr, "node %llu: %llu replicas left%s\n", static_cast<unsigned long long>(node),
-               static_cast<unsigned long long>(now.replicas_left),
-               now.stuck > 0 ? "; some wait for a node that can take them: add one" : "");
-}
-
-// Until nothing of the node is left, or, without `wait`, only begun.
-int Decommission(const Settings& settings, uint64_t node, bool wait) {
-  constexpr Duration kPause = std::chrono::seconds(1);
-  const auto runtime = runtime::ThreadsRuntime::Create({});
-  server::RetireNodeResponse before;
-  server::RetireNodeResponse now;
-  for (bool first = true;; first = false) {
-    const Status asked = Ask(settings, server::kRetireNodeMethod, server::RetireNodeRequest{NodeId(node)}, now);
-    if (!asked.ok()) return Fail(asked);
-    if (first || now.replicas_left != before.replicas_left || now.stuck != before.stuck) TellProgress(node, now);
-    if (now.replicas_left == 0 || !wait) break;
-    before = now;
-    (void)runtime->scheduler().SleepFor(runtime::Context(*runtime), kPause).ok();
-  }
-  if (settings.format == "json") {
-    std::printf("{\"node\": %llu, \"replicas_left\": %llu, \"live\": %s, \"gone\": %s}\n",
-                static_cast<unsigned long long>(node), static_cast<unsigned long long>(now.replicas_left),
-                now.live ? "true" : "false", now.gone ? "true" : "false");
-  } else if (now.gone) {
-    std::printf("Node %llu has left the cluster.\n", static_cast<unsigned long long>(node));
-  } else if (now.replicas_left == 0) {
-    std::printf("Node %llu holds nothing any more: stop it, and it has left the cluster.\n",
-                static_cast<unsigned long long>(node));
-  }
+  PrintVerdict(settings);
   return 0;
 }
 
@@ -211,16 +181,6 @@ int RangeSplit(const Settings& settings, const std::vector<std::string>& keys, c
   return SplitAt(settings, texts);
 }
 
-void AddDecommission(CLI::App& parent) {
-  auto node = std::make_shared<uint64_t>(0);
-  auto no_wait = std::make_shared<bool>(false);
-  auto* command =
-      AddCommand(parent, "decommission", "Remove a node permanently and move its replicas to other nodes",
-                 [node, no_wait](const Settings& settings) { return Decommission(settings, *node, !*no_wait); });
-  command->add_option("node", *node, "Node ID from node status")->required();
-  command->add_flag("--no-wait", *no_wait, "Return immediately; repeat the command to see the progress");
-}
-
 void AddRangeSplit(CLI::App& range) {
   auto keys = std::make_shared<std::vector<std::string>>();
   auto file = std::make_shared<std::string>();
@@ -246,7 +206,7 @@ int main(int argc, char** argv) {
   auto* node = app.add_subcommand("node", "Inspect and decommission nodes");
   node->require_subcommand(1);
   orrery::cli::AddCommand(*node, "status", "Show the state, ranges and leases of each node", orrery::cli::NodeStatus);
-  orrery::cli::AddDecommission(*node);
+  orrery::cli::AddMembershipCommands(*node);
   auto* range = app.add_subcommand("range", "Inspect, split, merge and move ranges");
   range->require_subcommand(1);
   orrery::cli::AddCommand(*range, "list", "List each replica's range, lease and progress", orrery::cli::RangeList);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/dbctl.h"
+#include "cli/operation/operation.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/range_admin.h"
@@ -112,9 +113,24 @@ int CheckUpgrade(const Settings& settings) {
   return 0;
 }
 
-int ChangeUpgrade(const Settings& settings, UpgradeAction action) {
+int ChangeUpgrade(const Settings& settings, UpgradeAction action, bool is_dry_run) {
+  server::StatusResponse status;
+  const Status read =
+      Ask(settings, runtime::Method::kStoreStatus, server::StatusRequest{server::StatusScope::kNode, 0}, status);
+  if (!read.ok()) return Fail(read);
   server::UpgradeResponse response;
-  const Status asked = Ask(settings, server::kUpgradeMethod, server::UpgradeRequest{action}, response);
+  const bool finalizes = action == UpgradeAction::kFinalize;
+  Operation operation;
+  operation.Identify("cluster", status.cluster_id);
+  operation.Add(
+      {.title = finalizes ? "Raise the cluster version to that of the nodes' release" : "Hold the cluster version",
+       .run = [&] { return Ask(settings, server::kUpgradeMethod, server::UpgradeRequest{action}, response); },
+       .is_final = finalizes});
+  if (is_dry_run) {
+    operation.PrintPlan(settings.format);
+    return 0;
+  }
+  const Status asked = operation.Run();
   if (asked.code() == Code::kUnimplemented)
     return Fail(asked.WithHint("Use --host to name a node that runs this release."));
   if (!asked.ok()) return Fail(asked);
@@ -152,10 +168,13 @@ void AddUpgradeCommands(CLI::App& app) {
   CLI::App* const upgrade = app.add_subcommand("upgrade", "Check, hold and finalize a rolling upgrade");
   upgrade->require_subcommand(1);
   AddCommand(*upgrade, "check", "Check that a node can be restarted with this release", CheckUpgrade);
+  const auto is_dry_run = std::make_shared<bool>(false);
   AddCommand(*upgrade, "hold", "Keep the cluster version, so that nodes can return to the previous release",
-             [](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kHold); });
+             [=](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kHold, *is_dry_run); })
+      ->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
   AddCommand(*upgrade, "finalize", "End the hold and raise the cluster version; this cannot be undone",
-             [](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kFinalize); });
+             [=](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kFinalize, *is_dry_run); })
+      ->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
 }
 
 }  // namespace orrery::cli

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/api_client.h"
+#include "cli/operation/terminal_text.h"
 #include "cli/table_printer.h"
 #include "orrery/v1/sql.pb.h"
 
@@ -22,7 +23,8 @@ int RunSql(const ApiSettings& settings, const std::string& statement, const std:
     v1::QueryResponse answer;
     if (!answer.ParseFromArray(bytes.data(), int(bytes.size()))) return DataLossError("malformed response");
     for (const v1::Notice& notice : answer.notices())
-      std::fprintf(stderr, "%s: %s\n", notice.severity().c_str(), notice.message().message().c_str());
+      std::fprintf(stderr, "%s: %s\n", notice.severity().c_str(),
+                   MessageForTerminal(notice.message().message()).c_str());
     if (answer.columns_size() > 0) {
       std::vector<std::string> names;
       for (const v1::Column& column : answer.columns()) names.push_back(column.name());

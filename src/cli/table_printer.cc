@@ -9,6 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/operation/terminal_text.h"
+
 namespace orrery::cli {
 namespace {
 
@@ -97,7 +99,8 @@ void TablePrinter::Add(const v1::Row& row) {
     return;
   }
   std::vector<std::string> cells;
-  for (const v1::Value& value : row.values()) cells.push_back(form_ == Form::kCsv ? CsvOf(value) : TextOf(value));
+  for (const v1::Value& value : row.values())
+    cells.push_back(form_ == Form::kCsv ? CsvOf(value) : ForTerminal(TextOf(value)));
   if (form_ == Form::kCsv) std::printf("%s\n", Joined(cells).c_str());
   else if (widths_.empty()) first_.push_back(std::move(cells));
   else PrintLine(cells);
@@ -115,6 +118,7 @@ void TablePrinter::PrintLine(const std::vector<std::string>& cells) const {
 
 void TablePrinter::EndPortion() {
   if (form_ != Form::kTable || !widths_.empty() || names_.empty()) return;
+  for (std::string& name : names_) name = ForTerminal(name);
   for (const std::string& name : names_) widths_.push_back(WidthOf(name));
   for (const auto& cells : first_) {
     for (size_t i = 0; i < cells.size(); ++i) widths_[i] = std::max(widths_[i], WidthOf(cells[i]));

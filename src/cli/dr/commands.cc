@@ -7,6 +7,7 @@
 #include "cli/dr/dr.h"
 #include "cli/faults/drill.h"
 #include "cli/faults/interruptible.h"
+#include "cli/operation/operation.h"
 #include "server/administration.h"
 #include "server/inheritance.h"
 
@@ -126,6 +127,7 @@ void AddDrCommands(CLI::App& app) {
   plan->add_option("--to", options->to, "Time to restore the archive to (default: the latest)");
   run->add_flag("--yes", options->yes, "Accept the loss of data without a prompt");
   run->add_flag("--undo", options->undo, "Return the survivors' stores to their state before the recovery");
+  run->add_flag("--dry-run", options->is_dry_run, kDryRunHelp)->excludes("--undo");
   AddInheritedCommand(*parent);
   AddDrillCommand(*parent);
 }

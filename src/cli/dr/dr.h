@@ -18,6 +18,7 @@ struct DrOptions {
   std::string plan_file = "recovery-plan.json";
   bool yes = false;
   bool undo = false;
+  bool is_dry_run = false;
 };
 
 struct DrSurvivor {
@@ -65,6 +66,7 @@ struct DrPlan {
   uint64_t steps_done = 0;
   std::optional<uint64_t> last_job_before;  // the plan's restore
   std::string archive_cluster;
+  std::string target;  // the cluster into which the archive is restored
   template <class V>
   void Visit(V& v) {
     v(1, stores);
@@ -75,6 +77,7 @@ struct DrPlan {
     v(6, steps_done);
     v(7, last_job_before);
     v(8, archive_cluster);
+    v(9, target);
   }
 };
 

@@ -9,7 +9,9 @@
 #include "cli/backup_words.h"
 #include "cli/dr/dr.h"
 #include "cli/local_backups.h"
+#include "cli/operation/operation.h"
 #include "orrery/base/hash.h"
+#include "orrery/server/admin_messages.h"
 #include "orrery/v1/sql.pb.h"
 #include "server/cluster_id.h"
 
@@ -63,17 +65,16 @@ class Recovery {
   Status Run() {
     RETURN_IF_ERROR(Load());
     if (options_.undo) return Undo();
-    while (plan_.steps_done < Steps().size()) {
-      const Step& step = Steps()[plan_.steps_done];
-      std::fprintf(stderr, "Step %zu of %zu: %s\n", size_t(plan_.steps_done + 1), Steps().size(), step.title);
-      if (step.may_lose_data) RETURN_IF_ERROR(Confirm(LossText()));
-      if (const Status status = (this->*step.run)(); !status.ok()) {
-        const std::string& hint = status.fields().hint;
-        return status.WithHint((hint.empty() ? "Run the command again to resume." : hint) + " " + Fallback());
-      }
-      ++plan_.steps_done;
-      RETURN_IF_ERROR(Save());
+    Operation operation;
+    RETURN_IF_ERROR(CheckTarget(operation));
+    for (size_t i = plan_.steps_done; i < Steps().size(); ++i)
+      operation.Add({Steps()[i].title, [this] { return RunNextStep(); }});
+    if (options_.is_dry_run) {
+      for (const std::string& loss : plan_.losses) operation.LeaveBehind(loss);
+      operation.PrintPlan(settings_.format);
+      return OkStatus();
     }
+    RETURN_IF_ERROR(operation.Run());
     if (settings_.format == "json") return PrintJson();
     if (plan_.stores.empty())
       std::printf("Recovered as of %s. Start an archive in a new location.\n",
@@ -105,6 +106,39 @@ class Recovery {
          true},
         {"Verify tables against their indexes", &Recovery::VerifyTables}};
     return plan_.stores.empty() ? std::span<const Step>(kFromArchive) : kFromSurvivors;
+  }
+
+  Status RunNextStep() {
+    const Step& step = Steps()[plan_.steps_done];
+    if (step.may_lose_data) RETURN_IF_ERROR(Confirm(LossText()));
+    if (const Status status = (this->*step.run)(); !status.ok()) {
+      const std::string& hint = status.fields().hint;
+      return status.WithHint((hint.empty() ? "Run the command again to resume." : hint) + " " + Fallback());
+    }
+    ++plan_.steps_done;
+    return Save();
+  }
+
+  StatusOr<std::string> IdentifyTarget() const {
+    Settings node = settings_;
+    if (!plan_.stores.empty()) node.host = plan_.stores[0].address;
+    server::StatusResponse status;
+    RETURN_IF_ERROR(
+        Ask(node, runtime::Method::kStoreStatus, server::StatusRequest{server::StatusScope::kNode}, status));
+    return status.cluster_id;
+  }
+
+  // The steps before the last check their target themselves: the stores by their fingerprints, or that it is empty.
+  Status CheckTarget(Operation& operation) const {
+    if (!plan_.archive_cluster.empty()) operation.Identify("archived cluster", plan_.archive_cluster);
+    if (plan_.steps_done + 1 < Steps().size()) return OkStatus();
+    ASSIGN_OR_RETURN(const std::string found, IdentifyTarget());
+    operation.Identify("recovered cluster", found);
+    const std::string& recorded = plan_.stores.empty() ? plan_.target : plan_.request.new_cluster_id;
+    if (found == recorded || (recorded.empty() && plan_.steps_done < Steps().size())) return OkStatus();
+    return FailedPreconditionError("the plan was already used" +
+                                   (recorded.empty() ? "" : " for cluster " + recorded + ", and this is " + found))
+        .WithHint("To recover this cluster, write a new plan with dbctl dr plan --plan FILE.");
   }
 
   std::string Fallback() const {
@@ -281,6 +315,9 @@ class Recovery {
 
   Status RestoreArchive() {
     RETURN_IF_ERROR(Await([&] { return CheckServing(settings_); }));
+    ASSIGN_OR_RETURN(const std::string target, IdentifyTarget());
+    if (!plan_.target.empty() && plan_.target != target) plan_.last_job_before.reset();
+    plan_.target = target;
     backup_jobs::JobListResponse jobs;  // a restore outlives the dbctl that started it
     RETURN_IF_ERROR(Ask(settings_, backup_jobs::kJobListMethod, backup_jobs::JobListRequest(), jobs));
     for (const backup_jobs::JobReport& job : jobs.jobs) {

@@ -3,12 +3,16 @@
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
+#include "absl/strings/str_cat.h"
+#include "cli/backup_words.h"
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
+#include "cli/operation/terminal_text.h"
 
 namespace orrery::cli {
 namespace {
@@ -19,6 +23,10 @@ struct StandbyOptions {
   std::string format = "table";
   uint64_t sequence_margin = 1'000'000;
   bool is_forced = false;
+  bool is_dry_run = false;
+  unsigned pause_s_max = 80;
+  std::optional<bool> fences;  // absent: if the primary is silent
+  std::string forgotten;
 };
 
 class StandbyTool {
@@ -28,27 +36,26 @@ class StandbyTool {
   StandbyTool(const runtime::Context& context, const StandbyOptions& options) : context_(context), options_(options) {}
 
   Status Connect() {
-    RETURN_IF_ERROR(standby_.Connect(options_.standby));
-    return options_.primary.empty() ? OkStatus() : primary_.Connect(options_.primary);
+    if (!options_.primary.empty()) RETURN_IF_ERROR(Identify(primary_, options_.primary, of_primary_));
+    return options_.standby.empty() ? OkStatus() : Identify(standby_, options_.standby, of_standby_);
   }
 
   Status Create() {
-    ASSIGN_OR_RETURN(Json status,
-                     Call(standby_, "follow", options_.peer_url.empty() ? options_.primary : options_.peer_url));
-    for (int round = 1, failures = 0; status["state"] != "following" || status["lag_s"].is_null(); ++round) {
-      const bool is_working = status["state"] == "starting" || status["state"] == "copying";
-      failures = is_working ? 0 : failures + 1;
-      if (failures > 100) return FailedPreconditionError("the standby does not follow: " + status["state"].dump());
-      if (round % 50 == 0) ReportStep("copied " + std::to_string(status.value("bytes", uint64_t{0}) >> 20) + " MiB");
-      RETURN_IF_ERROR(Pause());
-      ASSIGN_OR_RETURN(status, Call(standby_, "status"));
-    }
-    return Show();
+    ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
+    operation_.Add({.title = "Make the standby read-only, and let it follow the primary",
+                    .run = [&] { return Call(standby_, "follow", url).status(); },
+                    .is_final = true});
+    operation_.Add({"Wait until it has a complete copy", [&] { return AwaitFollowing(standby_); }});
+    return Run([&] { return Show(); });
   }
 
   Status Show() {
     ASSIGN_OR_RETURN(Json status, Call(standby_, "status"));
     if (status["role"] != "standby") return Print(status, "The role of the cluster is " + status["role"].dump() + ".");
+    if (const Status reached = Call(standby_, "probe").status(); !reached.ok()) {
+      status["url_error"] = reached.message();
+      ReportStep("warning: the stored URL of the primary does not work: " + std::string(reached.message()));
+    }
     const std::string lag = status["lag_s"].is_null() ? "The first copy is not complete."
                                                       : "It is " + Seconds(status["lag_s"]) + " behind.";
     return Print(status, "The state of the standby is " + status["state"].dump() + ". " + lag);
@@ -64,46 +71,96 @@ class StandbyTool {
   }
 
   Status SwitchOver() {
-    const std::string& url = options_.peer_url.empty() ? options_.standby : options_.peer_url;
-    ASSIGN_OR_RETURN(Json old, Call(primary_, "status"));
-    ASSIGN_OR_RETURN(Json next, Call(standby_, "status"));
-    if (next["peer"] != old["cluster"] || (next["role"] != "standby" && old["role"] == "primary"))
+    const bool has_switched = of_standby_["role"] != "standby";
+    if (of_standby_["peer"] != of_primary_["cluster"] || of_primary_["role"] == "fenced" ||
+        (has_switched && (of_primary_["role"] == "primary" || of_standby_["role"] != "primary")))
       return FailedPreconditionError("--standby is not a standby of --primary");
-    ASSIGN_OR_RETURN(Json reached, Call(primary_, "probe", url));
-    if (reached["cluster"] != next["cluster"])
-      return InvalidArgumentError("the primary reaches another cluster by the standby's URL")
-          .WithHint("Use --peer-url.");
-    const MonoTime start = context_.runtime().clock().MonoNow();
-    if (next["role"] == "standby") {
-      if (old["role"] == "primary" && (next["lag_s"].is_null() || next["lag_s"] > 30))
+    ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(primary_, options_.standby, of_standby_));
+    if (!has_switched) {
+      if (of_primary_["role"] == "primary" && (of_standby_["lag_s"].is_null() || of_standby_["lag_s"] > 30))
         return FailedPreconditionError("the standby is more than 30 s behind");
-      if (const Status status = HandOver(next.value("cluster", "")); !status.ok())
-        return status.WithHint(Call(primary_, "unfreeze").ok() ? "The primary accepts writes again."
-                                                               : "Repeat the command: the primary may be read-only.");
+      RETURN_IF_ERROR(Call(standby_, "probe").status().WithHint("Change the stored URL with dbctl standby create."));
+      operation_.Add({"Pause writes on the primary", [&] { return Freeze(url); }, [&] { return Unfreeze(); }});
+      operation_.Add({.title = "Let the standby catch up and take over" + NoteDuties(true),
+                      .run = [&] { return TakeOver(); },
+                      .is_final = true});
     }
-    const double paused = double((context_.runtime().clock().MonoNow() - start).count()) / 1e9;
-    ReportStep("making the former primary the standby");
-    ASSIGN_OR_RETURN(old, Call(primary_, "follow", url));
-    old["paused_s"] = paused;
-    return Print(old, "The clusters have changed roles. Writes were paused for " + Seconds(paused) + ".");
+    operation_.Add({"Make the former primary the standby", [&] { return Call(primary_, "follow", url).status(); }});
+    operation_.Add({"Verify that it follows", [&] { return AwaitFollowing(primary_); }});
+    return Run([&]() -> Status {
+      ASSIGN_OR_RETURN(Json status, Call(primary_, "status"));
+      status["paused_s"] = paused_s_;
+      status["left_behind"] = operation_.left_behind();
+      return Print(status, "The clusters have changed roles. Writes were paused for " + Seconds(paused_s_) + ".");
+    });
   }
 
   Status Promote() {
-    ASSIGN_OR_RETURN(Json before, Call(standby_, "status"));
-    if (before["role"] == "primary") return Print(before, "The cluster is already a primary.");
-    const bool may_split =
-        before["role"] == "handed over" || (before["role"] == "standby" && Call(standby_, "probe").ok());
-    if (may_split && !options_.is_forced)
-      return FailedPreconditionError("the other cluster may still accept writes")
-          .WithHint("Use dbctl standby switchover, or --force.");
-    ASSIGN_OR_RETURN(Json after, Call(standby_, "promote", std::to_string(options_.sequence_margin)));
-    after["lag_s"] = before["lag_s"];
-    return Print(after, after["lag_s"].is_null()
-                            ? "Promoted."
-                            : "Promoted. Commits of the last " + Seconds(after["lag_s"]) + " may be missing.");
+    if (of_standby_["role"] == "primary")
+      return Run([&] { return Print(of_standby_, "The cluster is already a primary."); });
+    ASSIGN_OR_RETURN(const std::string sign, FindLifeOfPeer());
+    if (!sign.empty() && !options_.is_forced) {
+      return FailedPreconditionError("the other cluster may still accept writes: " + sign)
+          .WithHint(
+              "Use dbctl standby switchover. Otherwise add --force, and --fence if this cluster is to replace it.");
+    }
+    const bool is_standby = of_standby_["role"] == "standby", can_fence = is_standby && TakesOptions(of_standby_);
+    if (options_.fences.value_or(false) && !can_fence)
+      return FailedPreconditionError("--fence needs a standby that runs this release");
+    const bool fences = can_fence && options_.fences.value_or(sign.empty());
+    const std::string margin = std::to_string(options_.sequence_margin), duties = is_standby ? NoteDuties(fences) : "";
+    const std::string argument = fences ? Json{{"margin", margin}, {"fences", true}}.dump() : margin;
+    if (!fences && of_standby_["role"] != "frozen")
+      ReportStep("warning: the other cluster is not fenced: keep applications away from it");
+    operation_.Add({.title = "Take over" + duties + (fences ? ", and fence the primary as soon as it responds" : ""),
+                    .run = [&] { return Call(standby_, "promote", argument).status(); },
+                    .is_final = true});
+    return Run([&]() -> Status {
+      ASSIGN_OR_RETURN(Json after, Call(standby_, "status"));
+      after["lag_s"] = of_standby_["lag_s"];
+      after["left_behind"] = operation_.left_behind();
+      return Print(after, after["lag_s"].is_null()
+                              ? "Promoted."
+                              : "Promoted. Commits of the last " + Seconds(after["lag_s"]) + " may be missing.");
+    });
+  }
+
+  Status Rejoin() {
+    if (of_standby_["role"] == "standby" && of_standby_["peer"] == of_primary_["cluster"])
+      return Run([&] { return Show(); });
+    if (!TakesOptions(of_standby_)) return FailedPreconditionError("the former primary runs an earlier release");
+    ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
+    ReportStep("Looking for commits that the primary lacks");
+    ASSIGN_OR_RETURN(Json lost, Call(standby_, "rejoin", Json{{"url", url}}.dump()));
+    NoteLosses(lost);
+    if (!operation_.left_behind().empty() && !options_.is_forced && !options_.is_dry_run) {
+      for (const std::string& item : operation_.left_behind()) ReportStep("Only the former primary has " + item);
+      return FailedPreconditionError("the commits after " + MomentText(of_primary_.value("forked_at", int64_t{0})) +
+                                     " would be lost")
+          .WithHint("Copy what you need from the former primary, and then add --force.");
+    }
+    const auto rewind = [&]() -> Status {
+      ASSIGN_OR_RETURN(lost, Call(standby_, "rejoin",
+                                  Json{{"url", url}, {"applies", true}, {"discards", options_.is_forced}}.dump()));
+      return OkStatus();
+    };
+    operation_.Add({.title = "Fence the former primary, compare the common state, and undo the later commits",
+                    .run = rewind,
+                    .is_final = true});
+    operation_.Add({"Verify that it follows", [&] { return AwaitFollowing(standby_); }});
+    return Run([&] { return Print({{"role", "standby"}, {"lost", lost}}, "The former primary is now the standby."); });
+  }
+
+  Status Forget() {
+    operation_.Add({.title = "Stop retaining history for the standby " + options_.forgotten,
+                    .run = [&] { return Call(primary_, "forget", options_.forgotten).status(); },
+                    .is_final = true});
+    return Run([&] { return Print({{"forgotten", options_.forgotten}}, "That standby can no longer follow."); });
   }
 
  private:
+  static bool TakesOptions(const Json& status) { return status.contains("duties"); }  // earlier releases do not
+
   static StatusOr<Json> Call(MigrationSide& side, const char* command, const std::string& argument = "") {
     using replication::QuotedText;
     ASSIGN_OR_RETURN(const std::string text,
@@ -116,25 +173,125 @@ class StandbyTool {
   static std::string Seconds(double seconds) { return Json(double(int64_t(seconds * 10)) / 10).dump() + " s"; }
   Status Pause() const { return context_.runtime().scheduler().SleepFor(context_, 100ms); }
   Status Print(const Json& json, const std::string& text) const {
-    std::puts((options_.format == "json" ? json.dump() : text).c_str());
+    std::puts((options_.format == "json" ? json.dump() : ForTerminal(text)).c_str());
     return OkStatus();
   }
 
-  Status HandOver(const std::string& standby) {
-    ReportStep("pausing writes");
-    RETURN_IF_ERROR(Call(primary_, "freeze", standby).status());
-    ReportStep("waiting for the standby");
-    for (const runtime::Context limited = context_.WithTimeout(1min); limited.Check().ok();) {
-      ASSIGN_OR_RETURN(Json status, Call(standby_, "take_over"));
-      if (status["role"] == "primary") return OkStatus();
+  Status Identify(MigrationSide& side, const std::string& url, Json& status) {
+    RETURN_IF_ERROR(side.Connect(url));
+    ASSIGN_OR_RETURN(status, Call(side, "status"));
+    operation_.Identify(side.role(), "cluster " + status.value("cluster", ""));
+    return OkStatus();
+  }
+
+  // Returns the URL by which the nodes of `side` reach the cluster with that status.
+  StatusOr<std::string> CheckPeerUrl(MigrationSide& side, const std::string& own_url, const Json& status) const {
+    const std::string url = options_.peer_url.empty() ? own_url : options_.peer_url;
+    ASSIGN_OR_RETURN(Json reached, Call(side, "probe", url));
+    if (reached["cluster"] == status.value("cluster", "")) return url;
+    return InvalidArgumentError("the " + side.role() + " reaches another cluster by that URL")
+        .WithHint("Use --peer-url.");
+  }
+
+  Status Run(const std::function<Status()>& report) const {
+    if (options_.is_dry_run) {
+      operation_.PrintPlan(options_.format);
+      return OkStatus();
+    }
+    RETURN_IF_ERROR(operation_.Run());
+    return report();
+  }
+
+  // Returns the end of the step's title.
+  std::string NoteDuties(bool takes_over) {
+    using Names = std::vector<std::string>;
+    for (const std::string& item :
+         of_standby_.value("left_behind", Names{"any subscriptions, schedules, archive, feeds and slots"}))
+      operation_.LeaveBehind(item);
+    std::string text = " the writes";
+    for (const std::string& duty : of_standby_.value("duties", Names())) {
+      if (takes_over) text += ", the " + duty;
+      else operation_.LeaveBehind(duty);
+    }
+    return text;
+  }
+
+  void NoteLosses(Json& lost) {
+    for (Json& table : lost["tables"]) {
+      operation_.LeaveBehind(absl::StrCat(table["inserted"].dump(), " inserted, ", table["updated"].dump(),
+                                          " updated and ", table["deleted"].dump(), " deleted rows of ",
+                                          table.value("table", ""), ": ", table["keys"].dump()));
+    }
+    if (lost["catalog_records"] != 0)
+      operation_.LeaveBehind("changes of definitions, roles, settings or temporary tables");
+  }
+
+  Status AwaitFollowing(MigrationSide& side) const {
+    for (int round = 1, failures = 0;; ++round) {
+      ASSIGN_OR_RETURN(Json status, Call(side, "status"));
+      if (status["state"] == "following" && !status["lag_s"].is_null()) return OkStatus();
+      failures = status["state"] == "starting" || status["state"] == "copying" ? 0 : failures + 1;
+      if (failures > 100) return FailedPreconditionError("the standby does not follow: " + status["state"].dump());
+      if (round % 50 == 0) ReportStep("copied " + std::to_string(status.value("bytes", uint64_t{0}) >> 20) + " MiB");
       RETURN_IF_ERROR(Pause());
     }
-    return UnavailableError("the standby has not caught up within a minute");
+  }
+
+  // Empty if the other cluster cannot be accepting writes, as far as this one can tell.
+  StatusOr<std::string> FindLifeOfPeer() {
+    constexpr Duration kWatch = 3s;
+    if (of_standby_["role"] == "frozen") return std::string();
+    if (of_standby_["role"] != "standby") return std::string("it has taken over from this one");
+    const std::string sign = FindSignOfLife(standby_);
+    // An established connection can outlast the way to new ones.
+    const MonoTime begin = NowOf(context_);
+    while (sign.empty() && of_standby_["state"] == "following" && NowOf(context_) - begin < kWatch) {
+      RETURN_IF_ERROR(Pause());
+      const double waited = double((NowOf(context_) - begin) / 1.0s);
+      ASSIGN_OR_RETURN(of_standby_, Call(standby_, "status"));
+      if (of_standby_["lag_s"].is_number() && of_standby_["lag_s"] < waited)
+        return std::string("it is sending changes");
+    }
+    return sign;
+  }
+
+  Status Freeze(const std::string& url) {
+    paused_at_ = NowOf(context_);
+    const std::string standby = of_standby_.value("cluster", "");
+    const Json options{{"standby", standby}, {"url", url}, {"seconds", std::to_string(options_.pause_s_max)}};
+    return Call(primary_, "freeze", TakesOptions(of_primary_) ? options.dump() : standby).status();
+  }
+
+  Status Unfreeze() {
+    RETURN_IF_ERROR(primary_.Reconnect());
+    const Status unfrozen = Call(primary_, "unfreeze").status();
+    if (unfrozen.ok()) ReportStep("Not switched over. The primary accepts writes again.");
+    if (unfrozen.ok()) return OkStatus();
+    // The primary may have handed over. Only the standby can then end the pause.
+    RETURN_IF_ERROR(standby_.Reconnect());
+    ASSIGN_OR_RETURN(Json status, Call(standby_, "take_over"));
+    if (status["role"] != "primary") return unfrozen;
+    ReportStep("The standby has already taken over, and accepts writes. Repeat the command to finish the switchover.");
+    return OkStatus();
+  }
+
+  Status TakeOver() {
+    for (;;) {
+      ASSIGN_OR_RETURN(Json status, Call(standby_, "take_over"));
+      paused_s_ = double((NowOf(context_) - paused_at_) / 1.0s);
+      if (status["role"] == "primary") return OkStatus();
+      if (paused_s_ > options_.pause_s_max) return UnavailableError("the standby has not caught up within --max-pause");
+      RETURN_IF_ERROR(Pause());
+    }
   }
 
   const runtime::Context& context_;
   const StandbyOptions& options_;
   MigrationSide primary_{context_, "primary"}, standby_{context_, "standby"};
+  Json of_primary_, of_standby_;  // their status before the first step
+  Operation operation_;
+  MonoTime paused_at_;
+  double paused_s_ = 0;
 };
 
 }  // namespace
@@ -142,9 +299,13 @@ class StandbyTool {
 void AddStandbyCommands(CLI::App& app) {
   CLI::App& group = *app.add_subcommand("standby", "Keep a second cluster as a read-only copy")->require_subcommand(1);
   const auto options = std::make_shared<StandbyOptions>();
+  const auto is_given = [](const std::string& url) { return url.empty() ? "must not be empty" : ""; };
   const auto add = [&](const char* name, const char* help, Status (StandbyTool::*run)()) {
     CLI::App* const command = group.add_subcommand(name, help);
-    command->add_option("--standby", options->standby, "URL of the standby, as a superuser")->required();
+    if (run != &StandbyTool::Forget)
+      command->add_option("--standby", options->standby, "URL of the standby, as a superuser")
+          ->required()
+          ->check(is_given);
     command->add_option("--format", options->format, "Output format")->check(CLI::IsMember({"table", "json"}));
     return command->callback([options, run] {
       SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
@@ -155,19 +316,38 @@ void AddStandbyCommands(CLI::App& app) {
       }));
     });
   };
-  for (CLI::App* const command :
-       {add("create", "Make a new cluster a standby, or change the URL of its primary", &StandbyTool::Create),
-        add("switchover", "Exchange the roles of the clusters without losing a commit", &StandbyTool::SwitchOver)}) {
-    command->add_option("--primary", options->primary, "URL of the primary, as a superuser")->required();
-    command->add_option("--peer-url", options->peer_url, "URL by which the new standby's nodes reach their primary");
-  }
+  CLI::App* const create =
+      add("create", "Make a new cluster a standby, or change the URL of its primary", &StandbyTool::Create);
+  CLI::App* const switchover =
+      add("switchover", "Exchange the roles of the clusters without losing a commit", &StandbyTool::SwitchOver);
   add("status", "Show the state and the lag", &StandbyTool::Show);
   add("compare", "Compare all catalogs, rows and indexes with the primary", &StandbyTool::Compare);
   CLI::App* const promote =
       add("promote", "Make the standby writable after the primary is lost", &StandbyTool::Promote);
-  promote->add_flag("--force", options->is_forced, "Promote even if the primary responds");
+  promote->add_flag("--force", options->is_forced,
+                    "Promote even if the primary responds. Without --fence, both then accept writes");
+  promote->add_flag_function(
+      "--fence,!--no-fence", [options](int64_t count) { options->fences = count > 0; },
+      "Make the primary read-only as soon as it responds, and take over its subscriptions and backups "
+      "(default: only if it is silent now)");
   promote->add_option("--sequence-margin", options->sequence_margin, "Values that each sequence skips")
       ->capture_default_str();
+  CLI::App* const rejoin =
+      add("rejoin", "After a promotion, make the former primary (--standby) follow the new one", &StandbyTool::Rejoin);
+  CLI::App* const forget =
+      add("forget", "Stop retaining history for a standby that will not return", &StandbyTool::Forget);
+  for (CLI::App* const command : {create, switchover, rejoin, forget})
+    command->add_option("--primary", options->primary, "URL of the primary, as a superuser")
+        ->required()
+        ->check(is_given);
+  for (CLI::App* const command : {create, switchover, rejoin})
+    command->add_option("--peer-url", options->peer_url, "URL by which the new standby's nodes reach their primary");
+  for (CLI::App* const command : {create, switchover, promote, rejoin, forget})
+    command->add_flag("--dry-run", options->is_dry_run, kDryRunHelp);
+  switchover->add_option("--max-pause", options->pause_s_max, "Seconds after which the primary ends the pause")
+      ->capture_default_str();
+  rejoin->add_flag("--force", options->is_forced, "Discard the commits that the new primary lacks");
+  forget->add_option("id", options->forgotten, "ID of the standby, as dbctl doctor shows it")->required();
 }
 
 }  // namespace orrery::cli

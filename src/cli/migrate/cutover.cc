@@ -1,8 +1,7 @@
-// The end of a migration: the planned cutover, and the promotion of a target whose source is lost.
-#include <set>
+// The end of a migration: the cutover, and the way back.
+#include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
 #include "orrery/sql/catalog/publications.h"
@@ -20,40 +19,14 @@ std::string FindReverseSubscription(const Migration& migration) {
                       " AND subname = ", QuotedText(ReverseName(migration)));
 }
 
-Status SetReadOnlyDefault(MigrationSide& side, const std::string& value) {
-  return side.RunGenerated(side, "SELECT format('ALTER DATABASE %I SET default_transaction_read_only TO " + value +
-                                     "', current_database())");
-}
-
-Status StopWrites(MigrationSide& source) {
-  RETURN_IF_ERROR(SetReadOnlyDefault(source, "on"));
-  ASSIGN_OR_RETURN(const std::string now, source.Value("SELECT clock_timestamp()"));
-  const std::string terminate =
-      "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() "
-      "AND backend_type = 'client backend' AND pid <> pg_backend_pid() "
-      "AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid) AND backend_start <= " +
-      QuotedText(now);
-  // Twice in a row, because a session that is just starting is not listed yet.
-  for (int quiet = 0; quiet < 2;) {
-    ASSIGN_OR_RETURN(const std::string count, source.Value(terminate));
-    quiet = count == "0" ? quiet + 1 : 0;
-    RETURN_IF_ERROR(Pause(source.context(), 50ms));
-  }
-  ASSIGN_OR_RETURN(const std::string prepared,
-                   source.Value("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()"));
-  if (!prepared.empty())
-    return FailedPreconditionError("the source has the prepared transaction " + QuotedText(prepared));
-  RETURN_IF_ERROR(source.Run("SET synchronous_commit = local"));
-  return SetReadOnlyDefault(source, "on");  // this commit flushes the asynchronous ones before it
-}
-
 // Applications may already be writing to the target, so a failure cannot be undone.
 Status CompareAfterSwitch(Migration& snapshots, Migration& migration) {
   if (const Status compared = CompareTables(snapshots, migration.report); !compared.ok()) {
     return compared.Annotate("cut over, but not verified")
         .WithHint(
             "The source is still read-only. Repair the target and repeat the command. If applications have "
-            "changed the target since, compare the data yourself and add --accept-unverified.");
+            "changed the target since, compare the data yourself and add --accept-unverified. After that, "
+            "--back --accept-unverified returns to the source of a cutover with --reverse.");
   }
   return SaveOutcome(migration, migration.report);
 }
@@ -73,18 +46,259 @@ Status ChooseReverseSlot(Migration& migration) {
   return AlreadyExistsError("the source already has a subscription named " + name);
 }
 
+Status DropReverseSlot(Migration& migration) {
+  return migration.target.Run(
+      "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+      "WHERE database = current_database() AND slot_name = " +
+      QuotedText(migration.report.reverse_slot));
+}
+
 Status CreateReverseSlot(Migration& migration) {
   MigrationSide& target = migration.target;
   const std::string name = ReverseName(migration), slot = QuotedText(migration.report.reverse_slot);
   RETURN_IF_ERROR(target.RunUnless("SELECT FROM pg_publication WHERE pubname = " + QuotedText(name),
                                    "CREATE PUBLICATION " + QuotedName(name) + " FOR ALL TABLES"));
   // That of an earlier attempt would send the source its own changes.
-  RETURN_IF_ERROR(
-      target.Run("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
-                 "WHERE database = current_database() AND slot_name = " +
-                 slot));
+  RETURN_IF_ERROR(DropReverseSlot(migration));
   return target.Run("SELECT FROM pg_create_logical_replication_slot(" + slot + ", 'pgoutput')");
 }
+
+Status CopySequences(Migration& migration) {
+  ASSIGN_OR_RETURN(
+      const auto sequences,
+      migration.source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
+  for (const auto& sequence : sequences) {
+    RETURN_IF_ERROR(migration.target.RunGenerated(
+        migration.source, absl::StrCat("SELECT format('SELECT setval(%L, %s, %L)', ", QuotedText(sequence[0]),
+                                       ", last_value, is_called) FROM ", sequence[0])));
+  }
+  return OkStatus();
+}
+
+// Here and below, the sides of `back` are exchanged, so that the data flows from its source.
+Status AwaitReverseSlot(Migration& back) {
+  ASSIGN_OR_RETURN(const std::string lsn, back.source.Value("SELECT pg_current_wal_flush_lsn()"));
+  const std::string query = absl::StrCat(
+      "SELECT confirmed_flush_lsn >= ", QuotedText(lsn),
+      " FROM pg_replication_slots WHERE wal_status <> 'lost' AND slot_name = ", QuotedText(back.report.reverse_slot));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::string has_arrived, back.source.Value(query));
+    if (has_arrived.empty()) return FailedPreconditionError("the slot " + back.report.reverse_slot + " is lost");
+    if (has_arrived == "t") return OkStatus();
+    RETURN_IF_ERROR(Pause(back.source.context(), 100ms));
+  }
+}
+
+Status CheckReverseTables(Migration& back, const std::string& subscription) {
+  ASSIGN_OR_RETURN(
+      const std::string followed,
+      back.target.Value("SELECT coalesce(array_agg(srrelid::regclass::text), '{}') FROM pg_subscription_rel"));
+  ASSIGN_OR_RETURN(const std::string missing,
+                   back.source.Value(absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ')", kUserRelations,
+                                                  " AND c.relkind = 'r' AND c.relpersistence = 'p' "
+                                                  "AND c.oid::regclass::text <> ALL (",
+                                                  QuotedText(followed), "::text[])")));
+  WarnAbout(back, "the source does not follow these tables", missing);
+  if (missing.empty() || back.options.is_forced) return OkStatus();
+  return FailedPreconditionError("tables were added on the target")
+      .WithHint("On the source, set default_transaction_read_only to off, create them, and run ALTER SUBSCRIPTION " +
+                subscription + " REFRESH PUBLICATION. If you have copied them yourself, add --force.");
+}
+
+// The steps from the pause to the switch, in either direction.
+class SideSwitch {
+ public:
+  explicit SideSwitch(Migration& migration) : migration_(migration) {}
+
+  Status Prepare() {
+    if (!options_.moves_back) {
+      RETURN_IF_ERROR(RefreshViews(flow_.target));
+      RETURN_IF_ERROR(CatchUp(migration_));
+      return CheckSlotIsRead(migration_);
+    }
+    LimitTime();
+    RETURN_IF_ERROR(AwaitReverseSlot(flow_)
+                        .Annotate("waiting for the source to catch up")
+                        .WithHint("The source's log shows why its subscription does not advance."));
+    SetContext(context_);
+    return RefreshViews(flow_.target);
+  }
+
+  Status StopWrites() {
+    paused_at_ = NowOf(context_);
+    LimitTime();
+    ASSIGN_OR_RETURN(const std::string read_only, ReadDatabaseSetting(flow_.source, "default_transaction_read_only"));
+    RETURN_IF_ERROR(PauseWrites(migration_, flow_.source));
+    if (read_only.empty()) paused_by_ = flow_.source.session();
+    return OkStatus();
+  }
+
+  Status Undo() {
+    snapshots_.reset();
+    const Status undone = UndoPause(migration_);
+    if (options_.moves_back) return undone;
+    if (undone.ok()) return options_.reverses ? DropReverseSlot(migration_) : OkStatus();
+    if (has_tried_switch_ || flow_.source.session() != paused_by_) return undone;
+    // The target is out of reach. If the source's session is intact, it has held the claim throughout, so no other
+    // command has switched either.
+    flow_.source.set_context(runtime::Context(context_.runtime()).WithTimeout(30s));
+    RETURN_IF_ERROR(flow_.source.fence().Open());
+    ReportStep("Not cut over. New connections to the source can write again.");
+    return RemoveFence(migration_, flow_.source);
+  }
+
+  Status Equalize() {
+    const Status status = options_.moves_back ? EqualizeSource() : EqualizeTarget();
+    if (status.code() != Code::kDeadlineExceeded) return status;
+    return status.WithHint(options_.moves_back ? "Raise --max-pause." : "Raise --max-pause, or use --verify after.");
+  }
+
+  Status Commit() {
+    RETURN_IF_ERROR(migration_.target.context().Check());
+    report_.paused_s = std::chrono::duration<double>(NowOf(context_) - paused_at_).count();
+    report_.state = options_.moves_back ? kMovedBack : kCutOver;
+    // A signal no longer stops --back, because the source is still read-only after this step.
+    SetContext(options_.moves_back ? runtime::Context(context_.runtime()) : context_);
+    ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration_.target, ""));
+    ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration_));
+    const std::string name = QuotedName(options_.name);
+    has_tried_switch_ = true;
+    RETURN_IF_ERROR(SaveOutcome(
+        migration_, report_,
+        options_.moves_back ? ""
+                            : absl::StrCat(activate, end, "ALTER SUBSCRIPTION ", name,
+                                           " DISABLE; COMMENT ON SUBSCRIPTION ", name, " IS ", QuotedText(kCutOver))));
+    if (!options_.moves_back) ReportStep("Cut over. Point the applications at the target now.");
+    return OkStatus();
+  }
+
+  Status CompareSnapshots() {
+    if (!snapshots_) return InternalError("no snapshots were taken");
+    for (MigrationSide* const side : {&flow_.source, &flow_.target})
+      RETURN_IF_ERROR(
+          side->Run("SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'"));
+    const std::unique_ptr<Snapshots> taken = std::move(snapshots_);
+    Migration compared{options_, taken->source, taken->target};
+    return CompareAfterSwitch(compared, migration_);
+  }
+
+ private:
+  struct Snapshots {
+    MigrationSide source, target;
+  };
+
+  void SetContext(const runtime::Context& context) {
+    flow_.source.set_context(context);
+    flow_.target.set_context(context);
+  }
+  void LimitTime() { SetContext(context_.WithTimeout(std::chrono::seconds(options_.pause_s_max))); }
+
+  Status TakeSnapshots() {
+    snapshots_ =
+        std::make_unique<Snapshots>(Snapshots{{flow_.source.context(), "source"}, {flow_.target.context(), "target"}});
+    RETURN_IF_ERROR(snapshots_->source.Connect(options_.from));
+    RETURN_IF_ERROR(snapshots_->target.Connect(options_.to));
+    for (MigrationSide* const side : {&snapshots_->source, &snapshots_->target}) {
+      RETURN_IF_ERROR(side->Run("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()"));
+      side->set_context(context_);
+    }
+    return OkStatus();
+  }
+
+  Status EqualizeTarget() {
+    ASSIGN_OR_RETURN(report_.source, IdentifySource(migration_));
+    RETURN_IF_ERROR(CatchUp(migration_));
+    if (options_.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration_));
+    RETURN_IF_ERROR(options_.verify == "before" ? CompareTables(migration_, report_) : TakeSnapshots());
+    RETURN_IF_ERROR(CopySequences(migration_));
+    return options_.reverses ? CreateReverseSlot(migration_) : OkStatus();
+  }
+
+  Status EqualizeSource() {
+    RETURN_IF_ERROR(AwaitReverseSlot(flow_));
+    if (options_.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(flow_));
+    report_.rows_compared = 0;
+    report_.is_verified = false;
+    if (!options_.accepts_unverified)
+      RETURN_IF_ERROR(
+          CompareTables(flow_, report_).WithHint("If the source has the right rows, add --accept-unverified."));
+    return CopySequences(flow_);
+  }
+
+  Migration& migration_;
+  const MigrationOptions& options_ = migration_.options;
+  MigrationReport& report_ = migration_.report;
+  // Its source is the side that the application leaves.
+  Migration flow_{options_, options_.moves_back ? migration_.target : migration_.source,
+                  options_.moves_back ? migration_.source : migration_.target, report_};
+  const runtime::Context context_ = migration_.target.context();
+  std::unique_ptr<Snapshots> snapshots_;
+  MonoTime paused_at_;
+  std::string paused_by_;  // the session that has made a writable side read-only
+  bool has_tried_switch_ = false;
+};
+
+void PlanSwitch(Migration& migration, Operation& operation) {
+  const bool is_back = migration.options.moves_back, compares_later = !is_back && migration.options.verify == "after";
+  const std::string former = is_back ? "target" : "source", next = is_back ? "source" : "target";
+  const bool compares = !compares_later && !migration.options.accepts_unverified;
+  const auto steps = std::make_shared<SideSwitch>(migration);
+  operation.Add(
+      {"Let the " + next + " catch up, and refresh its materialized views", [=] { return steps->Prepare(); }});
+  operation.Add({"Stop writes on the " + former + ", and end its sessions", [=] { return steps->StopWrites(); },
+                 [=] { return steps->Undo(); }});
+  operation.Add(
+      {absl::StrCat("Apply the last changes", compares ? ", compare the tables," : "", " and set the sequences"),
+       [=] { return steps->Equalize(); }});
+  operation.Add({.title = "Switch to the " + next, .run = [=] { return steps->Commit(); }, .is_final = true});
+  if (compares_later) operation.Add({"Compare the tables as of the switch", [=] { return steps->CompareSnapshots(); }});
+}
+
+// An OrreryDB source becomes the target of a migration in the other direction. This has no effect until it subscribes.
+Status PrepareReverseTarget(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string is_own, migration.source.Value("SELECT version() LIKE '%OrreryDB%'"));
+  if (is_own != "t") return OkStatus();
+  const std::string name = ReverseName(migration);
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  ASSIGN_OR_RETURN(const std::string standby, SettingStatement(migration.source, "dbctl.standby", name));
+  ASSIGN_OR_RETURN(const std::string source,
+                   SettingStatement(migration.source, MigrationSetting("source", name), migration.target_id));
+  return migration.source.Run(is_standby ? standby + source : source);
+}
+
+// The target's subscription is dropped last, so its absence shows that all steps are done.
+void PlanEndOfCutover(Migration& migration, Operation& operation) {
+  const auto subscribe = [&migration] {
+    const std::string back = QuotedName(ReverseName(migration));
+    return migration.source.RunUnless(
+        FindReverseSubscription(migration),
+        absl::StrCat("CREATE SUBSCRIPTION ", back, " CONNECTION ", QuotedText(migration.options.to_for_source),
+                     " PUBLICATION ", back, " WITH (create_slot = false, copy_data = false, slot_name = ",
+                     QuotedText(migration.report.reverse_slot), ")"));
+  };
+  const auto clean_up = [&migration] {
+    const std::string name = QuotedName(migration.options.name);
+    RETURN_IF_ERROR(RemoveFence(migration, migration.target));
+    RETURN_IF_ERROR(migration.source.Run("DROP PUBLICATION IF EXISTS " + name));
+    return migration.target.Run("DROP SUBSCRIPTION " + name);
+  };
+  if (!migration.report.reverse_slot.empty()) operation.Add({"Subscribe the source to the target", subscribe});
+  operation.Add({"Drop the target's subscription, with its slot and publication", clean_up});
+}
+
+// The source's subscription is dropped last, for the same reason.
+Status FinishReturn(Migration& migration) {
+  const std::string name = QuotedName(ReverseName(migration));
+  RETURN_IF_ERROR(migration.source.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
+  RETURN_IF_ERROR(migration.source.fence().Open());
+  ReportStep("Moved back. Point the applications at the source now.");
+  ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration));
+  RETURN_IF_ERROR(migration.target.Run(end + "DROP PUBLICATION IF EXISTS " + name));
+  RETURN_IF_ERROR(RemoveFence(migration, migration.source));
+  return migration.source.Run("DROP SUBSCRIPTION " + name);
+}
+
+}  // namespace
 
 // A view can be refreshed only after those that it reads. Emptying them all first enforces that order.
 Status RefreshViews(MigrationSide& target) {
@@ -106,130 +320,6 @@ Status RefreshViews(MigrationSide& target) {
     if (!has_progressed) return failure;
   }
 }
-
-Status CopySequences(Migration& migration) {
-  ASSIGN_OR_RETURN(
-      const auto sequences,
-      migration.source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
-  for (const auto& sequence : sequences) {
-    RETURN_IF_ERROR(migration.target.RunGenerated(
-        migration.source, absl::StrCat("SELECT format('SELECT setval(%L, %s, %L)', ", QuotedText(sequence[0]),
-                                       ", last_value, is_called) FROM ", sequence[0])));
-  }
-  return OkStatus();
-}
-
-// After a failure during the pause. It connects again, because the command may have been interrupted.
-void AllowWritesAgain(const runtime::Context& context, const std::string& role, const std::string& url) {
-  MigrationSide side(runtime::Context(context.runtime()).WithTimeout(30s), role);
-  const bool is_writable = side.Connect(url).ok() && SetReadOnlyDefault(side, "DEFAULT").ok();
-  ReportStep(is_writable ? "Not cut over. New connections to the " + role + " can write again."
-                         : "Not cut over. Reset default_transaction_read_only for the " + role + " database.");
-}
-
-// Here and below, the sides of `back` are exchanged, so that the data flows from its source.
-Status AwaitReverseSlot(Migration& back) {
-  ASSIGN_OR_RETURN(const std::string lsn, back.source.Value("SELECT pg_current_wal_flush_lsn()"));
-  const std::string query = absl::StrCat(
-      "SELECT confirmed_flush_lsn >= ", QuotedText(lsn),
-      " FROM pg_replication_slots WHERE wal_status <> 'lost' AND slot_name = ", QuotedText(back.report.reverse_slot));
-  for (;;) {
-    ASSIGN_OR_RETURN(const std::string has_arrived, back.source.Value(query));
-    if (has_arrived.empty()) return FailedPreconditionError("the slot " + back.report.reverse_slot + " is lost");
-    if (has_arrived == "t") return OkStatus();
-    RETURN_IF_ERROR(Pause(back.source.context(), 100ms));
-  }
-}
-
-Status PrepareReturn(Migration& back) {
-  RETURN_IF_ERROR(StopWrites(back.source));
-  RETURN_IF_ERROR(AwaitReverseSlot(back));
-  if (back.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(back));
-  RETURN_IF_ERROR(CompareTables(back, back.report));
-  return CopySequences(back);
-}
-
-Status SwitchBack(Migration& migration) {
-  const MigrationOptions& options = migration.options;
-  const runtime::Context context = migration.target.context();
-  const auto limited = [&] { return context.WithTimeout(std::chrono::seconds(options.pause_s_max)); };
-  Migration back{options, {context, "target"}, {context, "source"}, migration.report};
-  back.report.state = kMovedBack;
-  back.report.rows_compared = 0;
-  RETURN_IF_ERROR(back.source.Connect(options.to));
-  RETURN_IF_ERROR(back.target.Connect(options.from));
-  RETURN_IF_ERROR(CompareDefinitions(back));
-  back.source.set_context(limited());
-  RETURN_IF_ERROR(AwaitReverseSlot(back).Annotate("waiting for the source to catch up"));
-  RETURN_IF_ERROR(RefreshViews(back.target));
-  ReportStep("Stopping writes on the target");
-  const MonoTime begin = NowOf(context);
-  for (MigrationSide* side : {&back.source, &back.target}) side->set_context(limited());
-  if (Status prepared = PrepareReturn(back); !prepared.ok()) {
-    AllowWritesAgain(context, "target", options.to);
-    return prepared;
-  }
-  back.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
-  migration.report = back.report;
-  RETURN_IF_ERROR(migration.target.Connect(options.to));  // StopWrites has ended its session
-  return SaveOutcome(migration, migration.report);
-}
-
-Status PrepareSwitch(Migration& migration, Migration& snapshots) {
-  RETURN_IF_ERROR(StopWrites(migration.source));
-  ASSIGN_OR_RETURN(migration.report.source, IdentifySource(migration));
-  RETURN_IF_ERROR(CatchUp(migration));
-  if (migration.options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
-  RETURN_IF_ERROR(snapshots.source.Connect(migration.options.from));
-  RETURN_IF_ERROR(snapshots.target.Connect(migration.options.to));
-  for (MigrationSide* side : {&snapshots.source, &snapshots.target})
-    RETURN_IF_ERROR(side->Run("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()"));
-  if (migration.options.verify == "before") RETURN_IF_ERROR(CompareTables(snapshots, migration.report));
-  RETURN_IF_ERROR(CopySequences(migration));
-  return migration.options.reverses ? CreateReverseSlot(migration) : OkStatus();
-}
-
-// Each sequence moves beyond the values in the integer columns that draw from it.
-Status AdvanceSequences(Migration& migration) {
-  MigrationSide& target = migration.target;
-  const char* const generate =
-      "WITH uses (sequence, relation, number) AS ("
-      "SELECT objid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass UNION "
-      "SELECT refobjid, adrelid, adnum FROM pg_depend JOIN pg_attrdef d ON d.oid = objid "
-      "WHERE classid = 'pg_attrdef'::regclass) "
-      "SELECT seqrelid::regclass, format('SELECT v, CASE WHEN v %5$s last_value THEN setval(%1$L, v) END "
-      "FROM (SELECT %2$s(%3$I)::bigint v FROM %4$s) t, %1$s', "
-      "seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, "
-      "attname, attrelid::regclass, CASE WHEN seqincrement > 0 THEN '>=' ELSE '<=' END) "
-      "FROM uses JOIN pg_sequence ON seqrelid = sequence JOIN pg_attribute ON attrelid = relation AND attnum = number "
-      "JOIN pg_type t ON t.oid = atttypid WHERE typcategory = 'N'";
-  ASSIGN_OR_RETURN(const auto uses, target.Query(generate, 2));
-  ASSIGN_OR_RETURN(const auto all,
-                   target.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
-  std::set<std::string> unknown;
-  for (const auto& sequence : all) unknown.insert(sequence[0]);
-  for (const auto& use : uses) {
-    ASSIGN_OR_RETURN(const std::string value, target.Value(use[1]));
-    if (!value.empty()) unknown.erase(use[0]);
-  }
-  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
-  if (is_standby) return AddSequenceMargin(migration);
-  WarnAbout(migration, "no column shows how far these sequences were, so advance them with setval()",
-            absl::StrJoin(unknown, ", "));
-  return OkStatus();
-}
-
-Status WarnAboutUnfollowedTables(Migration& migration) {
-  const std::string query =
-      absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid)", kUserRelations,
-                   " AND c.relkind = 'r' AND NOT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = c.oid "
-                   "OR srrelid IN (SELECT a.id::oid FROM pg_partition_ancestors(c.oid) a (id)))");
-  ASSIGN_OR_RETURN(const std::string tables, migration.target.Value(query));
-  WarnAbout(migration, "these tables were not followed, and may lack rows", tables);
-  return OkStatus();
-}
-
-}  // namespace
 
 Status CompareTables(Migration& snapshots, MigrationReport& report) {
   const std::string list = absl::StrCat(
@@ -256,7 +346,7 @@ Status CompareTables(Migration& snapshots, MigrationReport& report) {
   return OkStatus();
 }
 
-Status ResumeCutover(Migration& migration) {
+Status PlanRestOfCutover(Migration& migration, Operation& operation) {
   const MigrationOptions& options = migration.options;
   const MigrationReport& report = migration.report;
   ASSIGN_OR_RETURN(const std::string source, IdentifySource(migration));
@@ -269,114 +359,56 @@ Status ResumeCutover(Migration& migration) {
   if (!options.cuts_over) return FailedPreconditionError("a cutover was interrupted").WithHint("Repeat it.");
   if (options.reverses && report.reverse_slot.empty())
     return FailedPreconditionError(done + " without --reverse, so its changes since then were not retained");
-  if (!report.is_verified && !options.accepts_unverified) RETURN_IF_ERROR(CompareAfterSwitch(migration, migration));
+  if (!report.is_verified && !options.accepts_unverified)
+    operation.Add({"Compare the tables", [&migration] { return CompareAfterSwitch(migration, migration); }});
   if (report.was_finished) return OkStatus();
-  RETURN_IF_ERROR(SaveOutcome(migration, report));  // an earlier release has not
-  return FinishCutover(migration);
-}
-
-Status CutOver(Migration& migration) {
-  const MigrationOptions& options = migration.options;
-  const runtime::Context context = migration.target.context();
-  if (options.reverses) RETURN_IF_ERROR(ChooseReverseSlot(migration));
-  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
-  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
-  if (is_standby && options.reverses) {  // it has no effect until the source has that subscription
-    RETURN_IF_ERROR(migration.source.RunGenerated(
-        migration.source,
-        absl::StrCat("SELECT format('ALTER DATABASE %I SET dbctl.standby TO %L', current_database(), ",
-                     QuotedText(ReverseName(migration)), ") WHERE version() LIKE '%OrreryDB%'")));
-  }
-  RETURN_IF_ERROR(RefreshViews(migration.target));
-  RETURN_IF_ERROR(CatchUp(migration));
-  Migration snapshots{options, {context, "source"}, {context, "target"}};
-  const auto set_context = [&](const runtime::Context& next) {
-    for (MigrationSide* side : {&migration.source, &migration.target, &snapshots.source, &snapshots.target})
-      side->set_context(next);
+  const auto complete = [&migration] {  // an earlier release has done neither
+    RETURN_IF_ERROR(migration.source.fence().AddTriggers());
+    return SaveOutcome(migration, migration.report);
   };
-  ReportStep("Stopping writes on the source");
-  const MonoTime begin = NowOf(context);
-  set_context(context.WithTimeout(std::chrono::seconds(options.pause_s_max)));
-  Status prepared = PrepareSwitch(migration, snapshots);
-  set_context(context);
-  if (!prepared.ok()) {
-    AllowWritesAgain(context, "source", options.from);
-    return prepared.code() == Code::kDeadlineExceeded ? prepared.WithHint("Raise --max-pause, or use --verify after.")
-                                                      : prepared;
-  }
-  const std::string name = QuotedName(options.name);
-  migration.report.paused_s = std::chrono::duration<double>(NowOf(context) - begin).count();
-  RETURN_IF_ERROR(SaveOutcome(migration, migration.report,
-                              absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " DISABLE; COMMENT ON SUBSCRIPTION ",
-                                           name, " IS ", QuotedText(kCutOver))));
-  ReportStep("Cut over. Point the applications at the target now.");
-  return options.verify == "after" ? CompareAfterSwitch(snapshots, migration) : OkStatus();
+  operation.Add({"Confirm the source's fence and the record of the switch", complete});
+  PlanEndOfCutover(migration, operation);
+  return OkStatus();
 }
 
-Status FinishCutover(Migration& migration) {
-  const std::string name = QuotedName(migration.options.name), back = ReverseName(migration);
-  if (!migration.report.reverse_slot.empty()) {
-    RETURN_IF_ERROR(migration.source.RunUnless(
-        FindReverseSubscription(migration),
-        absl::StrCat("CREATE SUBSCRIPTION ", QuotedName(back), " CONNECTION ",
-                     QuotedText(migration.options.to_for_source), " PUBLICATION ", QuotedName(back),
-                     " WITH (create_slot = false, copy_data = false, slot_name = ",
-                     QuotedText(migration.report.reverse_slot), ")")));
+Status PlanCutover(Migration& migration, Operation& operation) {
+  if (migration.options.reverses) {
+    RETURN_IF_ERROR(ChooseReverseSlot(migration));
+    operation.Add({"Prepare the source for the way back", [&migration] { return PrepareReverseTarget(migration); }});
   }
-  RETURN_IF_ERROR(migration.source.Run("DROP PUBLICATION IF EXISTS " + name));
-  return migration.target.Run("DROP SUBSCRIPTION " + name);
+  PlanSwitch(migration, operation);
+  PlanEndOfCutover(migration, operation);
+  return ListLeftBehind(migration, operation);
 }
 
-// The source's subscription is dropped last, so its absence shows that all steps are done.
-Status MoveBack(Migration& migration) {
+Status PlanReturn(Migration& migration, Operation& operation) {
   MigrationReport& report = migration.report;
-  const std::string name = QuotedName(ReverseName(migration));
   ASSIGN_OR_RETURN(const std::string subscription, migration.source.Value(FindReverseSubscription(migration)));
   ASSIGN_OR_RETURN(const std::string source, IdentifySource(migration));
   const bool has_switched = report.state == kMovedBack;
-  if (!has_switched && (report.state != kCutOver || !report.was_finished || subscription.empty()))
-    return FailedPreconditionError("--back needs a finished cutover with --reverse").WithHint("See --name.");
+  if (!has_switched && (report.state != kCutOver || !report.was_finished || subscription.empty())) {
+    const bool is_unfinished = report.state == kCutOver && !report.was_finished;
+    return FailedPreconditionError("--back needs a finished cutover with --reverse")
+        .WithHint(is_unfinished
+                      ? "Repeat the cutover first. If the tables differ, add --accept-unverified to both commands."
+                      : "See --name.");
+  }
   if (has_switched ? !report.source.starts_with(source) : source != report.source)
     return FailedPreconditionError("the source is another one than at the cutover, or is writable again");
-  if (!has_switched) RETURN_IF_ERROR(SwitchBack(migration));
   report.was_finished = subscription.empty();
   if (report.was_finished) return OkStatus();
-  RETURN_IF_ERROR(migration.source.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
-  RETURN_IF_ERROR(SetReadOnlyDefault(migration.source, "DEFAULT"));
-  ReportStep("Moved back. Point the applications at the source now.");
-  RETURN_IF_ERROR(migration.target.Run("DROP PUBLICATION IF EXISTS " + name));
-  return migration.source.Run("DROP SUBSCRIPTION " + name);
-}
-
-Status Promote(Migration& migration) {
-  MigrationSide& target = migration.target;
-  const std::string name = QuotedName(migration.options.name);
-  const std::string query =
-      "SELECT tables = tables_ready, tables, extract(epoch FROM lag) FROM orrery.subscriptions WHERE name = " +
-      QuotedText(migration.options.name);
-  ASSIGN_OR_RETURN(const auto rows, target.Query(query, 3));
-  if (rows.empty())
-    return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
-  if (rows[0][0] != "t") return FailedPreconditionError("the initial copy is not complete");
-  ASSIGN_OR_RETURN(const bool is_alive, IsPublisherAlive(migration));
-  if (is_alive && !migration.options.is_forced) {
-    return FailedPreconditionError("the publisher is alive, so both databases would accept writes")
-        .WithHint("Switch without loss with dbctl migrate --cutover, or add --force.");
+  if (!has_switched) {
+    Migration back{migration.options, migration.target, migration.source};
+    RETURN_IF_ERROR(CheckPausable(migration, migration.target));
+    RETURN_IF_ERROR(CheckReverseTables(back, ReverseName(migration)));
+    RETURN_IF_ERROR(CompareDefinitions(back));
+    RETURN_IF_ERROR(ListLeftBehind(back, operation));
+    report.warnings = back.report.warnings;
+    PlanSwitch(migration, operation);
   }
-  migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
-  migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
-  RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
-  RETURN_IF_ERROR(target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"));
-  RETURN_IF_ERROR(AdvanceSequences(migration));
-  RETURN_IF_ERROR(RefreshViews(target));
-  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(target, ""));
-  const std::string drop = "DROP SUBSCRIPTION " + name;
-  if (is_alive) {  // a slot cannot be dropped in a transaction
-    RETURN_IF_ERROR(SaveOutcome(migration, migration.report, activate));
-    return target.Run(drop);
-  }
-  return SaveOutcome(migration, migration.report,
-                     absl::StrCat(activate, "ALTER SUBSCRIPTION ", name, " SET (slot_name = NONE); ", drop));
+  operation.Add(
+      {"Make the source writable, and drop its subscription", [&migration] { return FinishReturn(migration); }});
+  return OkStatus();
 }
 
 }  // namespace orrery::cli

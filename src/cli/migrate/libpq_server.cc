@@ -2,6 +2,9 @@
 
 #include <poll.h>
 
+#include <algorithm>
+#include <sstream>
+
 #include "cli/table_file/late_libpq.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/runtime.h"
@@ -30,7 +33,7 @@ class LibpqServer final : public replication::RemoteServer {
       const runtime::KernelWait waiting;  // only this blocking call moves on from a silent host to the next
       connection_.reset(PQconnectdbParams(keys, values, 1));
     }
-    if (PQstatus(connection()) != CONNECTION_OK || PQsetnonblocking(connection(), 1) != 0) return Broken();
+    if (PQstatus(connection()) != CONNECTION_OK || PQsetnonblocking(connection(), 1) != 0) return NotConnected();
     PQsetNoticeProcessor(
         connection(), [](void*, const char*) {}, nullptr);
     return Run(context,
@@ -82,6 +85,15 @@ class LibpqServer final : public replication::RemoteServer {
     return {Code::kUnavailable, "08006", message.substr(0, message.find('\n'))};
   }
 
+  // libpq reports each host in a line, with indented hints. A host that has responded matters most.
+  Status NotConnected() const {
+    std::istringstream lines(PQerrorMessage(connection()));
+    for (std::string line; std::getline(lines, line);) {
+      if (!line.empty() && !line.starts_with('\t') && !IsSilence(line)) return {Code::kUnavailable, "08006", line};
+    }
+    return Broken();
+  }
+
   Status Await(const runtime::Context& context, int16_t events, Duration wait) {
     RETURN_IF_ERROR(context.Check());
     pollfd socket{PQsocket(connection()), events, 0};
@@ -125,6 +137,15 @@ class LibpqServer final : public replication::RemoteServer {
 };
 
 }  // namespace
+
+bool IsSilence(std::string_view error) {
+  // A proxy without a server behind it closes the connection.
+  constexpr std::string_view kCauses[] = {"Connection refused",     "Connection timed out",
+                                          "timeout expired",        "No route to host",
+                                          "Network is unreachable", "could not translate host name",
+                                          "failed: No such file",   "server closed the connection"};
+  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
+}
 
 StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::string& text) {
   std::map<std::string, std::string> options;

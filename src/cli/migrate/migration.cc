@@ -14,43 +14,56 @@
 namespace orrery::cli {
 namespace {
 
-Status RunMigration(Migration& migration) {
+Status FollowSource(Migration& migration) {
   const MigrationOptions& options = migration.options;
-  RETURN_IF_ERROR(sql::CheckSlotName(options.name));
-  RETURN_IF_ERROR(migration.source.Connect(options.from));
-  RETURN_IF_ERROR(LoadOutcome(migration));
-  if (options.compares) return CompareWhileFollowing(migration);
-  if (options.moves_back) return MoveBack(migration);
-  if (!migration.report.state.empty()) return ResumeCutover(migration);
-  if (options.accepts_unverified)
-    return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
-  migration.report.state = options.only_checks ? "checked" : options.cuts_over ? kCutOver : "following";
-  RETURN_IF_ERROR(CheckSource(migration));
-  if (!options.cuts_over) RETURN_IF_ERROR(WarnAboutExposures(migration));
-  if (options.only_checks || options.cuts_over) RETURN_IF_ERROR(Obstacle(migration, CheckCutover(migration)));
-  RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
-  if (migration.obstacles > 0)
-    return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
-  if (options.only_checks) return OkStatus();
   if (options.is_standby) {  // also for a target that is already following
     ASSIGN_OR_RETURN(const std::string statements, StandbyStatements(migration.target, options.name));
     RETURN_IF_ERROR(migration.target.Run(statements));
   }
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  if (is_standby) RETURN_IF_ERROR(migration.target.fence().AddTriggers());
   RETURN_IF_ERROR(StartFollowing(migration));
-  if (options.copies_large_objects) RETURN_IF_ERROR(CopyLargeObjects(migration));
-  if (!options.cuts_over) return OkStatus();
-  RETURN_IF_ERROR(CutOver(migration));
-  return FinishCutover(migration);
+  RETURN_IF_ERROR(RecordSource(migration));
+  return options.copies_large_objects ? CopyLargeObjects(migration) : OkStatus();
 }
 
-Status RunPromotion(Migration& migration) {
-  RETURN_IF_ERROR(LoadOutcome(migration));
-  if (migration.report.state == "promoted" && migration.report.was_finished) return OkStatus();
-  migration.report = {.state = "promoted"};
-  return Promote(migration);
+Status PlanMigration(Migration& migration, Operation& operation) {
+  const MigrationOptions& options = migration.options;
+  RETURN_IF_ERROR(sql::CheckSlotName(options.name));
+  RETURN_IF_ERROR(migration.source.Connect(options.from));
+  RETURN_IF_ERROR(CheckSourceIdentity(migration, operation));
+  if (options.compares) return CompareWhileFollowing(migration);
+  if (options.moves_back) return PlanReturn(migration, operation);
+  if (!migration.report.state.empty()) return PlanRestOfCutover(migration, operation);
+  if (options.accepts_unverified)
+    return FailedPreconditionError("--accept-unverified applies only to a cutover that has already switched");
+  migration.report.state = options.only_checks ? "checked" : "following";
+  RETURN_IF_ERROR(CheckSource(migration));
+  if (!options.cuts_over) RETURN_IF_ERROR(WarnAboutExposures(migration));
+  ASSIGN_OR_RETURN(const bool is_subscribed, HasSubscription(migration));
+  RETURN_IF_ERROR(Obstacle(migration, is_subscribed ? CompareDefinitions(migration) : CheckUnusedTarget(migration)));
+  if (options.only_checks || options.cuts_over) {
+    RETURN_IF_ERROR(Obstacle(migration, CheckCutover(migration)));
+    RETURN_IF_ERROR(Obstacle(migration, CheckPausable(migration, migration.source)));
+  }
+  if (options.only_checks) {
+    if (!is_subscribed) RETURN_IF_ERROR(Obstacle(migration, CreateSchema(migration)));
+    if (migration.obstacles == 0) return OkStatus();
+    return FailedPreconditionError("the check has found " + CountText(migration.obstacles, "obstacle"));
+  }
+  ASSIGN_OR_RETURN(const bool is_paused, HasPause(migration));
+  if (is_paused && !options.cuts_over)
+    operation.Add({"Undo the interrupted cutover", [&migration] { return ResumeWrites(migration); }});
+  if (!is_subscribed) {
+    operation.Add({options.has_schema ? "Create a subscription" : "Create the roles, the schema and a subscription",
+                   [&migration] { return CreateSchema(migration); }});
+  }
+  operation.Add(
+      {"Copy the tables that are new, and follow the source", [&migration] { return FollowSource(migration); }});
+  return options.cuts_over ? PlanCutover(migration, operation) : OkStatus();
 }
 
-void PrintMigrationReport(const MigrationReport& report, const std::string& format) {
+void PrintMigrationReport(const MigrationReport& report, const Operation& operation, const std::string& format) {
   const std::string tables = CountText(report.tables, "table");
   if (format == "json") {
     const nlohmann::ordered_json json{{"state", report.state},
@@ -60,7 +73,8 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
                                       {"paused_s", report.paused_s},
                                       {"verified", report.is_verified},
                                       {"already_finished", report.was_finished},
-                                      {"warnings", report.warnings}};
+                                      {"warnings", report.warnings},
+                                      {"left_behind", operation.left_behind()}};
     std::puts(json.dump().c_str());
     return;
   }
@@ -79,7 +93,8 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
     std::printf("Promoted %s. Commits of the last %.1f s may be missing. If the source returns, drop its slot.\n",
                 tables.c_str(), report.lag_s.value_or(0));
   } else if (!report.is_verified) {
-    std::puts("Cut over, but the tables were not verified to be equal.");
+    std::printf("%s, but the tables were not verified to be equal.\n",
+                report.state == kMovedBack ? "Moved back" : "Cut over");
   } else {
     std::printf("Done: %s compared equal. Writes were paused for %.1f s.\n",
                 CountText(report.rows_compared, "row").c_str(), report.paused_s);
@@ -88,29 +103,45 @@ void PrintMigrationReport(const MigrationReport& report, const std::string& form
     std::printf("See the %s above.\n", CountText(report.warnings.size(), "warning").c_str());
 }
 
-void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>& options, Status (*run)(Migration&)) {
+using MigrationPlanner = Status (*)(Migration&, Operation&);
+
+Status RunMigrationCommand(const runtime::Context& context, const MigrationOptions& options, MigrationPlanner plan) {
+  MigrationSide source(context, "source"), target(context, "target");
+  Migration migration{options, source, target};
+  Operation operation;
+  RETURN_IF_ERROR(target.Connect(options.to));
+  RETURN_IF_ERROR(IdentifyTarget(migration, operation));
+  if (!options.is_dry_run && !options.only_checks && !options.compares)
+    RETURN_IF_ERROR(ClaimMigration(target, options.name));
+  RETURN_IF_ERROR(LoadOutcome(migration));
+  RETURN_IF_ERROR(plan(migration, operation));
+  if (options.is_dry_run) {
+    operation.PrintPlan(options.format);
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(operation.Run());
+  PrintMigrationReport(migration.report, operation, options.format);
+  return OkStatus();
+}
+
+void AddTargetOptions(CLI::App& command, const std::shared_ptr<MigrationOptions>& options, MigrationPlanner plan) {
   command.add_option("--to", options->to, "URL of the OrreryDB database that receives the data, as a superuser")
       ->required();
   command.add_option("--name", options->name, "Name of the subscription, its publication and its slot")
       ->capture_default_str();
   command.add_option("--format", options->format, "Output format")->check(CLI::IsMember({"table", "json"}));
-  command.callback([options, run] {
+  command.add_flag("--dry-run", options->is_dry_run, kDryRunHelp);
+  command.callback([options, plan] {
     if (options->from_for_target.empty()) options->from_for_target = options->from;
     if (options->to_for_source.empty()) options->to_for_source = options->to;
     SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
-      Migration migration{*options, {context, "source"}, {context, "target"}};
-      Status status = migration.target.Connect(options->to);
-      if (status.ok()) status = run(migration);
-      if (!status.ok()) return Fail(status);
-      PrintMigrationReport(migration.report, options->format);
-      return 0;
+      const Status status = RunMigrationCommand(context, *options, plan);
+      return status.ok() ? 0 : Fail(status);
     }));
   });
 }
 
 }  // namespace
-
-void ReportStep(const std::string& line) { (void)std::fprintf(stderr, "%s\n", line.c_str()); }
 
 Status Obstacle(Migration& migration, const Status& error) {
   if (error.ok() || !migration.options.only_checks) return error;
@@ -127,7 +158,27 @@ Status MigrationSide::Connect(const std::string& url) {
   auto server = ConnectWithLibpq(context_, {url, "dbctl migrate"});
   if (!server.ok()) return server.status().Annotate(role_);
   server_ = std::move(*server);
-  return Run("SET row_security = off");
+  url_ = url;
+  ASSIGN_OR_RETURN(session_, Value("SET row_security = off; SELECT format('pid = %s AND backend_start = %L', pid, "
+                                   "backend_start) FROM pg_stat_activity WHERE pid = pg_backend_pid()"));
+  return OkStatus();
+}
+
+Status MigrationSide::Reconnect() {
+  context_ = runtime::Context(context_.runtime()).WithTimeout(1min);
+  const std::string terminate = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + session_;
+  RETURN_IF_ERROR(Connect(url_));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::string count, Value(terminate));
+    if (count == "0") return OkStatus();
+    RETURN_IF_ERROR(Pause(context_, 50ms));
+  }
+}
+
+StatusOr<std::string> MigrationSide::Identify() {
+  auto id = replication::IdentifyDatabase(context_, *server_, &ConnectWithLibpq, url_);
+  if (!id.ok()) return id.status().Annotate(role_);
+  return id;
 }
 
 StatusOr<replication::RemoteServer::Rows> MigrationSide::Query(const std::string& text, size_t columns) {
@@ -157,24 +208,27 @@ void AddMigrationCommands(CLI::App& app) {
   CLI::App& command =
       *app.add_subcommand("migrate", "Copy a live PostgreSQL or OrreryDB database, follow it, and cut over");
   command.add_option("--from", options->from, "URL of the source database")->required();
-  AddTargetOptions(command, options, &RunMigration);
+  AddTargetOptions(command, options, &PlanMigration);
   auto* const cutover = command.add_flag("--cutover", options->cuts_over,
                                          "Make the source read-only, end its sessions, compare, and set sequences");
-  auto* const check =
-      command.add_flag("--check", options->only_checks, "Only check the source and try its schema")->excludes(cutover);
+  auto* const check = command.add_flag("--check", options->only_checks, "Only check the source and try its schema")
+                          ->excludes("--cutover", "--dry-run");
   command.add_flag("--reverse", options->reverses, "Keep the source up to date after the cutover")->needs(cutover);
   command.add_flag("--back", options->moves_back, "After a cutover with --reverse: cut over to the source again")
       ->excludes(cutover, check);
   command.add_flag("--standby", options->is_standby, "Make the target read-only, and let it follow sequences too");
   command.add_flag("--compare", options->compares, "Only compare the definitions and rows of a target that follows")
-      ->excludes("--cutover", "--check", "--back");
+      ->excludes("--cutover", "--check", "--back", "--dry-run");
   command.add_option("--verify", options->verify, "Compare checksums before writes resume, or after")
       ->check(CLI::IsMember({"before", "after"}))
       ->capture_default_str();
   command
       .add_flag("--accept-unverified", options->accepts_unverified,
-                "Finish a cutover whose comparison under --verify after failed or was interrupted")
-      ->needs(cutover);
+                "Finish a cutover whose comparison under --verify after failed or was interrupted, or move "
+                "--back although the tables differ")
+      ->excludes("--check", "--compare");
+  command.add_flag("--force", options->is_forced,
+                   "Accept a source that is not the recorded one, has subscriptions, or was already cut over");
   command.add_option("--max-pause", options->pause_s_max, "Seconds after which a cutover is abandoned")
       ->capture_default_str();
   command.add_flag("--no-schema", options->has_schema, "The target already has the roles and the empty tables");
@@ -190,8 +244,13 @@ void AddMigrationCommands(CLI::App& app) {
   command.add_option("--pg-dump", options->pg_dump, "Path of pg_dump");
   CLI::App& promote =
       *app.add_subcommand("promote", "End a subscription whose publisher is lost, and advance the sequences");
-  AddTargetOptions(promote, options, &RunPromotion);
-  promote.add_flag("--force", options->is_forced, "Promote even if the publisher is alive, and drop its slot");
+  AddTargetOptions(promote, options, &PlanPromotion);
+  promote.add_flag(
+      "--force", options->is_forced,
+      "Promote even if the publisher is alive. Without --fence, both then accept writes, and its slot is dropped");
+  promote.add_flag_function(
+      "--fence,!--no-fence", [options](int64_t count) { options->fences = count > 0; },
+      "Make the publisher read-only as soon as it responds (default: only if it is silent now)");
   promote.add_option("--sequence-margin", options->sequence_margin, "Values that each sequence of a standby skips")
       ->capture_default_str();
 }

@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "orrery/replication/remote_server.h"
+#include "cli/operation/operation.h"
+#include "orrery/replication/database_fence.h"
 
 namespace orrery::cli {
 
@@ -31,6 +32,8 @@ struct MigrationOptions {
   bool is_standby = false;
   bool compares = false;
   bool is_forced = false;
+  bool is_dry_run = false;
+  std::optional<bool> fences;  // absent: if the publisher is silent
   uint32_t sequence_margin = 1'000'000;
 };
 
@@ -40,6 +43,10 @@ class MigrationSide {
   MigrationSide(runtime::Context context, std::string role) : context_(std::move(context)), role_(std::move(role)) {}
 
   Status Connect(const std::string& url);
+  // For undoing a step: ends the former session, whose statement may still be running, and ignores signals from now on.
+  Status Reconnect();
+  StatusOr<std::string> Identify();
+  replication::DatabaseFence fence() { return {context_, *server_}; }
   // As in RemoteServer. Errors name the side.
   StatusOr<replication::RemoteServer::Rows> Query(const std::string& text, size_t columns);
   StatusOr<std::string> Value(const std::string& text);
@@ -50,6 +57,7 @@ class MigrationSide {
   Status RunGenerated(MigrationSide& author, const std::string& query);
 
   const std::string& role() const { return role_; }
+  const std::string& session() const { return session_; }
   int version() const { return server_->version(); }
   const runtime::Context& context() const { return context_; }
   void set_context(const runtime::Context& context) { context_ = context; }
@@ -57,6 +65,8 @@ class MigrationSide {
  private:
   runtime::Context context_;
   const std::string role_;
+  std::string url_;
+  std::string session_;  // the condition that finds it in pg_stat_activity
   std::unique_ptr<replication::RemoteServer> server_;
 };
 
@@ -76,26 +86,22 @@ struct MigrationReport {
 
 struct Migration {
   const MigrationOptions& options;
-  MigrationSide source, target;
+  MigrationSide &source, &target;
   MigrationReport report = {};
   uint64_t obstacles = 0;  // that --check has reported
+  std::string source_id = {}, target_id = {};
 };
 
-// The FROM and WHERE clauses for the user's relations, as `c`.
-inline constexpr char kUserRelations[] =
-    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
-    "WHERE c.oid >= 16384 AND n.nspname !~ '^(pg_|information_schema$)'";
+using replication::kOwnDatabase;
+using replication::kUserRelations;
 
 inline constexpr char kCutOver[] = "cut over";  // a report's state, and the comment on the subscription
 inline constexpr char kMovedBack[] = "moved back";
 
-void ReportStep(const std::string& line);
 // Returns the error, except under --check, which reports it and continues.
 Status Obstacle(Migration& migration, const Status& error);
 // Warns with `problem` and the names, unless there are none.
 void WarnAbout(Migration& migration, const std::string& problem, const std::string& names);
-
-inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datname = current_database())";
 
 // migration_outcome.cc. The report of a cutover or promotion is stored as a setting of the target database, where it
 // outlasts the subscription (docs/formats/catalog.md).
@@ -104,15 +110,46 @@ Status LoadOutcome(Migration& migration);
 // Stores the report in one transaction with the statements. An empty state removes it.
 Status SaveOutcome(Migration& migration, const MigrationReport& report, const std::string& statements = "");
 StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string& name);
+// The statement that changes such a setting. An empty value removes it.
+StatusOr<std::string> SettingStatement(MigrationSide& side, const std::string& name, const std::string& value);
+// "dbctl.KIND_NAME".
+std::string MigrationSetting(const char* kind, const std::string& name);
 StatusOr<bool> HasSubscription(Migration& migration);
 // Changes when the source is another database, or is made writable.
 StatusOr<std::string> IdentifySource(Migration& migration);
+
+// migration_sides.cc
+// Excludes other commands for this migration, and the nodes' undoing of it, until the side's session ends.
+Status ClaimMigration(MigrationSide& side, const std::string& name);
+Status IdentifyTarget(Migration& migration, Operation& operation);
+// Also checks that it is the source that the target has recorded. After LoadOutcome.
+Status CheckSourceIdentity(Migration& migration, Operation& operation);
+// That the target reads the slot of this source. A copy of a server's disk has the identity of the original.
+Status CheckSlotIsRead(Migration& migration);
+Status RecordSource(Migration& migration);
+// A column of the target's row in pg_subscription; empty if there is none.
+StatusOr<std::string> ReadSubscription(Migration& migration, const std::string& column);
+
+// write_pause.cc. The target records a pause of either side, so that a later command or its nodes can end it.
+// That nothing would keep writing to `side`, and that no other database has replaced it.
+Status CheckPausable(Migration& migration, MigrationSide& side);
+StatusOr<bool> HasPause(Migration& migration);
+Status PauseWrites(Migration& migration, MigrationSide& side);
+// The statement that removes the record.
+StatusOr<std::string> EndOfPause(Migration& migration);
+// Ends a recorded pause, unless the target has recorded the switch.
+Status ResumeWrites(Migration& migration);
+// The same after a failure or a signal.
+Status UndoPause(Migration& migration);
+// Only warns if it fails, because the triggers of a writable database have no effect.
+Status RemoveFence(Migration& migration, MigrationSide& side);
 
 // migration_checks.cc. These change nothing.
 // That the source's role can stop its writes, and that the source can apply the changes of --reverse.
 Status CheckCutover(Migration& migration);
 // That a new subscription would neither add to existing rows nor receive its own changes.
 Status CheckUnusedTarget(Migration& migration);
+Status ListLeftBehind(Migration& migration, Operation& operation);
 // Warns where the target would behave differently from the source.
 Status CompareDefinitions(Migration& migration);
 // Warns about the objects whose results can differ although their definitions are equal.
@@ -134,7 +171,9 @@ StatusOr<bool> IsStandby(Migration& migration);
 // Changes nothing, and does not pause the source.
 Status CompareWhileFollowing(Migration& migration);
 // Whether the subscription is receiving messages. It may take some seconds.
-StatusOr<bool> IsPublisherAlive(Migration& migration);
+StatusOr<bool> IsReceiving(Migration& migration);
+// What the server at `connection` has responded to a node of `side`; empty if nothing. By default, that is its primary.
+std::string FindSignOfLife(MigrationSide& side, const std::string& connection = "");
 Status AddSequenceMargin(Migration& migration);
 
 // large_objects.cc
@@ -144,14 +183,14 @@ Status CompareLargeObjects(Migration& migration);
 
 // cutover.cc
 Status CompareTables(Migration& snapshots, MigrationReport& report);
-Status CutOver(Migration& migration);
-// After LoadOutcome has found one.
-Status ResumeCutover(Migration& migration);
-// What remains to do once applications may write to the target.
-Status FinishCutover(Migration& migration);
-// Undoes a cutover with --reverse. After LoadOutcome.
-Status MoveBack(Migration& migration);
-// Needs only the target.
-Status Promote(Migration& migration);
+Status RefreshViews(MigrationSide& target);
+// These check the sides and add steps that refer to `migration`. After LoadOutcome.
+Status PlanCutover(Migration& migration, Operation& operation);
+Status PlanRestOfCutover(Migration& migration, Operation& operation);
+// Undoes a cutover with --reverse.
+Status PlanReturn(Migration& migration, Operation& operation);
+
+// promotion.cc. It needs only the target.
+Status PlanPromotion(Migration& migration, Operation& operation);
 
 }  // namespace orrery::cli

@@ -40,17 +40,29 @@ std::string DefinitionsQuery() {
       kUserRelations,
       " AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')), "
       "f AS (SELECT oid::regprocedure::text AS name, prosrc, proacl, proowner FROM pg_proc WHERE oid >= 16384 "
-      "AND pronamespace::regnamespace::text !~ '^pg_' "
+      "AND pronamespace::regnamespace::text !~ '^(pg_|dbctl_fence$)' "
       "AND oid NOT IN (SELECT objid FROM pg_depend WHERE deptype IN ('e', 'i'))) "
       "SELECT 'relation ' || name, relrowsecurity::text FROM r WHERE relkind IN ('r', 'p', 'v', 'm', 'i', 'I') "
-      "UNION ALL SELECT format('constraint %I on %s', conname, name), contype::text FROM pg_constraint "
+      "UNION ALL SELECT format('constraint %I on %s', conname, name), concat(contype, condeferrable, "
+      "condeferred, CASE contype WHEN 'f' THEN concat(confrelid::regclass, confupdtype, confdeltype, confmatchtype) "
+      "END) FROM pg_constraint "
       "JOIN r ON r.oid = conrelid WHERE contype IN ('c', 'f', 'p', 'u', 'x') AND conparentid = 0 "
       "UNION ALL SELECT format('column %I of %s', attname, name), concat(format_type(atttypid, atttypmod), attnotnull) "
       "FROM pg_attribute JOIN r ON r.oid = attrelid WHERE relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped "
       "UNION ALL SELECT format('trigger %I on %s', tgname, name), tgenabled::text FROM pg_trigger "
-      "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal "
+      "JOIN r ON r.oid = tgrelid WHERE NOT tgisinternal AND tgname <> 'dbctl_fence' "
       "UNION ALL SELECT format('policy %I on %s', polname, name), '' FROM pg_policy JOIN r ON r.oid = polrelid "
-      "UNION ALL SELECT 'role ' || rolname, '' FROM pg_roles WHERE rolname !~ '^pg_' "
+      "UNION ALL SELECT 'relation ' || name, concat(indrelid::regclass, indisunique, indnatts, indpred IS NULL) "
+      "FROM pg_index JOIN r ON r.oid = indexrelid "
+      "UNION ALL SELECT 'type ' || t.oid::regtype, concat(typtype, typnotnull, nullif(typbasetype, 0)::regtype, "
+      "(SELECT array_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)) FROM pg_type t "
+      "WHERE t.oid >= 16384 AND typtype IN ('d', 'e', 'r') AND typnamespace::regnamespace::text !~ '^pg_' "
+      "AND t.oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e') "
+      // The first role is a superuser here, but not in a managed service.
+      "UNION ALL SELECT 'role ' || rolname, CASE WHEN rolname <> 'postgres' THEN concat(rolcanlogin, rolsuper, "
+      "rolinherit, rolcreatedb, rolbypassrls, rolconnlimit) END FROM pg_roles WHERE rolname !~ '^pg_' "
+      "UNION ALL SELECT 'search_path of role ' || rolname, translate(s, ' \"', '') FROM pg_roles, unnest(rolconfig) s "
+      "WHERE s LIKE 'search_path=%' "
       "UNION ALL SELECT 'routine ' || name, md5(convert_to(prosrc, 'UTF8')) FROM f "
       "UNION ALL SELECT 'privileges on ' || name, ",
       privileges,
@@ -59,7 +71,12 @@ std::string DefinitionsQuery() {
       "UNION ALL SELECT 'the database', coalesce(datacl, acldefault('d', datdba)), datdba FROM pg_database "
       "WHERE datname = current_database()) o (name, acl, owner) "
       "UNION ALL SELECT 'the sort order of text', string_agg(t, '' ORDER BY t) "
-      "FROM unnest(ARRAY['a', 'B', '_c', 'ch', 'd', '10', '9']) t");
+      "FROM unnest(ARRAY['a', 'B', '_c', 'ch', 'd', '10', '9']) t "
+      // The locale without its country and encoding. The name of its column depends on the server's version.
+      "UNION ALL SELECT 'the sort order of text', regexp_replace(regexp_replace(lower(coalesce(j ->> 'datlocale', "
+      "j ->> 'daticulocale', j ->> 'datcollate')), '^(posix|pg_unicode_fast)$', 'c'), "
+      "'^([a-z]+)([-_][a-z][a-z])?([.][^@]*)?', '\\1') "
+      "FROM (SELECT to_jsonb(d) j FROM pg_database d WHERE datname = current_database()) d");
 }
 
 }  // namespace
@@ -105,6 +122,30 @@ Status CheckUnusedTarget(Migration& migration) {
     return FailedPreconditionError("the target's table " + table[0] + " already has rows")
         .WithHint("A migration needs empty tables. Check whether this database is already in use.");
   }
+  const std::string& name = migration.options.name;
+  ASSIGN_OR_RETURN(const std::string slot, source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " +
+                                                        replication::QuotedText(name)));
+  if (slot.empty()) return OkStatus();
+  return AlreadyExistsError("the source already has a slot named " + name)
+      .WithHint("Check --to, or choose another --name.");
+}
+
+Status ListLeftBehind(Migration& migration, Operation& operation) {
+  const std::string& name = migration.options.name;
+  const std::string is_foreign = " !~ " + replication::QuotedText("^" + name + "(_back(_[0-9]+)?)?$");
+  const std::string query = absl::StrCat(
+      "SELECT 'the rows of the unlogged table ' || c.oid::regclass", kUserRelations,
+      " AND c.relkind = 'r' AND c.relpersistence = 'u' "
+      "UNION ALL SELECT 'publication ' || pubname FROM pg_publication WHERE pubname",
+      is_foreign,
+      " UNION ALL SELECT 'replication slot ' || slot_name FROM pg_replication_slots "
+      "WHERE database = current_database() AND NOT temporary AND slot_name",
+      is_foreign, " UNION ALL SELECT 'subscription ' || subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
+      migration.options.copies_large_objects
+          ? ""
+          : " UNION ALL (SELECT 'large objects' FROM pg_largeobject_metadata LIMIT 1)");
+  ASSIGN_OR_RETURN(const auto items, migration.source.Query(query, 1));
+  for (const auto& item : items) operation.LeaveBehind(item[0]);
   return OkStatus();
 }
 

@@ -8,22 +8,11 @@
 namespace orrery::cli {
 namespace {
 
-std::string OutcomeSetting(const Migration& migration) {
-  constexpr size_t kNameBytesMax = 53;  // with the prefix, that of an identifier
-  std::string name = migration.options.name.substr(0, kNameBytesMax);
-  for (char& c : name) c = absl::ascii_isalnum(c) ? absl::ascii_tolower(c) : '_';  // promote accepts any name
-  return "dbctl.migration_" + name;
-}
-
-std::string FromOwnSubscription(const Migration& migration) {
-  return absl::StrCat(" FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                      " AND subname = ", replication::QuotedText(migration.options.name));
-}
+std::string OutcomeSetting(const Migration& migration) { return MigrationSetting("migration", migration.options.name); }
 
 // Earlier releases only commented on the subscription, and stored no result of the comparison.
 Status LoadCommentedOutcome(Migration& migration) {
-  ASSIGN_OR_RETURN(const std::string comment, migration.target.Value("SELECT obj_description(oid, 'pg_subscription')" +
-                                                                     FromOwnSubscription(migration)));
+  ASSIGN_OR_RETURN(const std::string comment, ReadSubscription(migration, "obj_description(oid, 'pg_subscription')"));
   if (comment != kCutOver) return OkStatus();
   migration.report.state = kCutOver;
   if (migration.options.reverses) migration.report.reverse_slot = migration.options.name + "_back";
@@ -39,8 +28,21 @@ StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string
                    kOwnDatabase, " AND split_part(s, '=', 1) = ", replication::QuotedText(name)));
 }
 
+StatusOr<std::string> SettingStatement(MigrationSide& side, const std::string& name, const std::string& value) {
+  ASSIGN_OR_RETURN(const std::string database, side.Value("SELECT quote_ident(current_database())"));
+  return absl::StrCat("ALTER DATABASE ", database, " SET ", name, " TO ",
+                      value.empty() ? "DEFAULT" : replication::QuotedText(value), "; ");
+}
+
+std::string MigrationSetting(const char* kind, const std::string& name) {
+  constexpr size_t kNameBytesMax = 53;  // with the prefix, that of an identifier
+  std::string plain = name.substr(0, kNameBytesMax);
+  for (char& c : plain) c = absl::ascii_isalnum(c) ? absl::ascii_tolower(c) : '_';  // promote accepts any name
+  return absl::StrCat("dbctl.", kind, "_", plain);
+}
+
 StatusOr<bool> HasSubscription(Migration& migration) {
-  ASSIGN_OR_RETURN(const std::string found, migration.target.Value("SELECT 1" + FromOwnSubscription(migration)));
+  ASSIGN_OR_RETURN(const std::string found, ReadSubscription(migration, "1"));
   return !found.empty();
 }
 
@@ -85,10 +87,9 @@ Status SaveOutcome(Migration& migration, const MigrationReport& report, const st
                       {"source", report.source},
                       {"reverse_slot", report.reverse_slot}};
   if (report.lag_s) json["lag_s"] = *report.lag_s;
-  ASSIGN_OR_RETURN(const std::string database, migration.target.Value("SELECT quote_ident(current_database())"));
-  return migration.target.Run(absl::StrCat("ALTER DATABASE ", database, " SET ", OutcomeSetting(migration), " TO ",
-                                           report.state.empty() ? "DEFAULT" : replication::QuotedText(json.dump()),
-                                           "; ", statements));
+  ASSIGN_OR_RETURN(const std::string store, SettingStatement(migration.target, OutcomeSetting(migration),
+                                                             report.state.empty() ? "" : json.dump()));
+  return migration.target.Run(store + statements);
 }
 
 }  // namespace orrery::cli

@@ -4,9 +4,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <set>
 #include <sstream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/configuration.h"
 #include "cli/faults/interruptible.h"
@@ -62,7 +66,7 @@ StatusOr<std::string> OutputOfDump(DumpCommand command) {
 // The password is passed in the environment, because all users can read a command line.
 StatusOr<std::string> DumpSchema(const MigrationOptions& options) {
   DumpCommand command{{options.pg_dump, "--schema-only", "--no-publications", "--no-subscriptions", "--no-tablespaces",
-                       "--encoding=UTF8", "--dbname="},
+                       "--exclude-schema=dbctl_fence", "--encoding=UTF8", "--dbname="},
                       Environment()};
   ASSIGN_OR_RETURN(const auto connection, ParseConnectionString(options.from));
   for (const auto& [name, value] : connection) {
@@ -85,6 +89,41 @@ StatusOr<std::string> TryStatement(MigrationSide& target, const std::string& sta
   return std::string(status.message());
 }
 
+// A search path is stored as a list of names, which are quoted where necessary.
+std::string SearchPathLiterals(const std::string& path) {
+  std::vector<std::string> names(1);
+  bool is_quoted = false;
+  for (size_t i = 0; i < path.size(); ++i) {
+    if (is_quoted && path.compare(i, 2, "\"\"") == 0) names.back() += path[++i];
+    else if (path[i] == '"') is_quoted = !is_quoted;
+    else if (is_quoted) names.back() += path[i];
+    else if (path[i] == ',') names.emplace_back();
+    else if (!absl::ascii_isspace(path[i])) names.back() += absl::ascii_tolower(path[i]);
+  }
+  for (std::string& name : names) name = QuotedText(name);
+  return absl::StrJoin(names, ", ");
+}
+
+// `owners` returns what follows ALTER, and its setconfig. Placement rules and outcomes describe the source's cluster.
+Status CopySettings(Migration& migration, const std::string& owners) {
+  ASSIGN_OR_RETURN(
+      const auto rows,
+      migration.source.Query("SELECT owner, split_part(s, '=', 1), substr(s, strpos(s, '=') + 1) FROM (" + owners +
+                                 ") o (owner, settings), unnest(settings) s WHERE s !~ '^(dbctl|orrery)\\.'",
+                             3));
+  for (const auto& row : rows) {
+    const std::string &owner = row[0], &name = row[1];
+    if (owner.starts_with("DATABASE") && name == "default_transaction_read_only") continue;
+    const std::string statement =
+        absl::StrCat("ALTER ", owner, " SET ", absl::StrReplaceAll(replication::QuotedName(name), {{".", "\".\""}}),
+                     " TO ", name == "search_path" ? SearchPathLiterals(row[2]) : QuotedText(row[2]));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, statement));
+    WarnAbout(migration, "the setting " + name + " was not copied", refusal);
+    if (refusal.empty()) ReportStep("Setting " + name + " for " + owner);
+  }
+  return OkStatus();
+}
+
 // pg_dump omits the owner, the privileges and the settings of the database itself.
 Status CopyDatabaseProperties(Migration& migration) {
   MigrationSide &source = migration.source, &target = migration.target;
@@ -101,22 +140,10 @@ Status CopyDatabaseProperties(Migration& migration) {
                    "CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM pg_database, aclexplode(datacl)",
                    own);
   RETURN_IF_ERROR(target.RunGenerated(source, grants));
-  // A search path is stored as a list of quoted names. Placement rules and outcomes describe the source's cluster.
-  const std::string settings = absl::StrCat(
-      "SELECT n, format('ALTER %s DATABASE %I SET %s TO %s', CASE WHEN setrole <> 0 THEN "
-      "format('ROLE %s IN', setrole::regrole) END, ",
-      database,
-      ", replace(quote_ident(n), '.', '\".\"'), CASE WHEN n = 'search_path' AND v ~ '^[\\w\\s,\"$]+$' AND v <> '\"\"' "
-      "THEN v WHEN n <> 'search_path' THEN quote_literal(v) END) "
-      "FROM (SELECT setrole, split_part(s, '=', 1) n, substr(s, strpos(s, '=') + 1) v "
-      "FROM pg_db_role_setting, unnest(setconfig) s WHERE setdatabase = ",
-      kOwnDatabase, ") s WHERE n !~ '^(dbctl|orrery)\\.' AND (setrole <> 0 OR n <> 'default_transaction_read_only')");
-  ASSIGN_OR_RETURN(const auto rows, source.Query(settings, 2));
-  for (const auto& setting : rows) {
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, setting[1]));
-    WarnAbout(migration, "the setting " + setting[0] + " was not copied", refusal);
-  }
-  return OkStatus();
+  return CopySettings(
+      migration, absl::StrCat("SELECT format('%sDATABASE %I', CASE WHEN setrole <> 0 THEN "
+                              "format('ROLE %s IN ', setrole::regrole) END, ",
+                              database, "), setconfig FROM pg_db_role_setting WHERE setdatabase = ", kOwnDatabase));
 }
 
 // Since PostgreSQL 16, a membership has its own INHERIT and SET. One that would allow more here is left out.
@@ -150,6 +177,50 @@ std::string WithoutMaintain(const std::string& statement) {
   return head.ends_with(" MAINTAIN") ? "" : head + statement.substr(end);
 }
 
+// PostgreSQL 18 dumps NOT NULL of an inherited column as a table constraint, in a separate line.
+std::string WithoutNotNullConstraints(const std::string& statement) {
+  const size_t open = statement.find(" (\n"), close = statement.rfind("\n)\nINHERITS (");
+  const bool is_table = statement.starts_with("CREATE TABLE ") || statement.starts_with("CREATE UNLOGGED TABLE ");
+  if (!is_table || close == std::string::npos || open >= close) return statement;
+  const size_t table = statement.find("TABLE ");
+  std::istringstream lines(statement.substr(open + 3, close - open - 3));
+  std::string kept, added;
+  for (std::string line; std::getline(lines, line);) {
+    constexpr std::string_view kNamed = "    CONSTRAINT ", kNotNull = " NOT NULL ";
+    const size_t at = line.starts_with(kNamed) ? line.find(' ', kNamed.size()) : 3;
+    if (line.find(kNotNull) != at || at == std::string::npos || std::ranges::count(kept, '\'') % 2 != 0) {
+      kept += "\n" + line;
+      continue;
+    }
+    if (line.ends_with(',')) line.pop_back();
+    absl::StrAppend(&added, "; ALTER ", statement.substr(table, open - table), " ALTER ",
+                    line.substr(at + kNotNull.size()), " SET NOT NULL");
+  }
+  if (kept.ends_with(',')) kept.pop_back();
+  return statement.substr(0, open + 2) + kept + statement.substr(close) + added;
+}
+
+bool IsPartOfFence(const std::string& statement) {
+  return statement.starts_with("CREATE TRIGGER dbctl_fence ") ||
+         statement.starts_with("CREATE EVENT TRIGGER dbctl_fence ") ||
+         statement.starts_with("ALTER EVENT TRIGGER dbctl_fence ");
+}
+
+StatusOr<bool> FollowsPublishedTables(Migration& migration) {
+  const std::string name = QuotedText(migration.options.name);
+  ASSIGN_OR_RETURN(
+      const auto published,
+      migration.source.Query("SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = " + name, 2));
+  ASSIGN_OR_RETURN(
+      const auto followed,
+      migration.target.Query(
+          "SELECT nspname, relname FROM pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid "
+          "LEFT JOIN pg_class c ON c.oid = srrelid LEFT JOIN pg_namespace n ON n.oid = relnamespace WHERE subname = " +
+              name,
+          2));
+  return std::set(published.begin(), published.end()) == std::set(followed.begin(), followed.end());
+}
+
 // Existing roles keep their attributes, passwords and memberships.
 Status CreateRoles(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string existing, migration.target.Value("SELECT array_agg(rolname::text) FROM pg_roles"));
@@ -178,6 +249,7 @@ Status CreateRoles(Migration& migration) {
     RETURN_IF_ERROR(migration.target.RunGenerated(migration.source,
                                                   "SELECT format('ALTER ROLE %I NOCREATEROLE', rolname)" + creators));
   }
+  RETURN_IF_ERROR(CopySettings(migration, "SELECT format('ROLE %I', rolname), rolconfig FROM pg_roles r" + is_new));
   return CopyMemberships(migration, is_new);
 }
 
@@ -186,9 +258,11 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   DumpReader reader(in);
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, WithoutMaintain(statement->text)));
+    if (IsPartOfFence(statement->text)) continue;
+    ASSIGN_OR_RETURN(const std::string refusal,
+                     TryStatement(target, WithoutNotNullConstraints(WithoutMaintain(statement->text))));
     if (refusal.empty()) continue;
-    ReportStep(absl::StrCat(refusal, "\n  ", statement->text.substr(0, statement->text.find('\n'))));
+    ReportStep(absl::StrCat(refusal, "\n", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
   }
   if (refused == 0) return OkStatus();
@@ -263,18 +337,9 @@ Status CheckSource(Migration& migration) {
 Status CreateSchema(Migration& migration) {
   const MigrationOptions& options = migration.options;
   MigrationSide& target = migration.target;
-  ASSIGN_OR_RETURN(const std::string state,
-                   target.Value("SELECT state FROM orrery.subscriptions WHERE name = " + QuotedText(options.name)));
-  if (!state.empty()) return CompareDefinitions(migration);
-  RETURN_IF_ERROR(Obstacle(migration, CheckUnusedTarget(migration)));
-  ASSIGN_OR_RETURN(
-      const std::string slot,
-      migration.source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(options.name)));
-  const Status taken = AlreadyExistsError("the source already has a slot named " + options.name);
-  if (!slot.empty()) RETURN_IF_ERROR(Obstacle(migration, taken.WithHint("Choose another --name.")));
   RETURN_IF_ERROR(target.Run("BEGIN"));
   if (!options.has_schema) {
-    ReportStep(options.only_checks ? "Trying the roles and the schema" : "Creating the roles and the schema");
+    if (options.only_checks) ReportStep("Trying the roles and the schema");
     ASSIGN_OR_RETURN(const std::string dump, DumpSchema(options));
     RETURN_IF_ERROR(CreateRoles(migration));
     RETURN_IF_ERROR(RunDefinitions(target, dump));
@@ -285,8 +350,10 @@ Status CreateSchema(Migration& migration) {
   RETURN_IF_ERROR(SaveOutcome(
       migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
+  RETURN_IF_ERROR(RecordSource(migration));
   ASSIGN_OR_RETURN(const std::string make_standby, StandbyStatements(target, options.name));
   if (options.is_standby) RETURN_IF_ERROR(target.Run(make_standby));
+  if (options.is_standby) RETURN_IF_ERROR(target.fence().AddTriggers());
   return target.Run(options.only_checks ? "ROLLBACK" : "COMMIT");
 }
 
@@ -325,9 +392,8 @@ Status StartFollowing(Migration& migration) {
       "SELECT FROM orrery.subscriptions WHERE state IN ('copying', 'following') AND tables > 0 AND name = " + text;
   RETURN_IF_ERROR(
       target.RunUnless(is_working, absl::StrCat(alter, " CONNECTION ", connection, "; ", alter, " ENABLE")));
-  ASSIGN_OR_RETURN(const std::string published,
-                   source.Value("SELECT count(*) FROM pg_publication_tables WHERE pubname = " + text));
-  if (published != tables) RETURN_IF_ERROR(target.Run(alter + " REFRESH PUBLICATION"));
+  ASSIGN_OR_RETURN(const bool is_complete, FollowsPublishedTables(migration));
+  if (!is_complete) RETURN_IF_ERROR(target.Run(alter + " REFRESH PUBLICATION"));
   RETURN_IF_ERROR(AwaitSubscription(migration, "tables_ready = tables"));
   for (;;) {
     const MonoTime begin = NowOf(target.context());

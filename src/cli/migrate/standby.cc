@@ -2,6 +2,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
+#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "orrery/base/timestamp.h"
 
@@ -62,7 +63,7 @@ Status CompareWhileFollowing(Migration& migration) {
   return migration.report.warnings.empty() ? OkStatus() : DataLossError("the definitions differ");
 }
 
-StatusOr<bool> IsPublisherAlive(Migration& migration) {
+StatusOr<bool> IsReceiving(Migration& migration) {
   constexpr Duration kSilenceMin = 3s;  // a subscription requests a message twice a second
   MigrationSide& target = migration.target;
   const std::string query = absl::StrCat(
@@ -78,6 +79,12 @@ StatusOr<bool> IsPublisherAlive(Migration& migration) {
     if (std::exchange(last, now) != now && !now.empty() && ++messages == 2) return true;
   }
   return false;
+}
+
+std::string FindSignOfLife(MigrationSide& side, const std::string& connection) {
+  const Status probed = side.Run("SELECT orrery.standby('probe', " + replication::QuotedText(connection) + ")");
+  if (probed.ok() || probed.sqlstate() == "3F000") return "it accepts connections";  // PostgreSQL lacks the schema
+  return IsSilence(probed.message()) ? "" : std::string(probed.message());
 }
 
 // At most a tenth of the remaining values are skipped, which matters for smallint.

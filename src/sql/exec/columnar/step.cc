@@ -1,9 +1,10 @@
-#include "orrery/base/assert.h"
 #include "sql/exec/columnar/step.h"
 
 #include <algorithm>
 #include <numeric>
 #include <utility>
+
+#include "orrery/base/assert.h"
 
 namespace orrery::sql::columnar {
 namespace {

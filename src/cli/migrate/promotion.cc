@@ -1,0 +1,124 @@
+// dbctl promote: the end of a migration whose source is lost.
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/migrate/migration.h"
+
+namespace orrery::cli {
+namespace {
+
+// Each sequence moves beyond the values in the integer columns that draw from it.
+Status AdvanceSequences(Migration& migration) {
+  MigrationSide& target = migration.target;
+  const char* const generate =
+      "WITH uses (sequence, relation, number) AS ("
+      "SELECT objid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass UNION "
+      "SELECT refobjid, adrelid, adnum FROM pg_depend JOIN pg_attrdef d ON d.oid = objid "
+      "WHERE classid = 'pg_attrdef'::regclass) "
+      "SELECT seqrelid::regclass, format('SELECT v, CASE WHEN v %5$s last_value THEN setval(%1$L, v) END "
+      "FROM (SELECT %2$s(%3$I)::bigint v FROM %4$s) t, %1$s', "
+      "seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, "
+      "attname, attrelid::regclass, CASE WHEN seqincrement > 0 THEN '>=' ELSE '<=' END) "
+      "FROM uses JOIN pg_sequence ON seqrelid = sequence JOIN pg_attribute ON attrelid = relation AND attnum = number "
+      "JOIN pg_type t ON t.oid = atttypid WHERE typcategory = 'N'";
+  ASSIGN_OR_RETURN(const auto uses, target.Query(generate, 2));
+  ASSIGN_OR_RETURN(const auto all,
+                   target.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations, " AND c.relkind = 'S'"), 1));
+  std::set<std::string> unknown;
+  for (const auto& sequence : all) unknown.insert(sequence[0]);
+  for (const auto& use : uses) {
+    ASSIGN_OR_RETURN(const std::string value, target.Value(use[1]));
+    if (!value.empty()) unknown.erase(use[0]);
+  }
+  ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
+  if (is_standby) return AddSequenceMargin(migration);
+  WarnAbout(migration, "no column shows how far these sequences were, so advance them with setval()",
+            absl::StrJoin(unknown, ", "));
+  return OkStatus();
+}
+
+Status WarnAboutUnfollowedTables(Migration& migration) {
+  const std::string query =
+      absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid)", kUserRelations,
+                   " AND c.relkind = 'r' AND NOT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = c.oid "
+                   "OR srrelid IN (SELECT a.id::oid FROM pg_partition_ancestors(c.oid) a (id)))");
+  ASSIGN_OR_RETURN(const std::string tables, migration.target.Value(query));
+  WarnAbout(migration, "these tables were not followed, and may lack rows", tables);
+  return OkStatus();
+}
+
+// Only a recorded source is fenced. The publisher of another subscription may have other tables and applications.
+Status PlanPublisherFence(Migration& migration, Operation& operation, bool is_wanted) {
+  ASSIGN_OR_RETURN(const std::string connection, ReadSubscription(migration, "subconninfo"));
+  ASSIGN_OR_RETURN(const std::string source,
+                   ReadDatabaseSetting(migration.target, MigrationSetting("source", migration.options.name)));
+  const StatusOr<std::string> can_fence = migration.target.Value("SELECT orrery.standby('status')::jsonb ? 'duties'");
+  const bool is_possible = !source.empty() && !connection.empty() && can_fence.ok() && *can_fence == "t";
+  if (!is_possible && migration.options.fences.value_or(false))
+    return FailedPreconditionError("--fence needs a target that this release of dbctl and of the nodes has set up");
+  if (!is_wanted || !is_possible) {
+    WarnAbout(migration, "the publisher is not fenced", "keep applications away from it");
+    return OkStatus();
+  }
+  const std::string call =
+      "SELECT orrery.standby('fence_database', " + replication::QuotedText(source + " " + connection) + ")";
+  operation.Add({.title = "Start a job that makes the publisher read-only as soon as it responds",
+                 .run = [&migration, call] { return migration.target.Run(call); },
+                 .is_final = true});
+  return OkStatus();
+}
+
+Status ActivateTarget(Migration& migration, bool drops_slot) {
+  const std::string name = replication::QuotedName(migration.options.name), drop = "DROP SUBSCRIPTION " + name;
+  ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
+  ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration));
+  const std::string detach = drops_slot ? "" : "ALTER SUBSCRIPTION " + name + " SET (slot_name = NONE); " + drop;
+  RETURN_IF_ERROR(SaveOutcome(migration, migration.report, activate + end + detach));
+  if (drops_slot) RETURN_IF_ERROR(migration.target.Run(drop));  // a slot cannot be dropped in a transaction
+  return RemoveFence(migration, migration.target);
+}
+
+}  // namespace
+
+Status PlanPromotion(Migration& migration, Operation& operation) {
+  const MigrationOptions& options = migration.options;
+  if (migration.report.state == "promoted" && migration.report.was_finished) return OkStatus();
+  migration.report = {.state = "promoted"};
+  const std::string name = replication::QuotedName(options.name);
+  const std::string query =
+      "SELECT tables = tables_ready, tables, extract(epoch FROM lag) FROM orrery.subscriptions WHERE name = " +
+      replication::QuotedText(options.name);
+  ASSIGN_OR_RETURN(const auto rows, migration.target.Query(query, 3));
+  if (rows.empty())
+    return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
+  ASSIGN_OR_RETURN(const std::string source,
+                   ReadDatabaseSetting(migration.target, MigrationSetting("source", options.name)));
+  const bool has_not_begun = !source.empty() && rows[0][1] == "0" && !options.is_forced;
+  if (rows[0][0] != "t" || has_not_begun) return FailedPreconditionError("the initial copy is not complete");
+  ASSIGN_OR_RETURN(const std::string connection, ReadSubscription(migration, "subconninfo"));
+  ASSIGN_OR_RETURN(const bool is_receiving, IsReceiving(migration));
+  const std::string sign = is_receiving         ? "it is sending changes"
+                           : connection.empty() ? ""
+                                                : FindSignOfLife(migration.target, connection);
+  if (!sign.empty() && !options.is_forced) {
+    return FailedPreconditionError("the publisher is alive, so both databases would accept writes: " + sign)
+        .WithHint("Switch without loss with dbctl migrate --cutover, or add --force and perhaps --fence.");
+  }
+  migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
+  migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
+  RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
+  const bool fences = options.fences.value_or(sign.empty());
+  RETURN_IF_ERROR(PlanPublisherFence(migration, operation, fences));
+  operation.Add({"Disable the subscription",
+                 [&migration, name] { return migration.target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"); }});
+  operation.Add({"Advance the sequences", [&migration] { return AdvanceSequences(migration); }});
+  operation.Add({"Refresh the materialized views", [&migration] { return RefreshViews(migration.target); }});
+  operation.Add(
+      {.title = "Make the target writable, and drop its subscription",
+       .run = [&migration, drops_slot = is_receiving && !fences] { return ActivateTarget(migration, drops_slot); },
+       .is_final = true});
+  return OkStatus();
+}
+
+}  // namespace orrery::cli
