@@ -1,10 +1,13 @@
 #!/usr/bin/python3
-"""`dbctl node decommission`: a live node is drained first, a dead one is taken out; both vanish, and no row is lost."""
+"""`dbctl node decommission`: a live node is drained first, a dead one is taken out; both vanish, and no row is lost.
+A decommission that costs the redundancy is refused, or reported and undone. Three nodes become one."""
 
 import json
 
 from harness import run as run_module, servers
+from harness.lone_node import attempt, fails
 from harness.run import check
+from harness.slips import problems
 
 
 def members(cluster):
@@ -23,6 +26,37 @@ def decommission(cluster, node, at):
 def rows(cluster, at):
     with cluster.session(at, 30) as session:
         return session.value("SELECT sum(id) FROM t")
+
+
+def undo_and_shrink(run, cluster):
+    last, other, mistaken = run.random.sample((1, 2, 3), 3)
+    address = cluster.rpc_address(last)
+
+    def await_health():
+        run.wait_until(lambda: not problems(run, address), 60, "the doctor is content", 0.3)
+
+    def await_replicas(count):
+        run.wait_until(lambda: {len(r.replicas) for r in cluster.ranges(last).values()} == {count}, 60, "replicas", 0.3)
+
+    for words, reason in ((("decommission", mistaken), "--force"), (("recommission", 4), "has left"),
+                          (("decommission", 1, 2, 3, "--force"), "no other"), (("decommission", 9), "no node")):
+        fails(attempt([run.bin / "dbctl", "node", *words, "--host", address]), reason)
+    cluster.dbctl("node", "decommission", mistaken, "--force", "--dry-run")
+    await_health()
+    cluster.dbctl("node", "decommission", mistaken, "--force", "--no-wait", at=last)
+    check(problems(run, address), "the doctor misses a node that cannot leave")
+    cluster.kill(mistaken)
+    await_replicas(2)
+    check(problems(run, address), "the doctor misses the lost replicas")
+    cluster.dbctl("node", "recommission", mistaken, at=other)
+    cluster.start(mistaken)
+    await_replicas(3)
+    await_health()
+    cluster.dbctl("node", "decommission", other, mistaken, "--force", at=last, timeout=300)
+    cluster.kill_all()
+    cluster.start(last)
+    await_health()
+    return last
 
 
 def test(run):
@@ -48,6 +82,7 @@ def test(run):
     check(dead == {"node": of[4], "replicas_left": 0, "live": False, "gone": True}, f"a dead node: {dead}")
     run.wait_until(lambda: set(members(cluster)) == {of[1], of[2], of[3]}, 20, "only the others are left")
     check(rows(cluster, 1) == rows(cluster, 3) == wanted, "rows are missing")
+    check(rows(cluster, undo_and_shrink(run, cluster)) == wanted, "the last node lacks rows")
     cluster.down()
 
 

@@ -92,6 +92,32 @@ def failed_comparison(pair):
     check(pair.migrate("--cutover")["verified"], "the repair is not recognized")
 
 
+def unverified_return(pair):
+    pair.source().query("""CREATE USER web; ALTER ROLE web SET search_path = 'a-b', "it's"; CREATE TYPE e AS ENUM ();
+        CREATE TABLE old (id int PRIMARY KEY, q int REFERENCES queue); CREATE INDEX i ON old (q)""")
+    check(not pair.migrate()["warnings"], "equal definitions differ")
+    expect(pair.target(), "SELECT rolconfig[1] FROM pg_roles WHERE rolname = 'web'", 'search_path="a-b", "it\'s"')
+    pair.source().query("ALTER TYPE e ADD VALUE 'b'; DROP INDEX i; CREATE UNIQUE INDEX i ON old (q); "
+                        "ALTER ROLE web NOLOGIN; ALTER TABLE old DROP CONSTRAINT old_q_fkey, "
+                        "ADD FOREIGN KEY (q) REFERENCES queue ON DELETE CASCADE")
+    warns(pair.migrate("--check"), "type public.e", "public.i", "role web", "old_q_fkey")
+    replace = "DROP TABLE old; CREATE TABLE old (id int PRIMARY KEY)"
+    pair.source().query(f"{replace}; INSERT INTO old VALUES (1)")
+    await_true(pair.run, pair.target(), "SELECT error LIKE '%was replaced%' FROM orrery.subscriptions")
+    pair.target().query(f"{replace}; DELETE FROM queue WHERE id = 1")
+    pair.migrate("--cutover", "--reverse", "--verify=after", refusal="queue differs")
+    expect(pair.target(), "TABLE old", "1")
+    expect(pair.source(), "BEGIN READ WRITE; CREATE TABLE lost ()", "25006")
+    pair.migrate("--back", refusal="--accept-unverified")
+    pair.migrate("--cutover", "--accept-unverified")
+    pair.target().query('CREATE TABLE U&"added\\001B" ()')
+    pair.migrate("--back", refusal=r"added\x1B")
+    pair.target().query('DROP TABLE U&"added\\001B"')
+    pair.migrate("--back", refusal="--accept-unverified")
+    check(not pair.migrate("--back", "--accept-unverified")["verified"], "reported as equal")
+    expect(pair.source(), "DELETE FROM queue WHERE id = 1 RETURNING id", "1")
+
+
 def standby(pair):
     pair.source().query("""
         CREATE USER app REPLICATION; CREATE USER guest; ALTER DATABASE standby OWNER TO app;
@@ -108,6 +134,9 @@ def standby(pair):
     dump.write_text("#!/bin/sh\necho 'CREATE TABLE public.m ();\nGRANT MAINTAIN ON TABLE public.m TO guest;\n"
                     "GRANT SELECT,MAINTAIN,UPDATE ON TABLE public.m TO guest;'\n")
     pair.migrate("--check", f"--pg-dump={dump}")
+    dump.write_text("#!/bin/sh\necho 'CREATE TABLE public.b (id int);\nCREATE TABLE public.k (\n    x int,\n"
+                    "    CONSTRAINT n NOT NULL id\n)\nINHERITS (public.b);\nINSERT INTO public.k DEFAULT VALUES;'\n")
+    pair.migrate("--check", f"--pg-dump={dump}", refusal="not-null constraint")
     report = pair.migrate()
     check(not report["warnings"], f"{report}")
     expect(pair.target(), "SELECT concat_ws(' ', has_database_privilege('guest', oid, 'CONNECT'), datdba::regrole, "
@@ -153,6 +182,7 @@ def test(run):
         without_superuser(Pair(run, ports, "managed"))
         failed_comparison(Pair(run, ports, "differing"))
         finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
+        unverified_return(Pair(run, ports, "undone"))
         postgres.down()
 
 
