@@ -35,7 +35,10 @@ class StandbyTool {
 
   StandbyTool(const runtime::Context& context, const StandbyOptions& options) : context_(context), options_(options) {}
 
-  Status Connect() {
+  Status Connect(bool only_reads) {
+    // A forced promotion must not wait for a switchover that hangs.
+    const bool is_urgent = options_.is_forced && options_.primary.empty();
+    claims_ = !only_reads && !options_.is_dry_run && !is_urgent;
     if (!options_.primary.empty()) RETURN_IF_ERROR(Identify(primary_, options_.primary, of_primary_));
     return options_.standby.empty() ? OkStatus() : Identify(standby_, options_.standby, of_standby_);
   }
@@ -181,6 +184,12 @@ class StandbyTool {
     RETURN_IF_ERROR(side.Connect(url));
     ASSIGN_OR_RETURN(status, Call(side, "status"));
     operation_.Identify(side.role(), "cluster " + status.value("cluster", ""));
+    if (&side == &standby_ && status["cluster"] == of_primary_["cluster"])
+      return InvalidArgumentError("a cluster cannot be its own standby");
+    if (!claims_) return OkStatus();
+    // The last statement of a command that was killed may still be running.
+    RETURN_IF_ERROR(ClaimMigration(side, "of the cluster"));
+    ASSIGN_OR_RETURN(status, Call(side, "status"));
     return OkStatus();
   }
 
@@ -292,6 +301,7 @@ class StandbyTool {
   Operation operation_;
   MonoTime paused_at_;
   double paused_s_ = 0;
+  bool claims_ = false;
 };
 
 }  // namespace
@@ -310,7 +320,7 @@ void AddStandbyCommands(CLI::App& app) {
     return command->callback([options, run] {
       SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
         StandbyTool tool(context, *options);
-        Status status = tool.Connect();
+        Status status = tool.Connect(/*only_reads=*/run == &StandbyTool::Show || run == &StandbyTool::Compare);
         if (status.ok()) status = (tool.*run)();
         return status.ok() ? 0 : Fail(status);
       }));
