@@ -4,6 +4,7 @@
 #include "backup/extent.h"
 #include "backup/lineage.h"
 #include "orrery/backup/objects.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
@@ -46,8 +47,8 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
   };
   const Status status = finish();
   if (status.ok()) return is_published ? std::optional(std::move(segment)) : std::nullopt;
-  // Nobody waits for the answer: what cannot be deleted costs room, and no manifest names it.
-  (void)repository.Delete(context.Detached().WithTimeout(kCleaningTimeout), segment.id).ok();
+  IgnoreError(repository.Delete(context.Detached().WithTimeout(kCleaningTimeout), segment.id),
+              "no manifest refers to what remains");
   return status;
 }
 

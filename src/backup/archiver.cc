@@ -5,6 +5,7 @@
 #include "backup/archive.h"
 #include "backup/lineage.h"
 #include "orrery/backup/objects.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/kv/client/protection.h"
@@ -72,9 +73,9 @@ void ArchiverTask::Work(const Context& context) {
   while (context.Check().ok()) {
     const Context pause = context.WithTimeout(Round(context));
     const runtime::MutexLock lock(mutex_);
-    (void)runtime::WaitUntil(pause, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      return has_news_;
-    }).ok();  // the loop looks
+    IgnoreError(
+        runtime::WaitUntil(pause, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return has_news_; }),
+        "a timeout ends the pause, and the loop checks for cancellation");
     has_news_ = false;
   }
 }
@@ -85,7 +86,7 @@ Duration ArchiverTask::Round(const Context& context) {
   if (settings->url.empty()) {
     // This node may have renewed it while somebody else ended the archive.
     const bool has_worked = std::exchange(repository_, nullptr) != nullptr;
-    if (has_worked) (void)kv::EndProtection(context, deps_.database, kArchiveOwner).ok();  // or it lapses
+    if (has_worked) IgnoreError(kv::EndProtection(context, deps_.database, kArchiveOwner), "the protection expires");
     return kIdleInterval;
   }
   const auto is_held = Hold(context, Duration(0));
@@ -100,7 +101,7 @@ Duration ArchiverTask::Round(const Context& context) {
   // At most half of the time is spent on it, however large the cluster.
   const Duration took = deps_.runtime.clock().MonoNow() - started;
   const Duration pause = std::max(Duration(settings->interval_ns) - took, took);
-  if (pause > kLease / 2) (void)Hold(context, pause).ok();  // or another node goes on
+  if (pause > kLease / 2) IgnoreError(Hold(context, pause), "another node continues the archive");
   return pause;
 }
 

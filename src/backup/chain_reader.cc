@@ -6,6 +6,7 @@
 
 #include "orrery/backup/objects.h"
 #include "orrery/backup/repository.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/export.h"
 
 namespace orrery::backup {
@@ -163,7 +164,8 @@ class MergingReader final : public ChainReader {
   // What is left over where this fails costs room, and no more: no manifest names it.
   void DeleteScratch() {
     if (scratch_.empty()) return;
-    (void)repository_.Delete(context_->Detached().WithTimeout(kCleaningTimeout), scratch_).ok();
+    IgnoreError(repository_.Delete(context_->Detached().WithTimeout(kCleaningTimeout), scratch_),
+                "no manifest refers to what remains");
     scratch_.clear();
   }
   Status Start(const Context& context) {

@@ -14,6 +14,7 @@
 #include "orrery/backup/corrected_entries.h"
 #include "orrery/backup/objects.h"
 #include "orrery/backup/service.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/sql/catalog/kept_storage.h"
@@ -157,7 +158,7 @@ Status Creation::Export(const Context& context, kv::HeldProtection& protection) 
   work.relations = &relations_;
   work.place = &options_.place;
   work.on_finished = [this](const Context& c, const FinishedPortion& portion) {
-    (void)NotePortion(c, deps_.database, manifest_.id, portion).ok();  // what is not recorded would be read again
+    IgnoreError(NotePortion(c, deps_.database, manifest_.id, portion), "an unrecorded portion is only read again");
     return AddSums(portion);
   };
   ASSIGN_OR_RETURN(std::vector<DataObject> objects, ExportToObjects(context, deps_, repository_, work));
@@ -265,7 +266,7 @@ void Discard(const Context& context, const ServiceDeps& deps, Repository& reposi
   if (!was_ours.ok() || !*was_ours) return;
   const Status deleted = DeleteUnlessPublished(cleaning, repository, id);
   const bool is_gone = deleted.ok() || deleted.code() == Code::kNotFound;
-  if (is_gone) (void)Forget<UnfinishedBackup>(cleaning, deps.database, id).ok();  // likewise
+  if (is_gone) IgnoreError(Forget<UnfinishedBackup>(cleaning, deps.database, id), "the next backup removes the record");
 }
 
 // What lost nodes have left at the place that nobody can go on with.
@@ -351,7 +352,8 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
       ASSIGN_OR_RETURN(const bool is_ours,
                        GiveUp<UnfinishedBackup>(context, deps.database, creation.manifest().id, owner));
       if (!is_ours) return AbortedError("another node has resumed the backup");
-      (void)Forget<UnfinishedBackup>(context, deps.database, creation.manifest().id).ok();  // or before the next one
+      IgnoreError(Forget<UnfinishedBackup>(context, deps.database, creation.manifest().id),
+                  "the next backup removes the record");
       return creation.manifest();
     }
     Discard(context, deps, *repository, creation.manifest().id, owner);

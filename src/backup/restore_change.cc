@@ -1,5 +1,6 @@
 #include "orrery/backup/restore_change.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
 
 namespace orrery::backup {
@@ -17,7 +18,7 @@ RestoreChange::RestoreChange(const runtime::Context& context, const ServiceDeps&
 
 RestoreChange::~RestoreChange() {
   if (!txn_) return;
-  (void)txn_->Rollback(context_.Detached()).ok();
+  IgnoreError(txn_->Rollback(context_.Detached()), "an abandoned transaction expires");
   catalog_->OnRolledBack(keeps_storages_ ? sql::CatalogTxn::End::kUnknown : sql::CatalogTxn::End::kRolledBack);
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
+
 namespace orrery::backup_jobs {
 
 using runtime::Context;
@@ -88,9 +90,9 @@ void ArchiveKeeper::Run(const Context& context) {
     {
       const runtime::MutexLock lock(mutex_);
       const Context waiting = context.WithTimeout(known_.settings.url.empty() ? kIdleInterval : kInterval);
-      (void)runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-        return has_news_;
-      }).ok();
+      IgnoreError(
+          runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return has_news_; }),
+          "a timeout ends the pause, and the loop checks for cancellation");
       has_news = std::exchange(has_news_, false);
     }
     if (has_news && archiver) archiver->Wake();

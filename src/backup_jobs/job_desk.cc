@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 
 namespace orrery::backup_jobs {
@@ -91,7 +92,7 @@ void JobDesk::Run(const Context& context, jobs::Job& job, const Body& body) {
   JobReport result = ReportOfJob(job.record());
   const auto observe = [&](const backup::Progress& progress) {
     job.SetProgress({progress.phase, progress.bytes_done, progress.bytes_total});
-    (void)job.Pace().ok();  // the work notices a cancellation itself
+    IgnoreError(job.Pace(), "the work notices a cancellation itself");
   };
   const Status status = job.is_cancelled() ? job.context().Check() : body(job.context(), observe, result);
   const std::optional<jobs::Job::Outcome> outcome = job.OutcomeOf(context, status);

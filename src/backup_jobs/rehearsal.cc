@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "orrery/base/ignore_error.h"
+
 namespace orrery::backup_jobs {
 
 using runtime::Context;
@@ -73,7 +75,7 @@ void Rehearsal::DropLeftovers(const Context& context) const {
     const char* const digits = name.data() + kRehearsalPrefix.size();
     const auto read = std::from_chars(digits, name.data() + name.size(), job);
     const bool is_ours = read.ec == std::errc() && read.ptr == name.data() + name.size();
-    if (is_ours && !is_running_(context, job)) (void)Drop(context, name).ok();  // as above
+    if (is_ours && !is_running_(context, job)) IgnoreError(Drop(context, name), "the next rehearsal drops it");
   }
 }
 

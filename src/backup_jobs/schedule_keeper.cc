@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backup_jobs/records.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::backup_jobs {
 
@@ -79,9 +80,9 @@ void ScheduleKeeper::Run(const Context& context) {
 void ScheduleKeeper::WaitForNextLook(const Context& context) {
   const runtime::MutexLock lock(mutex_);
   const Context waiting = context.WithTimeout(known_.empty() ? kIdleInterval : kInterval);
-  (void)runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return has_news_;
-  }).ok();
+  IgnoreError(
+      runtime::WaitUntil(waiting, mutex_, wake_, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return has_news_; }),
+      "a timeout ends the pause, and the loop checks for cancellation");
   has_news_ = false;
 }
 
@@ -146,7 +147,7 @@ bool ScheduleKeeper::NoteEnd(const Context& context, const std::string& name, ui
 
 void ScheduleKeeper::GiveUpRuns(const Context& context) {
   for (const auto& [name, job] : std::exchange(runs_, {}))
-    (void)jobs_.registry().Control(context, job, jobs::Request::kCancel).ok();  // or its lease expires
+    IgnoreError(jobs_.registry().Control(context, job, jobs::Request::kCancel), "the job's lease expires");
 }
 
 void ScheduleKeeper::TellHealth(const std::vector<BackupSchedule>& schedules, int64_t now) {

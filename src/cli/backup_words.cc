@@ -34,9 +34,9 @@ std::string MomentText(int64_t wall_ns) {
   std::tm utc{};
   gmtime_r(&seconds, &utc);
   std::array<char, 32> date{};
-  (void)std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S", &utc);
+  std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S", &utc);
   std::array<char, 48> text{};
-  (void)std::snprintf(text.data(), text.size(), "%s.%06dZ", date.data(), int(wall_ns % kSecondNs / kMicrosecondNs));
+  std::snprintf(text.data(), text.size(), "%s.%06dZ", date.data(), int(wall_ns % kSecondNs / kMicrosecondNs));
   return text.data();
 }
 
@@ -47,7 +47,7 @@ std::string SizeText(uint64_t bytes) {
   size_t unit = 0;
   for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
   std::array<char, 32> text{};
-  (void)std::snprintf(text.data(), text.size(), "%.1f %s", size, kUnits.at(unit));
+  std::snprintf(text.data(), text.size(), "%.1f %s", size, kUnits.at(unit));
   return text.data();
 }
 

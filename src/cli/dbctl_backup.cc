@@ -112,7 +112,7 @@ const char* NameOf(backup::Kind kind) {
 
 std::string ChecksumText(uint64_t number) {
   std::array<char, 17> text{};
-  (void)std::snprintf(text.data(), text.size(), "%016llx", static_cast<unsigned long long>(number));
+  std::snprintf(text.data(), text.size(), "%016llx", static_cast<unsigned long long>(number));
   return text.data();
 }
 
@@ -289,7 +289,7 @@ StatusOr<std::vector<std::string>> GoWith(const std::vector<BackupReport>& all, 
 bool Confirms(const std::vector<std::string>& ids) {
   std::string list;
   for (const std::string& id : ids) list += (list.empty() ? "" : ", ") + id;
-  (void)std::fprintf(stderr, "Permanently delete %s? [y/N] ", list.c_str());
+  std::fprintf(stderr, "Permanently delete %s? [y/N] ", list.c_str());
   std::string answer;
   return std::getline(std::cin, answer) && (answer == "y" || answer == "yes");
 }
@@ -308,8 +308,7 @@ int Delete(const Settings& settings, const BackupWords& words) {
   const auto done = RunAtPlace(settings, {.kind = JobKind::kDelete, .place = std::move(*place), .id = words.id});
   if (!done.ok()) return Fail(done.status());
   if (settings.format == "json") return Print({{"deleted", *ids}, {"notices", done->notices}});
-  for (const std::string& notice : done->notices)
-    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
+  for (const std::string& notice : done->notices) std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   for (const std::string& id : *ids) std::printf("Deleted %s.\n", id.c_str());
   return 0;
 }
@@ -359,8 +358,7 @@ int Restore(const Settings& settings, const BackupWords& words) {
                   {"notices", report.notices},
                   {"seconds", double(report.duration_ns) / double(kSecondNs)}});
   }
-  for (const std::string& notice : report.notices)
-    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
+  for (const std::string& notice : report.notices) std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   if (report.tables.empty() && !words.table.empty()) {  // a view or a sequence
     std::printf("%s %s as of %s.\n", words.dry_run ? "Would restore" : "Restored", words.table.c_str(),
                 MomentText(report.to.wall_ns).c_str());
@@ -404,7 +402,7 @@ int Rehearse(const Settings& settings, const BackupWords& words) {
                   {"seconds", seconds}});
   }
   for (const std::string& notice : report.restored.notices)
-    (void)std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
+    std::fprintf(stderr, "notice: %s\n", ForTerminal(notice).c_str());
   std::printf("%s can be restored as of %s in %.1f s: %s verified, %s passed.\n", words.database.c_str(),
               MomentText(report.restored.to.wall_ns).c_str(), seconds,
               CountText(report.restored.tables.size(), "table").c_str(), CountText(report.checks, "check").c_str());

@@ -63,7 +63,7 @@ class InputFile {
     path_ = "/dev/fd/" + std::to_string(fileno(copy_));
   }
   ~InputFile() {
-    if (copy_ != nullptr) (void)std::fclose(copy_);
+    if (copy_ != nullptr) std::fclose(copy_);
   }
   InputFile(const InputFile&) = delete;
   InputFile& operator=(const InputFile&) = delete;

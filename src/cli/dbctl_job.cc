@@ -31,9 +31,9 @@ class Interruptions {
     sigemptyset(&signals_);
     sigaddset(&signals_, SIGINT);
     sigaddset(&signals_, SIGTERM);
-    (void)pthread_sigmask(SIG_BLOCK, &signals_, &before_);
+    pthread_sigmask(SIG_BLOCK, &signals_, &before_);
   }
-  ~Interruptions() { (void)pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+  ~Interruptions() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
   Interruptions(const Interruptions&) = delete;
   Interruptions& operator=(const Interruptions&) = delete;
 
@@ -62,11 +62,11 @@ class ProgressLine {
       line += "  " + SizeText(progress.bytes_done);
     }
     if (line == shown_) return;
-    (void)std::fprintf(stderr, "\r\033[K%s", ForTerminal(line).c_str());
+    std::fprintf(stderr, "\r\033[K%s", ForTerminal(line).c_str());
     shown_ = std::move(line);
   }
   void Clear() {
-    if (!shown_.empty()) (void)std::fprintf(stderr, "\r\033[K");
+    if (!shown_.empty()) std::fprintf(stderr, "\r\033[K");
     shown_.clear();
   }
 
@@ -104,7 +104,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
       if (question.cancel != 0)
         return CancelledError("job " + std::to_string(begun.job) + " is still ending")
             .WithHint("The view orrery.jobs shows its outcome.");
-      (void)std::fprintf(stderr, "cancelling; interrupt again to exit without waiting\n");
+      std::fprintf(stderr, "cancelling; interrupt again to exit without waiting\n");
       question.cancel = 1;
     }
     JobReport report;
@@ -119,7 +119,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
     if (failures == 1 && !asked.ok()) {
       line.Clear();
       const std::string notice = "the node does not answer about job " + std::to_string(begun.job) + "; retrying";
-      (void)std::fprintf(stderr, "%s\n", notice.c_str());
+      std::fprintf(stderr, "%s\n", notice.c_str());
     }
     if (!asked.ok()) continue;
     failures = 0;

@@ -48,8 +48,8 @@ uint64_t AskForHugeProgramPages() {
     // mold puts hot code near the end. The file is filled up to the next segment, which makes that page whole.
     if (bytes > mapped && mremap(begin, mapped, bytes, 0) == MAP_FAILED) bytes -= kHugePageBytes;
     // The first is for later, too: what the kernel drops, or cannot do now, it gathers by and by.
-    (void)madvise(begin, bytes, MADV_HUGEPAGE);
-    (void)madvise(begin, bytes, kCollapse);
+    madvise(begin, bytes, MADV_HUGEPAGE);
+    madvise(begin, bytes, kCollapse);
     asked += bytes;
   }
   return asked;

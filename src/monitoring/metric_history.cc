@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 
 namespace orrery::monitoring {
@@ -105,7 +106,7 @@ void MetricHistory::Load() {
     StoredBlock stored;
     if (!wire::Decode(*bytes, file).ok() || file.checksum != Checksum32(file.block) ||
         !wire::Decode(file.block, stored).ok() || PathOf({stored.resolution, stored.start}) != path) {
-      (void)files_.Remove(path).ok();
+      IgnoreError(files_.Remove(path), "the next start skips the file again");
       continue;
     }
     const runtime::MutexLock lock(mutex_);

@@ -126,11 +126,13 @@ void Monitor::Start(runtime::TaskGroup& group) {
       CheckEncryption(context);
       Tick(context);
       RecordStatements();
-      if (tick % kTicksPerSave == 0) (void)history_.Save().ok();
+      if (tick % kTicksPerSave == 0)
+        IgnoreError(history_.Save(), "only metrics are lost, and a full disk has its own alert");
       pause = kMonitorTick - Duration(sources_.runtime.clock().WallNowNs()) % kMonitorTick + 100ms;
     }
     RecordStatements();
-    if (!readings_.empty() && !sources_.parts().cluster_id.empty()) (void)history_.Save().ok();
+    if (!readings_.empty() && !sources_.parts().cluster_id.empty())
+      IgnoreError(history_.Save(), "only metrics are lost, and a full disk has its own alert");
     return OkStatus();
   });
 }
@@ -392,7 +394,7 @@ std::vector<MonitorResponse> Monitor::Gather(const runtime::Context& context, co
                   return OkStatus();
                 });
   }
-  (void)group.Join().ok();
+  IgnoreError(group.Join(), "a node that fails has no response");
   std::erase_if(responses, [](const MonitorResponse& response) { return !response.node; });
   return responses;
 }

@@ -1,5 +1,6 @@
 #include "orrery/replication/slots.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/publications.h"
@@ -150,8 +151,8 @@ SlotLease::~SlotLease() {
   renewer_->Join();
   const runtime::Context context = runtime::Context(scope_.context.runtime()).WithTimeout(2s);
   const Slot last = slot();
-  if (last.is_temporary) (void)slots_.Drop(context, last.name, last.holder).ok();  // or the lease expires
-  else (void)slots_.Advance(context, last, Duration(0)).ok();
+  if (last.is_temporary) IgnoreError(slots_.Drop(context, last.name, last.holder), "the slot's lease expires");
+  else IgnoreError(slots_.Advance(context, last, Duration(0)), "the slot's lease expires");
 }
 
 void SlotLease::Renew(const runtime::Context& context) {

@@ -1,5 +1,6 @@
 #include "orrery/replication/subscriptions.h"
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/catalog/publications.h"
 #include "replication/apply_worker.h"
@@ -174,7 +175,9 @@ Status Subscriptions::Drop(const runtime::Context& context, const sql::Subscript
       return OkStatus();
     };
     RETURN_IF_ERROR(services::EditClusterRecord<SubscriptionState>(context, sources_.database, record, stop).status());
-    if (job != 0) (void)sources_.jobs.Control(context, job, jobs::Request::kCancel).ok();  // in case it is waiting
+    if (job != 0)
+      IgnoreError(sources_.jobs.Control(context, job, jobs::Request::kCancel),
+                  "the job can no longer commit; this only ends it sooner");
     Status dropped = publisher.DropSlot();
     if (!dropped.ok() && dropped.sqlstate() != "42704") return dropped;
     change.notices.push_back({"NOTICE", "00000",

@@ -44,7 +44,7 @@ void DataServices::WatchConditions(const runtime::Context& context) {
     }
     const runtime::Context pause = context.WithTimeout(is_due ? 1s : 20s);
     const runtime::MutexLock lock(mutex_);
-    if (!has_changed_) (void)changed_.Wait(pause, mutex_).ok();
+    if (!has_changed_) IgnoreError(changed_.Wait(pause, mutex_), "a timeout ends the pause");
     is_due |= std::exchange(has_changed_, false);
   }
 }
@@ -77,7 +77,7 @@ Status DataServices::RefreshConditions(const runtime::Context& context) {
 
 void DataServices::Connect(runtime::TaskGroup& group, sql::SqlServices& services) {
   group.Spawn({.name = "subscriptions"}, [this](const runtime::Context& context) {
-    (void)replication_.LaunchJobs(context).ok();  // it ends with the node
+    IgnoreError(replication_.LaunchJobs(context), "it ends with the node");
     return OkStatus();
   });
   group.Spawn({.name = "data services"}, [this](const runtime::Context& context) {
@@ -123,8 +123,10 @@ void DataServices::Maintain(const runtime::Context& context) {
   constexpr Duration kStalled = 5min;
   const bool is_short = options_.is_disk_short();
   const bool is_first = options_.is_first_node();
-  if (is_short) (void)feeds_.CancelStalled(context, kStalled).ok();
-  if (is_short || is_first) (void)replication_.Maintain(context, is_short ? kStalled : replication::Slot::kLagMax).ok();
+  if (is_short) IgnoreError(feeds_.CancelStalled(context, kStalled), "the next round tries again");
+  if (is_short || is_first)
+    IgnoreError(replication_.Maintain(context, is_short ? kStalled : replication::Slot::kLagMax),
+                "the next round tries again");
   const StatusOr<size_t> unreadable = is_first ? cold_.CheckObjects(context) : size_t{0};
   if (unreadable.ok() && *unreadable == 0) options_.health.Clear("cold_data");
   if (unreadable.ok() && *unreadable > 0) {
@@ -132,8 +134,8 @@ void DataServices::Maintain(const runtime::Context& context) {
                         "objects of cold tables are missing or unreachable: see dbctl events");
   }
   if (!is_first) return replication_.ForgetLags();
-  (void)cold_.ApplyRules(context).ok();
-  (void)cold_.DeleteUnusedObjects(context).ok();
+  IgnoreError(cold_.ApplyRules(context), "the next round tries again");
+  IgnoreError(cold_.DeleteUnusedObjects(context), "the next round tries again");
 }
 
 }  // namespace orrery::server

@@ -4,6 +4,7 @@
 
 #include "orrery/backup/archive.h"
 #include "orrery/backup_jobs/job_views.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/services/store_survey.h"
 #include "orrery/sql/session/index_check.h"
@@ -139,7 +140,7 @@ void NodeImpl::StartBackups(const Context& context, sql::SqlServices& services) 
   work.verify = &backup::VerifyBackup;
   work.audit = std::bind_front(&AuditNow, std::cref(data_));
   work.start_archiver = [deps](const Context& c) { return backup::Archiver::Start(c, deps()); };
-  work.tidy = [deps](const Context& c) { (void)backup::DiscardAbandonedRestores(c, deps()).ok(); };  // or the next time
+  work.tidy = [deps](const Context& c) { IgnoreError(backup::DiscardAbandonedRestores(c, deps()), "it is repeated"); };
   work.query = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kCatalog);
   work.check = std::bind_front(&QueryForRehearsal, std::cref(sessions_), sql::NodeSession::SearchPath::kConfigured);
   const auto is_strained = [this] { return IsStrained(health_); };

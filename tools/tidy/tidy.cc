@@ -30,10 +30,7 @@ std::vector<Ban> MakeBans() {
   const std::vector<std::string> sync = {"src/runtime/", "include/orrery/runtime/", "tests/", "tools/"};
   const std::vector<std::string> config = {"src/runtime/threads/", "src/server/", "src/cli/", "tests/", "tools/"};
   // These directories still discard results by casts. The list may only shrink.
-  const std::vector<std::string> casting = {
-      "src/backup/",     "src/backup_jobs/", "src/base/containment.cc", "src/cli/",    "src/kv/placement/",
-      "src/kv/cluster/", "src/monitoring/",  "src/replication/",        "src/server/", "tests/",
-      "tools/"};
+  const std::vector<std::string> casting = {"src/base/containment.cc", "tests/", "tools/"};
   const auto ban = [](const char* word, const char* pattern, const char* instead, std::vector<std::string> allowed) {
     return Ban{word, std::regex(pattern), instead, std::move(allowed)};
   };

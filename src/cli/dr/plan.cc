@@ -11,6 +11,7 @@
 #include "cli/local_backups.h"
 #include "cli/operation/operation.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/v1/sql.pb.h"
 #include "server/cluster_id.h"
@@ -268,8 +269,8 @@ class Recovery {
         const Status serving = CheckServing(node);
         if (serving.ok()) continue;
         result = serving;
-        (void)AskSurvivor(node, node.host, {RecoveryStep::kStart, plan_.request.new_cluster_id})
-            .ok();  // it may be starting
+        IgnoreError(AskSurvivor(node, node.host, {RecoveryStep::kStart, plan_.request.new_cluster_id}),
+                    "the node may be starting, which the next round shows");
       }
       return result;
     });

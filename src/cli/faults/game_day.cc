@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
+#include "orrery/base/ignore_error.h"
 #include "server/administration.h"
 
 namespace orrery::cli {
@@ -75,7 +76,7 @@ class GameDay {
       shop.Spawn({.name = "client"}, [this, client](const runtime::Context& task) { return RunClient(task, client); });
     Status status = Play();
     shop.Cancel();
-    (void)shop.Join().ok();
+    IgnoreError(shop.Join(), "the tasks were cancelled");
     return status;
   }
 
@@ -91,7 +92,7 @@ class GameDay {
           client == 0 ? absl::StrCat("SET orrery.columnar = off; SELECT sum(cents) FROM orders WHERE customer = ", key)
           : client == 1 ? absl::StrCat("UPDATE stock SET amount = amount - 1 WHERE id = ", key % 10)
                         : absl::StrCat("UPDATE visits SET hits = hits + 1 WHERE id = ", is_hot ? 7 : key % 100);
-      (void)Execute(context, *connection, statement).ok();  // errors are part of the exercise
+      IgnoreError(Execute(context, *connection, statement), "errors are part of the exercise");
     }
   }
 

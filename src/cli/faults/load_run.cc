@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/faults/interruptible.h"
 #include "cli/faults/server_connection.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::cli {
 namespace {
@@ -51,7 +52,7 @@ class LoadRun {
       absl::FPrintF(stderr, "%6d s %s\n", (next - start_) / 1s, TallyLine(TakeRecent(), (next - last) / 1.0s));
       last = next;
     }
-    (void)clients.Join();
+    IgnoreError(clients.Join(), "the clients count their own errors");
     result_.seconds = (NowOf(context_) - start_) / 1.0s;
     return std::move(result_);
   }

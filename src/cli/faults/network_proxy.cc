@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "cli/faults/interruptible.h"
+#include "orrery/base/ignore_error.h"
 #include "runtime/threads/rpc/lane_wire.h"
 
 namespace orrery::cli {
@@ -52,7 +53,7 @@ std::map<std::string, int> ListSockets(const std::map<int, pid_t>& processes) {
 
 NetworkProxy::~NetworkProxy() {
   tasks_.Cancel();
-  (void)tasks_.Join();
+  IgnoreError(tasks_.Join(), "the tasks were cancelled");
 }
 
 StatusOr<std::string> NetworkProxy::Expose(int node, const std::string& address) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "cli/faults/interruptible.h"
+#include "orrery/base/ignore_error.h"
 
 namespace orrery::cli {
 namespace {
@@ -62,7 +63,7 @@ void Traffic::Start() {
 
 void Traffic::Stop() {
   clients_.Cancel();
-  (void)clients_.Join();
+  IgnoreError(clients_.Join(), "the tasks were cancelled");
 }
 
 Duration Traffic::Elapsed() const { return NowOf(context_) - start_; }

@@ -70,7 +70,7 @@ std::string NumberText(const std::string& stored, double number) {
   const std::string_view magnitude = std::string_view(stored).substr(stored.starts_with('-') ? 1 : 0);
   if (!magnitude.starts_with('0') && magnitude.find_first_not_of("0123456789") == std::string_view::npos) return stored;
   char text[64];
-  (void)std::snprintf(text, sizeof text, "%.15g", number);
+  std::snprintf(text, sizeof text, "%.15g", number);
   constexpr double kLarge = 1e12;
   constexpr size_t kShortDigits = 12;
   const bool is_large = std::abs(number) >= kLarge;
@@ -93,8 +93,8 @@ int64_t MillisecondsOf(const std::string& stored, double days) {
 std::string ClockText(int64_t milliseconds) {
   const long long size = std::llabs(milliseconds);
   char text[64];
-  (void)std::snprintf(text, sizeof text, "%s%02lld:%02lld:%02lld.%03lld", milliseconds < 0 ? "-" : "", size / 3'600'000,
-                      size / 60'000 % 60, size / 1000 % 60, size % 1000);
+  std::snprintf(text, sizeof text, "%s%02lld:%02lld:%02lld.%03lld", milliseconds < 0 ? "-" : "", size / 3'600'000,
+                size / 60'000 % 60, size / 1000 % 60, size % 1000);
   const std::string out = text;
   return size % 1000 == 0 ? out.substr(0, out.find('.')) : out;
 }
@@ -111,8 +111,7 @@ std::string DateText(int64_t milliseconds, DateSystem dates) {
   else if (days > 0 && days < kFalseLeapDay) ++days;
   const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days - kUnixEpoch))};
   char text[64];
-  (void)std::snprintf(text, sizeof text, "%04d-%02u-%02u", int(date.year()), unsigned(date.month()),
-                      unsigned(date.day()));
+  std::snprintf(text, sizeof text, "%04d-%02u-%02u", int(date.year()), unsigned(date.month()), unsigned(date.day()));
   return text + clock;
 }
 

@@ -231,7 +231,7 @@ Status SendRows(PGconn* connection, RecordReader& reader, const ReadingRules& ru
     out.push_back('\n');
     if (out.size() >= kPieceBytes && !send()) return OkStatus();  // the server's answer says why
   }
-  (void)send();
+  send();  // the server reports a failure
   return OkStatus();
 }
 
@@ -243,7 +243,7 @@ StatusOr<uint64_t> CopyRows(PGconn* connection, const std::string& table, const 
   ASSIGN_OR_RETURN(const std::unique_ptr<RecordReader> reader, open());
   RETURN_IF_ERROR(Run(connection, "COPY " + table + " (" + names + ") FROM STDIN").status());
   const Status sent = SendRows(connection, *reader, rules, file, progress);
-  (void)PQputCopyEnd(connection, sent.ok() ? nullptr : "the file cannot be read to its end");
+  PQputCopyEnd(connection, sent.ok() ? nullptr : "the file cannot be read to its end");
   RETURN_IF_ERROR(sent);
   const PqResult result(PQgetResult(connection));
   if (PQresultStatus(result.get()) == PGRES_COMMAND_OK) return std::strtoull(PQcmdTuples(result.get()), nullptr, 10);

@@ -74,7 +74,7 @@ StatusOr<std::unique_ptr<TextSource>> TextSource::Open(const std::string& path, 
 
 TextSource::~TextSource() {
   if (converter_ != nullptr) iconv_close(iconv_t(converter_));
-  if (file_ != nullptr) (void)std::fclose(file_);
+  if (file_ != nullptr) std::fclose(file_);
 }
 
 Status TextSource::Start(const std::string& encoding) {

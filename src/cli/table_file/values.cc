@@ -38,7 +38,7 @@ class Cursor {
     return TakeWhile([](char c) { return Lower(c) >= 'a' && Lower(c) <= 'z'; });
   }
   void SkipBlanks() {
-    (void)TakeWhile([](char c) { return c == ' '; });
+    TakeWhile([](char c) { return c == ' '; });
   }
   // What parts thousands: a comma or point (`mark`), a blank of any kind, an apostrophe.
   std::string_view TakeSeparator(char mark) {
@@ -122,15 +122,15 @@ std::optional<std::string> Spelled(const Date& date) {
 // "31-Jan-2024", "31 January 2024", "Jan 31, 2024": whichever number comes first is the day.
 std::optional<std::string> ReadNamedDate(Cursor& in, ShortYears years) {
   std::string_view day = in.TakeDigits();
-  if (!day.empty()) (void)(in.Take('-') || in.Take('.'));
+  if (!day.empty() && !in.Take('-')) in.Take('.');
   in.SkipBlanks();
   const std::optional<int> month = MonthOf(in.TakeLetters());
   if (!month) return std::nullopt;
-  (void)(in.Take('-') || in.Take('.'));
+  if (!in.Take('-')) in.Take('.');
   in.SkipBlanks();
   if (day.empty()) {
     day = in.TakeDigits();
-    (void)in.Take(',');
+    in.Take(',');
     in.SkipBlanks();
   }
   const std::string_view year = in.TakeDigits();
@@ -147,7 +147,7 @@ std::optional<std::string> ReadDate(Cursor& in, DateOrder order, ShortYears year
   const std::string_view first = in.TakeDigits();
   const char separator = in.peek();
   if (separator != '-' && separator != '/' && separator != '.') return std::nullopt;
-  (void)in.Take(separator);
+  in.Take(separator);
   const std::string_view second = in.TakeDigits();
   if (!in.Take(separator)) return std::nullopt;
   const std::string_view third = in.TakeDigits();
@@ -226,7 +226,7 @@ std::optional<std::string> ReadNumber(std::string_view text, DecimalMark mark) {
   Cursor in(text);
   std::string out;
   if (in.Take('-') || in.TakeWord(kMinusSign)) out = "-";
-  else (void)in.Take('+');
+  else in.Take('+');
   const size_t sign = out.size();
   const bool point = mark == DecimalMark::kPoint;
   if (!ReadWhole(in, point ? ',' : '.', out)) return std::nullopt;
@@ -240,7 +240,7 @@ std::optional<std::string> ReadNumber(std::string_view text, DecimalMark mark) {
   if (in.Take('e') || in.Take('E')) {
     out += "e";
     if (in.Take('-')) out += "-";
-    else (void)in.Take('+');
+    else in.Take('+');
     const std::string_view exponent = in.TakeDigits();
     constexpr size_t kExponentDigitsMax = 3;
     if (exponent.empty() || exponent.size() > kExponentDigitsMax) return std::nullopt;
@@ -252,7 +252,7 @@ std::optional<std::string> ReadNumber(std::string_view text, DecimalMark mark) {
 
 std::optional<Digits> DigitsOf(std::string_view number) {
   Cursor in(number);
-  (void)(in.Take('-') || in.Take('+'));
+  if (!in.Take('-')) in.Take('+');
   Digits out{.significant = std::string(in.TakeDigits()), .exponent = 0};
   if (in.Take('.')) {
     const std::string_view fraction = in.TakeDigits();
@@ -261,7 +261,7 @@ std::optional<Digits> DigitsOf(std::string_view number) {
   }
   if (in.Take('e') || in.Take('E')) {
     const bool is_negative = in.Take('-');
-    if (!is_negative) (void)in.Take('+');
+    if (!is_negative) in.Take('+');
     constexpr size_t kIntDigits = 8;
     const std::string_view exponent = in.TakeDigits();
     if (exponent.empty() || exponent.size() > kIntDigits) return std::nullopt;
@@ -277,7 +277,7 @@ std::optional<Digits> DigitsOf(std::string_view number) {
 bool Digits::Equal(double value) const {
   if (significant.empty()) return value == 0;
   char shown[64];
-  (void)std::snprintf(shown, sizeof shown, "%.*e", int(std::min<size_t>(significant.size(), 40)) - 1, std::abs(value));
+  std::snprintf(shown, sizeof shown, "%.*e", int(std::min<size_t>(significant.size(), 40)) - 1, std::abs(value));
   const std::optional<Digits> other = DigitsOf(shown);
   return other && other->significant == significant && other->exponent == exponent;
 }
@@ -308,7 +308,7 @@ std::optional<Moment> ReadMoment(std::string_view text, DateOrder order, ShortYe
   if (!date) return std::nullopt;
   if (in.done()) return Moment{Moment::Kind::kDate, *date};
   if (!in.Take('T')) {
-    (void)in.Take(',');
+    in.Take(',');
     if (in.peek() != ' ') return std::nullopt;
     in.SkipBlanks();
   }

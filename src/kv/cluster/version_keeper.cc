@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/counter.h"
 
@@ -61,9 +62,9 @@ void VersionKeeper::Start(const runtime::Context& context) {
       RETURN_IF_ERROR(runtime_.scheduler().SleepFor(c, 100ms));
     }
     // Who knows of nobody else need not wait to hear what the others are.
-    if (membership_.Nodes().size() == 1) (void)Look(c).ok();
+    if (membership_.Nodes().size() == 1) IgnoreError(Look(c), "the next round tries again");
     while (runtime_.scheduler().SleepFor(c, KnobTime("cluster.version_check_interval")).ok())
-      (void)Look(c).ok();  // again at the next look
+      IgnoreError(Look(c), "the next round tries again");
     return OkStatus();
   });
 }
@@ -71,7 +72,7 @@ void VersionKeeper::Start(const runtime::Context& context) {
 void VersionKeeper::Stop() {
   if (!tasks_) return;
   tasks_->Cancel();
-  (void)tasks_->Join().ok();  // cancelled
+  IgnoreError(tasks_->Join(), "the tasks were cancelled");
   tasks_.reset();
 }
 

@@ -13,6 +13,7 @@
 #include "kv/placement/allocation.h"
 #include "kv/placement/load_history.h"
 #include "kv/placement/range_mover.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -45,7 +46,7 @@ class BalancerImpl final : public Balancer {
   void Stop() override {
     if (!task_) return;
     task_->Cancel();
-    (void)task_->Join().ok();
+    IgnoreError(task_->Join(), "the tasks were cancelled");
     task_.reset();
   }
 
@@ -186,7 +187,7 @@ class BalancerImpl final : public Balancer {
         move = std::move(lane.waiting.front());
         lane.waiting.pop_front();
       }
-      (void)Execute(context, move).ok();  // a later round decides again
+      IgnoreError(Execute(context, move), "a later round decides again");
     }
   }
 

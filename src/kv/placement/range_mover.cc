@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -42,8 +43,8 @@ std::map<NodeId, RangeCommandResult> RangeMover::Broadcast(const runtime::Contex
     if (id == deps_.membership.self() || !IsReachable(node)) continue;
     calls.Spawn({}, [&ask, id](const runtime::Context& task) { return ask(task, id); });
   }
-  (void)ask(context, deps_.membership.self()).ok();
-  (void)calls.Join().ok();
+  IgnoreError(ask(context, deps_.membership.self()), "a node that fails has no report");
+  IgnoreError(calls.Join(), "a node that fails has no report");
   return results;
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/services/cluster_records.h"
@@ -444,7 +445,8 @@ class StandbyCommand {
       record.copied_to.clear();
     }));
     if (job != 0)
-      (void)sources_.jobs.Control(context_, job, jobs::Request::kCancel).ok();  // to release its locks sooner
+      IgnoreError(sources_.jobs.Control(context_, job, jobs::Request::kCancel),
+                  "the job can no longer commit; this only ends it sooner");
     for (const kv::Span& span : record_.copying) RETURN_IF_ERROR(database_.ClearSpan(context_, span));
     return OkStatus();
   }

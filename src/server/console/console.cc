@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/monitoring/json_text.h"
 #include "orrery/sql/types/password.h"
 #include "orrery/sql/types/text_io.h"
@@ -127,9 +128,9 @@ void Console::Close() {
   if (!scope) return;
   scope->Cancel();
   const runtime::MutexLock lock(mutex_);
-  (void)runtime::WaitUntil(runtime::Context(scope->context.runtime()), mutex_, idle_,
-                           [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return running_ == 0; })
-      .ok();
+  IgnoreError(runtime::WaitUntil(runtime::Context(scope->context.runtime()), mutex_, idle_,
+                                 [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return running_ == 0; }),
+              "this context is never cancelled");
 }
 
 // A page of another origin can send JSON only after a preflight request, which is never granted.

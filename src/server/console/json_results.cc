@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/session/no_answer.h"
 #include "orrery/sql/types/text_io.h"
 
@@ -91,11 +92,11 @@ nlohmann::json ErrorJson(const Status& status) {
 
 nlohmann::json RunScript(const runtime::Context& context, sql::ClientSession& session, std::string_view script) {
   JsonSink sink;
-  (void)session.TakeReportedParameters();  // publishes application_name
+  session.TakeReportedParameters();  // publishes application_name
   const Status valid = sql::CheckText(script);
   StatusOr<sql::Progress> progress = valid.ok() ? session.Query(context, script, sink) : valid;
   if (progress.ok() && *progress == sql::Progress::kCopyIn) {
-    (void)session.CopyFail(context, "the console cannot send data").ok();
+    IgnoreError(session.CopyFail(context, "the console cannot send data"), "it returns the failure that it causes");
     progress = UnsupportedError("COPY FROM STDIN in the console");
   }
   if (session.transaction_status() != sql::TransactionStatus::kIdle)
