@@ -48,6 +48,8 @@ def test(run):
         expect(session, "SELECT sum(calls) = 1 AND max(max_ms) > 400 AND sum(lock_wait_ms) > 0 "
                "FROM orrery.statement_history WHERE query LIKE 'UPDATE stock%'", "t")
         expect(session, "SELECT relation::regclass FROM orrery.lock_history", "stock")
+        session.query("SET orrery.sample_traces = on")
+        run.wait_until(lambda: session.rows("SELECT 1; " * 200 + "TABLE orrery.traces"), 30, "a sampled trace")
         expect(session, "SET ROLE ann; SELECT count(*) FROM orrery.statement_history", "0")
         browser.log_in(node.cluster.nodes[1].http)
         browser.press("History", "//nav")

@@ -139,6 +139,7 @@ std::vector<SettingDefinition> OwnDefinitions() {
        "Sets the execution time above which statements appear in orrery.slow_statements.", kUser, false, "", -1,
        2147483647, "ms"},
       {"orrery.trace", K::kBool, "off", "Records the steps of each statement in orrery.traces."},
+      {"orrery.sample_traces", K::kBool, "off", "Traces about one statement in a thousand."},
       {"orrery.checkpoint_rows", K::kInt, "100000", "Sets the rows between the checkpoints of a schema change.", kUser,
        false, "", 0},
       {"orrery.unused_index_age", K::kDuration, "1d", "Sets the uptime after which orrery.advice lists unused indexes.",

@@ -41,7 +41,9 @@ void StatementRecorder::Begin(const CompiledStatementPtr& compiled, MonoTime sta
   state_.slot->activity().SetQueryId(compiled->query_id);
   runtime::Activity& activity = state_.slot->activity().waits();
   if (activity.is_traced()) activity.FinishTrace();
-  if (!state_.settings.hot().logging.traces) return;
+  constexpr int64_t kSampledOneIn = 997;  // a prime, so that the clock's resolution does not matter
+  const bool is_sampled = start.ns % kSampledOneIn == 0 && state_.settings.Get("orrery.sample_traces") == "on";
+  if (!state_.settings.hot().logging.traces && !is_sampled) return;
   activity.StartTrace();
   activity.AddSpan({0, start.ns, (state_.runtime.clock().MonoNow() - start).count(), "plan", ""});
 }
