@@ -2,17 +2,21 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
+#include "cli/api_client.h"
 #include "cli/dbctl.h"
 #include "cli/operation/operation.h"
+#include "cli/operation/terminal_text.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/range_admin.h"
 #include "orrery/server/admin_messages.h"
+#include "orrery/v1/sql.pb.h"
 
 namespace orrery::cli {
 namespace {
@@ -30,6 +34,22 @@ int ChangeRange(const Settings& settings, RangeAction action, uint64_t range, co
   return 0;
 }
 
+// The hot key of each range as SQL shows it, such as "counter/1". That needs a login.
+std::map<uint64_t, std::string> NameHotKeys(const Settings& settings) {
+  v1::QueryRequest request;
+  request.set_statement("SELECT range, hot_key FROM orrery.hot_ranges WHERE hot_key IS NOT NULL");
+  std::map<uint64_t, std::string> names;
+  const Status status = CallApi(ApiSettings{settings}, "Sql/Query", request, [&](std::string_view bytes) -> Status {
+    v1::QueryResponse response;
+    if (!response.ParseFromArray(bytes.data(), int(bytes.size()))) return DataLossError("malformed response");
+    for (const v1::Row& row : response.rows())
+      names[uint64_t(row.values(0).integer())] = ForTerminal(row.values(1).text());
+    return OkStatus();
+  });
+  if (!status.ok()) ReportStep("notice: keys are shown as bytes: " + std::string(status.message()));
+  return names;
+}
+
 int ListHotRanges(const Settings& settings, size_t limit) {
   kv::RangeAdminResponse response;
   const Status asked = Ask(settings, kv::kRangeAdminMethod, kv::RangeAdminRequest(), response);
@@ -37,6 +57,7 @@ int ListHotRanges(const Settings& settings, size_t limit) {
   std::ranges::stable_sort(response.ranges, std::greater(), &kv::RangeSummary::requests_per_second);
   response.ranges.resize(std::min(limit, response.ranges.size()));
   const bool is_json = settings.format == "json";
+  auto names = is_json ? std::map<uint64_t, std::string>() : NameHotKeys(settings);
   if (!is_json)
     std::printf("%-6s %-5s %11s %9s %6s  %s\n", "range", "lease", "requests/s", "writes/s", "share", "hot key");
   auto rows = nlohmann::ordered_json::array();
@@ -48,9 +69,10 @@ int ListHotRanges(const Settings& settings, size_t limit) {
                     {"hot_key", Printable(range.hot_key)},
                     {"hot_key_share", range.hot_key_share}});
     if (is_json) continue;
+    const std::string& key = names.try_emplace(range.descriptor.range.value(), Printable(range.hot_key)).first->second;
     std::printf("%-6s %-5s %11.1f %9.1f %5.0f%%  %s\n", ToString(range.descriptor.range).c_str(),
                 ToString(range.leaseholder).c_str(), range.requests_per_second, range.writes_per_second,
-                100 * range.hot_key_share, Printable(range.hot_key).c_str());
+                100 * range.hot_key_share, key.c_str());
   }
   if (is_json) std::puts(rows.dump(2).c_str());
   return 0;

@@ -118,6 +118,8 @@ def statements(run, cluster, session):
         return session.rows("SELECT 1 FROM orrery.hot_ranges WHERE hot_key = 'it''s/70/x' AND hot_key_share > 0.5")
     run.wait_until(is_hot, 30, "the hot key is shown")
     check(len(json.loads(cluster.dbctl("range", "hot", "--limit", 2))) == 2, "dbctl range hot ignores its limit")
+    shown = run.command([run.bin / "dbctl", "range", "hot", "--host", cluster.rpc_address(1)])
+    check("it's/" in shown, f"dbctl range hot does not name the table: {shown}")
 
 
 def hash_sharding(run, cluster, plain, sharded):

@@ -2,9 +2,11 @@
 #include <ctime>
 #include <set>
 
+#include "absl/strings/str_join.h"
 #include "cli/backup_words.h"
 #include "cli/dr/dr.h"
 #include "cli/local_backups.h"
+#include "cli/operation/terminal_text.h"
 
 namespace orrery::cli {
 namespace {
@@ -65,10 +67,14 @@ void DescribeLosses(Assessment& out) {
                                   {"newest_write", MomentText(source.newest_write.wall_ns)},
                                   {"tables", names}});
   }
+  std::map<Timestamp, std::vector<std::string>> groups;  // small tables share a range, and so their fate
   for (const auto& [name, until] : intact_until) {
-    out.losses.push_back(name + (until.IsZero() ? ": SOME OR ALL ROWS ARE LOST, because no replica survived"
-                                                : ": writes after " + MomentText(until.wall_ns) + " may be lost"));
+    if (until.IsZero())
+      out.losses.push_back(ForTerminal(name) + ": SOME OR ALL ROWS ARE LOST, because no replica survived");
+    else groups[until].push_back(ForTerminal(name));
   }
+  for (const auto& [until, names] : groups)
+    out.losses.push_back(absl::StrJoin(names, ", ") + ": writes after " + MomentText(until.wall_ns) + " may be lost");
 }
 
 }  // namespace

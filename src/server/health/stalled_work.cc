@@ -18,6 +18,9 @@ Status AddStuckSubscriptions(const runtime::Context& context, const services::Da
                              const std::vector<jobs::Record>& running, std::vector<std::string>& stuck) {
   using replication::SubscriptionState;
   constexpr Duration kSilenceMax = 30s;  // a subscription requests a message twice a second
+  ASSIGN_OR_RETURN(const auto states, services::ListClusterRecords<SubscriptionState>(
+                                          context, sources.database, replication::kSubscriptionRecords));
+  if (states.empty()) return OkStatus();  // without loading the catalogs of all databases
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));
   const int64_t now = sql::FromUnixUs(sources.database.Now().wall_ns / 1000);
   for (const sql::SubscriptionDescriptor& subscription : access->descriptor().subscriptions) {
@@ -25,8 +28,8 @@ Status AddStuckSubscriptions(const runtime::Context& context, const services::Da
     const bool is_of_standby =
         database != nullptr && std::ranges::count(database->settings, "dbctl.standby=" + subscription.name) > 0;
     if (!subscription.enabled && !is_of_standby) continue;
-    ASSIGN_OR_RETURN(const auto state, services::ReadClusterRecord<SubscriptionState>(
-                                           context, sources.database, SubscriptionState{subscription.id}.name()));
+    const auto stored = std::ranges::find(states, subscription.id, &SubscriptionState::id);
+    const SubscriptionState state = stored != states.end() ? *stored : SubscriptionState();
     const auto job = std::ranges::find(running, state.job, &jobs::Record::id);
     if (job == running.end() || job->request != jobs::Request::kRun || !state.error.empty() ||
         (job->progress.phase == "following" && state.heard_at != 0 && now - state.heard_at > kSilenceMax / 1us))
