@@ -46,7 +46,8 @@ bool IsSuperuserSetting(std::string_view name) {
       "update_process_title",
       "wal_compression",
   };
-  return IsTeamSetting(name) || std::ranges::find(kNames, name) != std::end(kNames);
+  // The nodes act on what dbctl records about a migration.
+  return name.starts_with("dbctl.") || IsTeamSetting(name) || std::ranges::find(kNames, name) != std::end(kNames);
 }
 
 }  // namespace orrery::sql
