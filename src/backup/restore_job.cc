@@ -71,7 +71,21 @@ Status RestoreJob::FindChain() {
     ASSIGN_OR_RETURN(const bool is_quiet, IsQuietUntil(options_.to, end));
     if (!is_quiet) end = options_.to;
   }
-  ASSIGN_OR_RETURN(chain_, repository_.FindChain(context_, end));
+  StatusOr<std::vector<Manifest>> found = repository_.FindChain(context_, end);
+  // After a switchover, the other cluster continues in the same location.
+  const auto all = options_.place.cluster.empty() ? repository_.ListBackups(context_) : std::vector<Manifest>();
+  const bool is_latest = found.ok() && !found->empty() && end.IsZero();
+  const Manifest* other = nullptr;
+  for (size_t i = 0; all.ok() && i < all->size(); ++i)  // FindChain reports the errors that matter
+    if (end.IsZero() || (*all)[i].to <= end) other = &(*all)[i];
+  if (other != nullptr && other->cluster_id != deps_.cluster_id &&
+      std::ranges::count(*all, deps_.cluster_id, &Manifest::cluster_id) > 0) {
+    const std::string choice = "--of-cluster " + other->cluster_id;
+    if (found.status().code() == Code::kOutOfRange) return found.status().WithHint("Try " + choice + ".");
+    if (is_latest && other->to > found->back().to)
+      made_notices_.push_back("another cluster has newer data in this location: see " + choice);
+  }
+  ASSIGN_OR_RETURN(chain_, std::move(found));
   if (chain_.empty()) return NotFoundError("there is no backup");
   to_ = options_.to.IsZero() ? chain_.back().to : options_.to;
   const Manifest& first = chain_.front();
@@ -144,7 +158,8 @@ Status RestoreJob::MakeDatabase() {
   RETURN_IF_ERROR(change.Run([&]() -> Status {
     sql::RestoreResult result;
     RETURN_IF_ERROR(change.catalog().Restore(context_, command, result));
-    made_notices_ = std::move(result.notices);
+    for (const std::string& notice : result.notices)  // the transaction may be retried
+      if (std::ranges::count(made_notices_, notice) == 0) made_notices_.push_back(notice);
     ASSIGN_OR_RETURN(const sql::AccessPtr access, change.catalog().FindAccess(context_));
     const sql::DatabaseDescriptor& database = *access->FindDatabase(command_.to_database);
     return progress_->NoteDatabase(context_, change.txn(), database.name, database.id);

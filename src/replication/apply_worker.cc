@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "orrery/services/cluster_records.h"
+#include "replication/standby/standby_duties.h"
 
 namespace orrery::replication {
 namespace {
@@ -25,7 +26,7 @@ StatusOr<uint32_t> FindPinnedOid(const runtime::Context& context, const services
   if (database == nullptr || std::ranges::none_of(database->settings, is_source)) return uint32_t{0};
   ASSIGN_OR_RETURN(
       const std::string oid,
-      publisher.Value(context, "SELECT " + QuotedText(services::QualifiedName(table)) + "::regclass::oid"));
+      publisher.Value(context, "SELECT to_regclass(" + QuotedText(services::QualifiedName(table)) + ")::oid"));
   return uint32_t(std::strtoul(oid.c_str(), nullptr, 10));
 }
 
@@ -51,6 +52,13 @@ Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
   Publisher publisher(context_, subscription_);
   RETURN_IF_ERROR(publisher.Connect(connect));
   RETURN_IF_ERROR(CheckForGap(publisher));
+  for (SubscribedTable& subscribed : tables_.all) {  // those that were subscribed without a copy
+    if (subscribed.remote != 0) continue;
+    ASSIGN_OR_RETURN(const sql::TablePtr table, FindTable(subscribed.id));
+    if (!table) continue;
+    ASSIGN_OR_RETURN(subscribed.remote, FindPinnedOid(context_, sources_, subscription_, publisher.server(), *table));
+    has_copied_ |= subscribed.remote != 0;
+  }
   RETURN_IF_ERROR(sequences_.Poll(connect));
   RETURN_IF_ERROR(publisher.StartStream(state_.applied));
   const Status status = Follow(connect, publisher.server(), suspect);
@@ -63,6 +71,7 @@ Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
 // are confirmed, so this means that commits were lost here, or that something else has consumed or replaced the slot.
 Status ApplyWorker::CheckForGap(Publisher& publisher) {
   ASSIGN_OR_RETURN(const pgoutput::Lsn confirmed, publisher.ConfirmedPosition());
+  confirmed_ = confirmed;
   if (confirmed == 0) return OkStatus();  // the stream reports it
   const auto lacks_changes = [&](const SubscribedTable& table) {
     const pgoutput::Lsn position = std::max(state_.applied, table.copied_at);
@@ -191,7 +200,9 @@ Status ApplyWorker::Follow(const ConnectToServer& connect, RemoteServer& server,
     if (Now() - reported < kApplyHeartbeat) continue;
     reported = Now();
     Report("following");
-    RETURN_IF_ERROR(server.Send(context_, pgoutput::FeedbackFrame({flushed, true}, state_.heard_at)));
+    ASSIGN_OR_RETURN(const pgoutput::Lsn copied, PositionOfStandbys(context_, sources_.database, state_));
+    confirmed_ = std::max(confirmed_, std::min(flushed, copied));
+    RETURN_IF_ERROR(server.Send(context_, pgoutput::FeedbackFrame({confirmed_, true}, state_.heard_at)));
   }
 }
 

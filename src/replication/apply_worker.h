@@ -48,8 +48,9 @@ class ApplyWorker {
   SequenceFollower sequences_{context_, sources_, subscription_};
   SubscriptionState state_;  // including what is not yet committed
   SubscribedTables tables_;
-  bool has_copied_ = false;    // since the last commit
-  bool has_new_loss_ = false;  // likewise
+  pgoutput::Lsn confirmed_ = 0;  // to the publisher
+  bool has_copied_ = false;      // since the last commit
+  bool has_new_loss_ = false;    // likewise
   jobs::Progress progress_;
   std::map<uint32_t, pgoutput::Relation> relations_;
   std::map<uint32_t, TargetTable> targets_;

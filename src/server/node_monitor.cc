@@ -158,6 +158,13 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
     return std::string("null");
   });
   data_->AddFunctions(admin_functions_);
+  const services::AdminFunctions::Handler standby = admin_functions_.Take("standby");
+  admin_functions_.Add("standby", [this, standby](const runtime::Context& context, std::string_view line) {
+    StatusOr<std::string> result = standby(context, line);
+    if (line.starts_with("take_over") || line.starts_with("promote"))
+      backups_->archive().Wake();  // it may have one now
+    return result;
+  });
   repair_rate_->AddFunctions(admin_functions_);
   services.administer = std::bind_front(&services::AdminFunctions::Call, &admin_functions_);
 }

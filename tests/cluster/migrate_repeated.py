@@ -118,6 +118,27 @@ def unverified_return(pair):
     expect(pair.source(), "DELETE FROM queue WHERE id = 1 RETURNING id", "1")
 
 
+def foreign_fence(pair):
+    """One target returns with a recorded pause, after another has replaced the source."""
+    report = pair.migrate("--standby", "--dry-run")
+    pair.migrate("--standby")
+    first, identity = pair.target(), report["sides"]["target"].split("(")[1][:-1]
+    first.query("SET default_transaction_read_only = off")
+    first.query("CREATE DATABASE fenced2")
+    pair.urls[1] += "2"
+    pair.migrate(name="second")
+    pair.source().query("CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO "
+                        "public.queue DEFAULT VALUES; END'; CREATE EVENT TRIGGER audit ON ddl_command_end "
+                        "EXECUTE FUNCTION audit()")
+    pair.dbctl("promote", "--force", "--fence", name="second")
+    expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
+    pair.urls[1] = pair.urls[1][:-1]
+    first.query(f"ALTER DATABASE fenced SET dbctl.pause = 'source {identity} fenced'")
+    pair.migrate("--cutover", refusal="already replaced")
+    pair.migrate()
+    expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
+
+
 def standby(pair):
     pair.source().query("""
         CREATE USER app REPLICATION; CREATE USER guest; ALTER DATABASE standby OWNER TO app;
@@ -183,6 +204,7 @@ def test(run):
         failed_comparison(Pair(run, ports, "differing"))
         finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
         unverified_return(Pair(run, ports, "undone"))
+        foreign_fence(Pair(run, ports, "fenced"))
         postgres.down()
 
 

@@ -2,6 +2,7 @@
 """A standby takes over subscriptions, schedules and the archive. An abandoned switchover ends. A former primary
 reports its lost commits and follows again. A used recovery plan and a premature change of the CA are refused."""
 
+import contextlib
 import json
 
 from harness import run as run_module, suite
@@ -9,6 +10,7 @@ from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_postgres
 from harness.run import check
 from harness.slips import problems
+from harness.wire import ConnectionLost
 from harness.zones import expect, outcome
 
 
@@ -17,8 +19,7 @@ def standby(run, status, command, primary, secondary, *words):
                        secondary.cluster.nodes[1].url, *words)
 
 
-def duties(run, east, west):
-    postgres = start_postgres(run)
+def duties(run, east, west, postgres):
     publisher, one, two = (server.session(1, 60) for server in (postgres, east.cluster, west.cluster))
     publisher.query("CREATE TABLE t (a serial); INSERT INTO t DEFAULT VALUES; CREATE PUBLICATION p FOR TABLE t")
     for statement in ("CREATE TABLE t (a int)", "SELECT pg_create_logical_replication_slot('reader', 'pgoutput')",
@@ -41,34 +42,56 @@ def duties(run, east, west):
             found = node.sql("SELECT count(*) FROM orrery.backup_schedules"), "file:" in str(
                 node.dbctl("archive", "status"))
             check(found == (("1", True) if node is primary else ("0", False)), f"schedules and archive: {found}")
-    postgres.down()
-    run.wait_until(lambda: "stuck_follower" in problems(run, east.cluster.rpc_address(1)), 30, "a finding", 0.3)
-    one.query("ALTER SUBSCRIPTION s DISABLE")
 
 
-def failover(run, east, west):
+def failover(run, east, west, postgres):
     one, two = (node.cluster.session(1, 60) for node in (east, west))
     one.query("CREATE TABLE k (id serial PRIMARY KEY, v text UNIQUE); INSERT INTO k (v) VALUES ('a'), ('b'), ('c')")
     await_true(run, two, "SELECT count(*) = 3 FROM k")
     west.__exit__()
     one.query("INSERT INTO k (v) VALUES ('lost'); UPDATE k SET v = 'x' WHERE id = 1; DELETE FROM k WHERE id = 2; "
               "CREATE ROLE late")
+    publisher = postgres.session(1, 60)
+    count = publisher.value("INSERT INTO t DEFAULT VALUES RETURNING a")
+    await_true(run, one, f"SELECT count(*) = {count} FROM t")
+    later = publisher.value("SELECT now() + '1 s'")
+    await_true(run, publisher, f"SELECT max(reply_time) > '{later}' FROM pg_stat_replication")
     east.__exit__()
     west.__enter__()
     suite.dbctl(run, 0, "standby", "promote", "--standby", west.cluster.nodes[1].url)
     west.sql("INSERT INTO k (v) VALUES ('new'); CREATE TABLE later AS TABLE k")
+    await_true(run, west.cluster.session(1, 60), f"SELECT count(*) = {count} FROM t")
+    postgres.kill(1)
+    run.wait_until(lambda: "stuck_follower" in problems(run, west.cluster.rpc_address(1)), 30, "a finding", 0.3)
     one = east.__enter__().cluster.session(1, 60)
     await_true(run, one, "SELECT pg_is_in_recovery()")
     check("writes_paused" in problems(run, east.cluster.rpc_address(1)), "a fenced cluster is called healthy")
     check("1 inserted, 1 updated and 1 deleted" in standby(run, 1, "rejoin", west, east), "the losses are not named")
     expect(one, "SELECT id FROM k WHERE v = 'lost'", "4")
     lost = standby(run, 0, "rejoin", west, east, "--force")["lost"]
-    check([table["keys"] for table in lost["tables"]] == [["k/1", "k/2", "k/4"]], f"{lost}")
+    check(lost["tables"][0]["keys"] == ["k/1", "k/2", "k/4"], f"{lost}")
     await_true(run, one, "SELECT string_agg(k.v, '' ORDER BY id) = 'abcnew' FROM k FULL JOIN later USING (id)")
     check(outcome(one, "SELECT 'late'::regrole") == "42704", "a lost role remains")
     suite.dbctl(run, 0, "standby", "compare", "--standby", east.cluster.nodes[1].url)
     standby(run, 0, "switchover", west, east)
     expect(one, "INSERT INTO k (v) VALUES ('lost') RETURNING id > 1000000", "t")
+
+
+def forced_promotions(run, east, west):
+    def promote(node, fence):
+        return suite.dbctl(run, 0, "standby", "promote", "--standby", node.cluster.nodes[1].url, "--force", fence)
+
+    writer = east.cluster.session(1, 60)
+    writer.query("BEGIN; INSERT INTO k (v) VALUES ('open')")
+    east.sql("INSERT INTO k (v) VALUES ('last')")
+    promote(west, "--fence")
+    with contextlib.suppress(ConnectionLost):
+        expect(writer, "COMMIT", "57P01")
+    expect(east.cluster.session(1, 60), "DELETE FROM k", "25006")
+    check(west.sql("SELECT count(*) FROM orrery.backup_schedules, k WHERE v = 'last'") == "1", "something is missing")
+    standby(run, 0, "rejoin", west, east)
+    promote(east, "--no-fence")
+    check("not promoted" in standby(run, 1, "rejoin", west, east, "--force"), "the later primary was demoted")
 
 
 def used_plan(run, east):
@@ -98,8 +121,10 @@ def change_of_ca(run):
 def test(run):
     change_of_ca(run)
     with BackupNode(run, "east") as east, BackupNode(run, "west") as west:
-        duties(run, east, west)
-        failover(run, east, west)
+        postgres = start_postgres(run)
+        duties(run, east, west, postgres)
+        failover(run, east, west, postgres)
+        forced_promotions(run, east, west)
         used_plan(run, east)
 
 

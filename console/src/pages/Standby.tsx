@@ -24,7 +24,7 @@ function Status({ status }: { status: StandbyStatus }) {
           columns={[column("item", "Of the primary"), column("fate", "Will be")]} />
       </Card>
     )}
-    <Card title="Its standbys" note="A standby reports its position every 20 seconds.">
+    <Card title="Its standbys" note="A standby reports its position every few seconds.">
       <DataTable source={{ data: asRows(status.standbys) }} empty="No standby. Create one with dbctl standby create."
         columns={[column("cluster", "Cluster"), number("lag_s", "Lag, at most", seconds)]} />
     </Card>

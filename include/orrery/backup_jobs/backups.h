@@ -38,6 +38,7 @@ class Backups {
   Backups& operator=(const Backups&) = delete;
 
   BackupDesk& desk() { return desk_; }
+  ArchiveKeeper& archive() { return archive_; }
   ScheduleKeeper& schedules() { return schedules_; }
   ScheduleKeeper& rehearsals() { return rehearsals_; }
   void WakeArchive() { archive_.Wake(); }

@@ -14,6 +14,7 @@ namespace orrery::replication {
 struct CutoverPause {
   bool is_of_source = false;  // otherwise the target is paused, by --back
   std::string migration;
+  std::string owner;  // of the fence
 };
 std::optional<CutoverPause> FindCutoverPause(const sql::DatabaseDescriptor& target);
 

@@ -16,8 +16,9 @@ inline constexpr char kUserRelations[] =
 inline constexpr char kOwnDatabase[] = "(SELECT oid FROM pg_database WHERE datname = current_database())";
 
 // A setting of a migration's target while a cutover has paused writes: the paused side ("source", "target", or "none"
-// if it was read-only before), a space, and the name of the migration.
+// if it was read-only before), a space, and the fence's owner: the target's identity, a space and the migration's name.
 inline constexpr char kPauseSetting[] = "dbctl.pause";
+inline constexpr char kPauseClaim[] = "that has paused writes";  // on the paused side, whatever the migration
 // The query with which a session claims the migration of that name, on either side. It returns a boolean.
 std::string ClaimMigrationQuery(std::string_view name);
 
@@ -25,13 +26,21 @@ std::string ClaimMigrationQuery(std::string_view name);
 StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteServer& server,
                                        const ConnectToServer& connect, const std::string& connection);
 
+// Whether an error of a connection attempt says that no server has responded. Any other error is a sign of life. libpq
+// has no codes for these, and the text may have passed through a node.
+bool IsSilence(std::string_view error);
+
 // Not thread-safe. The arguments must outlive it.
 class DatabaseFence {
  public:
   DatabaseFence(const runtime::Context& context, RemoteServer& server) : context_(context), server_(server) {}
 
   // Makes the database read-only, ends its other sessions and adds the triggers. All its commits are then flushed.
-  Status Close() const;
+  Status Close(const std::string& owner) const;
+  // The same for a caller that retries: it ends the sessions only once, and fences all tables that it can.
+  Status CloseWhatIsPossible(const std::string& owner) const;
+  // Of the latest call of either; empty if there is none. Only the owner should open the fence.
+  StatusOr<std::string> Owner() const;
   // Lets new sessions write. The triggers have no effect from then on.
   Status Open() const;
   // The triggers refuse writes whatever a session has set, as long as the database is read-only by default.
@@ -41,6 +50,7 @@ class DatabaseFence {
   StatusOr<bool> HasTriggers() const;
 
  private:
+  Status MakeReadOnly(const std::string& owner) const;
   Status RunGenerated(const std::string& query) const;
   Status SetReadOnlyDefault(const std::string& value) const;
   Status EndSessions() const;

@@ -83,6 +83,9 @@ class StandbyTool {
       if (of_primary_["role"] == "primary" && (of_standby_["lag_s"].is_null() || of_standby_["lag_s"] > 30))
         return FailedPreconditionError("the standby is more than 30 s behind");
       RETURN_IF_ERROR(Call(standby_, "probe").status().WithHint("Change the stored URL with dbctl standby create."));
+      if (of_primary_["role"] == "primary") RETURN_IF_ERROR(AwaitFollowing(standby_));
+      if (of_standby_.value("version", 0) > of_primary_.value("version", 0))
+        ReportStep("warning: the primary runs an earlier release, and may not follow until it is upgraded");
       operation_.Add({"Pause writes on the primary", [&] { return Freeze(url); }, [&] { return Unfreeze(); }});
       operation_.Add({.title = "Let the standby catch up and take over" + NoteDuties(true),
                       .run = [&] { return TakeOver(); },
@@ -115,6 +118,8 @@ class StandbyTool {
     const std::string argument = fences ? Json{{"margin", margin}, {"fences", true}}.dump() : margin;
     if (!fences && of_standby_["role"] != "frozen")
       ReportStep("warning: the other cluster is not fenced: keep applications away from it");
+    if (fences && !sign.empty())
+      operation_.Add({"Fence the primary, and apply its last changes", [&] { return FenceFirst(); }});
     operation_.Add({.title = "Take over" + duties + (fences ? ", and fence the primary as soon as it responds" : ""),
                     .run = [&] { return Call(standby_, "promote", argument).status(); },
                     .is_final = true});
@@ -129,8 +134,10 @@ class StandbyTool {
   }
 
   Status Rejoin() {
-    if (of_standby_["role"] == "standby" && of_standby_["peer"] == of_primary_["cluster"])
+    if (of_standby_["role"] == "standby" && of_standby_["peer"] == of_primary_["cluster"]) {
+      operation_.Add({"Verify that it follows", [&] { return AwaitFollowing(standby_); }});
       return Run([&] { return Show(); });
+    }
     if (!TakesOptions(of_standby_)) return FailedPreconditionError("the former primary runs an earlier release");
     ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
     ReportStep("Looking for commits that the primary lacks");
@@ -155,6 +162,12 @@ class StandbyTool {
   }
 
   Status Forget() {
+    Json lag;
+    for (Json& standby : of_primary_["standbys"])
+      if (standby["cluster"] == options_.forgotten) lag = standby["lag_s"];
+    if (lag.is_null()) return NotFoundError("the cluster has no standby " + options_.forgotten);
+    if (lag < 60 && !options_.is_forced)
+      return FailedPreconditionError("that standby was following a minute ago").WithHint("To give it up, add --force.");
     operation_.Add({.title = "Stop retaining history for the standby " + options_.forgotten,
                     .run = [&] { return Call(primary_, "forget", options_.forgotten).status(); },
                     .is_final = true});
@@ -264,6 +277,15 @@ class StandbyTool {
     return sign;
   }
 
+  // --force has accepted that this may fail.
+  Status FenceFirst() {
+    const Status fenced = Call(standby_, "fence_first").status();
+    if (fenced.ok()) of_standby_["lag_s"] = 0;
+    else
+      ReportStep("warning: the primary may have, or still accept, further commits: " + std::string(fenced.message()));
+    return context_.Check();
+  }
+
   Status Freeze(const std::string& url) {
     paused_at_ = NowOf(context_);
     const std::string standby = of_standby_.value("cluster", "");
@@ -357,6 +379,7 @@ void AddStandbyCommands(CLI::App& app) {
   switchover->add_option("--max-pause", options->pause_s_max, "Seconds after which the primary ends the pause")
       ->capture_default_str();
   rejoin->add_flag("--force", options->is_forced, "Discard the commits that the new primary lacks");
+  forget->add_flag("--force", options->is_forced, "Even if it was following a minute ago");
   forget->add_option("id", options->forgotten, "ID of the standby, as dbctl doctor shows it")->required();
 }
 

@@ -361,6 +361,9 @@ Status PlanRestOfCutover(Migration& migration, Operation& operation) {
     return FailedPreconditionError(done + " without --reverse, so its changes since then were not retained");
   if (!report.is_verified && !options.accepts_unverified)
     operation.Add({"Compare the tables", [&migration] { return CompareAfterSwitch(migration, migration); }});
+  ASSIGN_OR_RETURN(const bool is_fenced, migration.source.fence().HasTriggers());
+  if (report.was_finished && !is_fenced)
+    WarnAbout(migration, "the source is not fenced", "it accepts BEGIN READ WRITE");
   if (report.was_finished) return OkStatus();
   const auto complete = [&migration] {  // an earlier release has done neither
     RETURN_IF_ERROR(migration.source.fence().AddTriggers());

@@ -2,10 +2,10 @@
 
 #include <poll.h>
 
-#include <algorithm>
 #include <sstream>
 
 #include "cli/table_file/late_libpq.h"
+#include "orrery/replication/database_fence.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/runtime.h"
 
@@ -89,7 +89,8 @@ class LibpqServer final : public replication::RemoteServer {
   Status NotConnected() const {
     std::istringstream lines(PQerrorMessage(connection()));
     for (std::string line; std::getline(lines, line);) {
-      if (!line.empty() && !line.starts_with('\t') && !IsSilence(line)) return {Code::kUnavailable, "08006", line};
+      if (!line.empty() && !line.starts_with('\t') && !replication::IsSilence(line))
+        return {Code::kUnavailable, "08006", line};
     }
     return Broken();
   }
@@ -137,15 +138,6 @@ class LibpqServer final : public replication::RemoteServer {
 };
 
 }  // namespace
-
-bool IsSilence(std::string_view error) {
-  // A proxy without a server behind it closes the connection.
-  constexpr std::string_view kCauses[] = {"Connection refused",     "Connection timed out",
-                                          "timeout expired",        "No route to host",
-                                          "Network is unreachable", "could not translate host name",
-                                          "failed: No such file",   "server closed the connection"};
-  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
-}
 
 StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::string& text) {
   std::map<std::string, std::string> options;

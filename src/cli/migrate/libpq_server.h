@@ -13,8 +13,4 @@ StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::st
 StatusOr<std::unique_ptr<replication::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
                                                                       const replication::RemoteAddress& address);
 
-// Whether an error of a connection attempt says that no server has responded. Any other error is a sign of life. libpq
-// has no codes for these, and the text may have passed through a node.
-bool IsSilence(std::string_view error);
-
 }  // namespace orrery::cli

@@ -23,6 +23,7 @@ Status FollowSource(Migration& migration) {
   ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
   if (is_standby) RETURN_IF_ERROR(migration.target.fence().AddTriggers());
   RETURN_IF_ERROR(StartFollowing(migration));
+  RETURN_IF_ERROR(CheckSlotIsRead(migration));
   RETURN_IF_ERROR(RecordSource(migration));
   return options.copies_large_objects ? CopyLargeObjects(migration) : OkStatus();
 }
@@ -159,7 +160,8 @@ Status MigrationSide::Connect(const std::string& url) {
   if (!server.ok()) return server.status().Annotate(role_);
   server_ = std::move(*server);
   url_ = url;
-  ASSIGN_OR_RETURN(session_, Value("SET row_security = off; SELECT format('pid = %s AND backend_start = %L', pid, "
+  ASSIGN_OR_RETURN(session_, Value("SET row_security = off; SET dbctl_fence.passes = on; "
+                                   "SELECT format('pid = %s AND backend_start = %L', pid, "
                                    "backend_start) FROM pg_stat_activity WHERE pid = pg_backend_pid()"));
   return OkStatus();
 }

@@ -61,7 +61,8 @@ Status CheckSourceIdentity(Migration& migration, Operation& operation) {
   ASSIGN_OR_RETURN(migration.source_id, IdentifyAndShow(migration.source, operation));
   if (migration.source_id == migration.target_id) return InvalidArgumentError("--from and --to are the same database");
   ASSIGN_OR_RETURN(const bool is_subscribed, HasSubscription(migration));
-  if (migration.options.is_forced || (!is_subscribed && migration.report.state.empty())) return OkStatus();
+  if (!is_subscribed && migration.report.state.empty()) return OkStatus();
+  if (migration.options.is_forced) return CheckSlotIsRead(migration);
   ASSIGN_OR_RETURN(std::string recorded,
                    ReadDatabaseSetting(migration.target, MigrationSetting("source", migration.options.name)));
   if (recorded.empty()) {

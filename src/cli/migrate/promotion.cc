@@ -49,7 +49,8 @@ Status WarnAboutUnfollowedTables(Migration& migration) {
 }
 
 // Only a recorded source is fenced. The publisher of another subscription may have other tables and applications.
-Status PlanPublisherFence(Migration& migration, Operation& operation, bool is_wanted) {
+// Returns the query that starts the job; empty without a fence.
+StatusOr<std::string> ChooseFence(Migration& migration, bool is_wanted) {
   ASSIGN_OR_RETURN(const std::string connection, ReadSubscription(migration, "subconninfo"));
   ASSIGN_OR_RETURN(const std::string source,
                    ReadDatabaseSetting(migration.target, MigrationSetting("source", migration.options.name)));
@@ -59,22 +60,35 @@ Status PlanPublisherFence(Migration& migration, Operation& operation, bool is_wa
     return FailedPreconditionError("--fence needs a target that this release of dbctl and of the nodes has set up");
   if (!is_wanted || !is_possible) {
     WarnAbout(migration, "the publisher is not fenced", "keep applications away from it");
-    return OkStatus();
+    return std::string();
   }
-  const std::string call =
-      "SELECT orrery.standby('fence_database', " + replication::QuotedText(source + " " + connection) + ")";
-  operation.Add({.title = "Start a job that makes the publisher read-only as soon as it responds",
-                 .run = [&migration, call] { return migration.target.Run(call); },
-                 .is_final = true});
+  return "SELECT orrery.standby('fence_database', " + replication::QuotedText(source + " " + connection) + ")";
+}
+
+// A publisher that dbctl reaches is paused as in a cutover, so that none of its commits is lost.
+Status PlanPauseOfPublisher(Migration& migration, Operation& operation, const std::string& connection) {
+  RETURN_IF_ERROR(migration.source.Connect(connection));
+  RETURN_IF_ERROR(CheckSlotIsRead(migration));
+  const auto pause = [&migration] {
+    RETURN_IF_ERROR(PauseWrites(migration, migration.source));
+    RETURN_IF_ERROR(CatchUp(migration));
+    migration.report.lag_s = 0;
+    return OkStatus();
+  };
+  operation.Add({"Stop writes on the publisher, and apply its last changes", pause,
+                 [&migration] { return UndoPause(migration); }});
   return OkStatus();
 }
 
-Status ActivateTarget(Migration& migration, bool drops_slot) {
+Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& start_fence) {
+  ASSIGN_OR_RETURN(const std::string job, start_fence.empty() ? std::string() : migration.target.Value(start_fence));
+  ASSIGN_OR_RETURN(const std::string fence, SettingStatement(migration.target, "dbctl.fence", job));
   const std::string name = replication::QuotedName(migration.options.name), drop = "DROP SUBSCRIPTION " + name;
   ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
   ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration));
   const std::string detach = drops_slot ? "" : "ALTER SUBSCRIPTION " + name + " SET (slot_name = NONE); " + drop;
-  RETURN_IF_ERROR(SaveOutcome(migration, migration.report, activate + end + detach));
+  RETURN_IF_ERROR(SaveOutcome(migration, migration.report,
+                              absl::StrCat(activate, end, fence, "ALTER SUBSCRIPTION ", name, " DISABLE; ", detach)));
   if (drops_slot) RETURN_IF_ERROR(migration.target.Run(drop));  // a slot cannot be dropped in a transaction
   return RemoveFence(migration, migration.target);
 }
@@ -109,14 +123,22 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
   migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
   RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
   const bool fences = options.fences.value_or(sign.empty());
-  RETURN_IF_ERROR(PlanPublisherFence(migration, operation, fences));
-  operation.Add({"Disable the subscription",
-                 [&migration, name] { return migration.target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"); }});
+  ASSIGN_OR_RETURN(const std::string start_fence, ChooseFence(migration, fences));
+  const Status paused =
+      fences && is_receiving ? PlanPauseOfPublisher(migration, operation, connection) : UnavailableError(sign);
+  if (!paused.ok()) {
+    if (fences)
+      WarnAbout(migration, "the publisher can commit until a job has fenced it", std::string(paused.message()));
+    operation.Add({"Disable the subscription",
+                   [&migration, name] { return migration.target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"); }});
+  }
   operation.Add({"Advance the sequences", [&migration] { return AdvanceSequences(migration); }});
   operation.Add({"Refresh the materialized views", [&migration] { return RefreshViews(migration.target); }});
   operation.Add(
-      {.title = "Make the target writable, and drop its subscription",
-       .run = [&migration, drops_slot = is_receiving && !fences] { return ActivateTarget(migration, drops_slot); },
+      {.title = absl::StrCat("Make the target writable",
+                             start_fence.empty() ? "" : ", and fence the publisher when it responds"),
+       .run = [&migration, start_fence,
+               drops_slot = is_receiving && !fences] { return ActivateTarget(migration, drops_slot, start_fence); },
        .is_final = true});
   return OkStatus();
 }

@@ -2,7 +2,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
-#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "orrery/base/timestamp.h"
 
@@ -84,7 +83,7 @@ StatusOr<bool> IsReceiving(Migration& migration) {
 std::string FindSignOfLife(MigrationSide& side, const std::string& connection) {
   const Status probed = side.Run("SELECT orrery.standby('probe', " + replication::QuotedText(connection) + ")");
   if (probed.ok() || probed.sqlstate() == "3F000") return "it accepts connections";  // PostgreSQL lacks the schema
-  return IsSilence(probed.message()) ? "" : std::string(probed.message());
+  return replication::IsSilence(probed.message()) ? "" : std::string(probed.message());
 }
 
 // At most a tenth of the remaining values are skipped, which matters for smallint.

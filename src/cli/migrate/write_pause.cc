@@ -7,6 +7,8 @@
 namespace orrery::cli {
 namespace {
 
+std::string FenceOwner(const Migration& migration) { return migration.target_id + " " + migration.options.name; }
+
 // Empty unless this migration has recorded a pause.
 StatusOr<std::string> FindPausedSide(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string pause, ReadDatabaseSetting(migration.target, replication::kPauseSetting));
@@ -35,10 +37,18 @@ Status CheckPausable(Migration& migration, MigrationSide& side) {
     return FailedPreconditionError("subscriptions would keep writing to the " + side.role() + ": " + subscriptions)
         .WithHint("Check --from and --to. Disable the subscriptions before the cutover, or add --force.");
   }
+  ASSIGN_OR_RETURN(const std::string bypasses,
+                   side.Value(absl::StrCat("SELECT 1 FROM pg_db_role_setting WHERE setdatabase IN (0, ", kOwnDatabase,
+                                           ") AND 'session_replication_role=replica' = ANY (setconfig)")));
+  if (!bypasses.empty()) {
+    return FailedPreconditionError("a default of session_replication_role would let sessions pass the fence")
+        .WithHint("Reset it for the database and its roles, or add --force.");
+  }
   ASSIGN_OR_RETURN(const bool is_paused, HasPause(migration));
   ASSIGN_OR_RETURN(const bool is_read_only, IsReadOnlyByDefault(side));
   ASSIGN_OR_RETURN(const bool has_triggers, side.fence().HasTriggers());
-  if (is_paused || !is_read_only || !has_triggers) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string owner, side.fence().Owner());
+  if ((is_paused && owner == FenceOwner(migration)) || !is_read_only || !has_triggers) return OkStatus();
   return FailedPreconditionError("another database has already replaced the " + side.role())
       .WithHint("Check --from, --to and --name. To continue without that database's changes, add --force.");
 }
@@ -52,14 +62,17 @@ Status PauseWrites(Migration& migration, MigrationSide& side) {
     if (each->version() >= kPostgres14)
       RETURN_IF_ERROR(each->Run(absl::StrCat("SET idle_session_timeout = ", seconds * 1000)));
   }
-  RETURN_IF_ERROR(ClaimMigration(side, migration.options.name));
+  RETURN_IF_ERROR(ClaimMigration(side, replication::kPauseClaim));
+  RETURN_IF_ERROR(CheckPausable(migration, side));  // again, because the copy may have taken long
   ASSIGN_OR_RETURN(const std::string paused, FindPausedSide(migration));
   ASSIGN_OR_RETURN(const bool is_read_only, IsReadOnlyByDefault(side));
-  const std::string recorded = is_read_only && paused != side.role() ? "none" : side.role();
+  ASSIGN_OR_RETURN(const std::string owner, side.fence().Owner());
+  const std::string recorded =
+      is_read_only && (paused != side.role() || owner != FenceOwner(migration)) ? "none" : side.role();
   ASSIGN_OR_RETURN(const std::string record, SettingStatement(migration.target, replication::kPauseSetting,
-                                                              recorded + " " + migration.options.name));
+                                                              recorded + " " + FenceOwner(migration)));
   RETURN_IF_ERROR(migration.target.Run(record));
-  return side.fence().Close().Annotate(side.role());
+  return side.fence().Close(FenceOwner(migration)).Annotate(side.role());
 }
 
 StatusOr<std::string> EndOfPause(Migration& migration) {
@@ -74,15 +87,17 @@ Status ResumeWrites(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string paused, FindPausedSide(migration));
   if (paused.empty()) return OkStatus();
   MigrationSide& side = migration.options.moves_back ? migration.target : migration.source;
-  if (paused == side.role()) {
-    RETURN_IF_ERROR(ClaimMigration(side, migration.options.name));
+  RETURN_IF_ERROR(ClaimMigration(side, replication::kPauseClaim));
+  ASSIGN_OR_RETURN(const std::string owner, side.fence().Owner());
+  const bool is_own = owner == FenceOwner(migration);
+  if (is_own && paused == side.role()) {
     RETURN_IF_ERROR(side.fence().Open());
     ReportStep("Not cut over. New connections to the " + side.role() + " can write again.");
   }
   ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration));
   RETURN_IF_ERROR(migration.target.Run(end));
   // --force may have accepted the fence of another migration.
-  return paused == side.role() || !migration.options.is_forced ? RemoveFence(migration, side) : OkStatus();
+  return is_own && (paused == side.role() || !migration.options.is_forced) ? RemoveFence(migration, side) : OkStatus();
 }
 
 Status UndoPause(Migration& migration) {

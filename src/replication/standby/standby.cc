@@ -13,7 +13,9 @@
 #include <vector>
 
 #include "orrery/base/ignore_error.h"
+#include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
+#include "orrery/replication/database_fence.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -71,8 +73,12 @@ class StandbyCommand {
 
   StatusOr<std::string> Run(std::string_view command, const std::string& argument) {
     if (command == "serve") return Serve(argument);
-    ASSIGN_OR_RETURN(record_, services::ReadClusterRecord<StandbyRecord>(context_, database_, kStandbyRecord));
+    RETURN_IF_ERROR(Load());
     if (command == "compare") return Compare();
+    if (command == "fence_database") {
+      ASSIGN_OR_RETURN(const uint64_t job, StartDatabaseFence(context_, sources_, argument));
+      return std::to_string(job);
+    }
     if (command == "rejoin") return Rejoin({argument, "url"});
     if (command == "follow") RETURN_IF_ERROR(Follow(argument));
     else if (command == "freeze") RETURN_IF_ERROR(Freeze({argument, "standby"}));
@@ -81,7 +87,7 @@ class StandbyCommand {
     else if (command == "promote") RETURN_IF_ERROR(Promote({argument, "margin"}));
     else if (command == "hand_over") RETURN_IF_ERROR(HandOver(argument));
     else if (command == "fence") RETURN_IF_ERROR(AcceptFence(argument));
-    else if (command == "fence_database") RETURN_IF_ERROR(StartDatabaseFence(context_, sources_, argument));
+    else if (command == "fence_first") RETURN_IF_ERROR(FenceFirst());
     else if (command == "forget") RETURN_IF_ERROR(Forget(argument));
     else if (command == "probe") return Probe(argument);
     else if (command != "status") return Status(Code::kInvalidArgument, "22023", "unknown command of orrery.standby()");
@@ -90,9 +96,12 @@ class StandbyCommand {
 
   // Finishes or undoes what the command that created the job has left open.
   Status Supervise(uint64_t job) {
-    ASSIGN_OR_RETURN(record_, services::ReadClusterRecord<StandbyRecord>(context_, database_, kStandbyRecord));
+    RETURN_IF_ERROR(Load());
+    if (promotion_.job == job) {
+      ASSIGN_OR_RETURN(const StandbyDuties duties, ReadDuties(context_, sources_, database_.Now()));
+      return SendFence(promotion_.connection, {identity_, promotion_.former, promotion_.promoted, duties});
+    }
     if (record_.job != job || record_.own != identity_) return OkStatus();
-    if (record_.is_forked()) return SendFence();
     if (record_.role == StandbyRole::kFrozen) {
       RETURN_IF_ERROR(Unfreeze());
       sources_.log.Event("an abandoned switchover was undone");
@@ -107,11 +116,27 @@ class StandbyCommand {
  private:
   using Also = sql::StandbyCatalog::Also;
 
+  Status Load() {
+    ASSIGN_OR_RETURN(record_, services::ReadClusterRecord<StandbyRecord>(context_, database_, kStandbyRecord));
+    ASSIGN_OR_RETURN(promotion_, services::ReadClusterRecord<PromotionRecord>(context_, database_, kPromotionRecord));
+    if (promotion_.own != identity_) promotion_ = {promotion_.latest};
+    return OkStatus();
+  }
+
+  // A former primary that has followed beyond the promotion has rejoined.
+  Status NoteProgress(const StandbyRequest& request) const {
+    ASSIGN_OR_RETURN(const auto known,
+                     services::ReadClusterRecord<PromotionRecord>(context_, database_, kPromotionRecord));
+    if (known.former != request.standby || request.from <= known.promoted) return OkStatus();
+    return services::PutClusterRecord(context_, database_, kPromotionRecord, PromotionRecord{known.latest});
+  }
+
   StatusOr<std::string> Serve(const std::string& argument) const {
     StandbyRequest request;
     const std::optional<std::string> bytes = sql::FromBase64(argument);
     if (!bytes || !wire::Decode(*bytes, request).ok()) return InvalidArgumentError("malformed request of a standby");
     ASSIGN_OR_RETURN(StandbyResponse response, ServeStandby(context_, sources_, request));
+    if (request.kind == StandbyRequest::Kind::kProtect) RETURN_IF_ERROR(NoteProgress(request));
     response.identity = identity_;
     return sql::ToBase64(wire::Encode(response));
   }
@@ -149,8 +174,10 @@ class StandbyCommand {
         {"bytes", 0},
         {"frozen_at", record_.frozen_at.wall_ns},
         {"switched_at", record_.switched_at.wall_ns}};
-    out["forked_at"] = record_.is_forked() ? record_.position.wall_ns : 0;
-    out["promoted_at"] = record_.is_forked() ? record_.target.wall_ns : 0;
+    out["version"] = sources_.version.active();
+    out["former"] = promotion_.former;
+    out["forked_at"] = promotion_.forked.wall_ns;
+    out["promoted_at"] = promotion_.promoted.wall_ns;
     out["standbys"] = nlohmann::ordered_json::array();
     ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context_, database_));
     for (const std::string prefix = StandbyProtection(""); const kv::Protection& one : protections) {
@@ -162,6 +189,8 @@ class StandbyCommand {
     if (record_.role == StandbyRole::kFollowing) {
       ASSIGN_OR_RETURN(const StandbyDuties duties, StoredDuties());
       ASSIGN_OR_RETURN(list, ListDuties(context_, sources_, duties));
+      for (const std::string& other : duties.standbys)
+        if (other != StandbyProtection(identity_)) list.left_behind.push_back(other + ", which keeps its primary");
     }
     out["duties"] = list.movable;
     out["left_behind"] = list.left_behind;
@@ -223,8 +252,7 @@ class StandbyCommand {
   Status Follow(const std::string& connection) {
     ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
     if (peer["cluster"] == identity_) return StandbyRefusal("a cluster cannot be its own standby");
-    if (record_.role != StandbyRole::kFollowing && peer["peer"] == identity_ &&
-        peer.value("forked_at", nlohmann::json(0)) != 0)
+    if (record_.role != StandbyRole::kFollowing && peer["former"] == identity_)
       return StandbyRefusal("the cluster is the former primary of the other one: use dbctl standby rejoin");
     const bool is_new = record_.role == StandbyRole::kPrimary;
     if (is_new) RETURN_IF_ERROR(CheckIsNew());
@@ -274,15 +302,41 @@ class StandbyCommand {
     return kv::EndProtection(context_, database_, StandbyProtection(standby));
   }
 
-  Status SendFence() const {
-    ASSIGN_OR_RETURN(const nlohmann::json peer, CallPeer(record_.connection, "status"));
-    const bool is_former = peer["cluster"] == record_.peer;
-    FenceRequest request{identity_, record_.peer, record_.target};
-    ASSIGN_OR_RETURN(request.duties, ReadDuties(context_, sources_, database_.Now()));
-    if (is_former)
-      RETURN_IF_ERROR(CallPeer(record_.connection, "fence", sql::ToBase64(wire::Encode(request))).status());
-    sources_.log.Event(is_former ? "the former primary was fenced" : "the former primary was replaced",
-                       {{"former_primary", record_.peer}});
+  Status SendFence(const std::string& connection, const FenceRequest& request) const {
+    ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
+    if (peer["cluster"] != request.former) {
+      sources_.log.Event("the former primary was replaced", {{"former_primary", request.former}});
+      return OkStatus();
+    }
+    RETURN_IF_ERROR(CallPeer(connection, "fence", sql::ToBase64(wire::Encode(request))).status());
+    // Transactions that have already written could still commit.
+    const runtime::Context limited = context_.WithTimeout(10s);
+    ASSIGN_OR_RETURN(const auto server, connect_(limited, {connection, "standby"}));
+    for (;;) {
+      ASSIGN_OR_RETURN(const std::string writers,
+                       server->Value(limited,
+                                     "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity "
+                                     "WHERE pid IN (SELECT pid FROM pg_locks WHERE mode = 'RowExclusiveLock')"));
+      if (writers == "0") break;
+      RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(limited, 50ms));
+    }
+    ASSIGN_OR_RETURN(const std::string prepared, server->Value(limited, "SELECT 1 FROM pg_prepared_xacts"));
+    if (!prepared.empty()) return StandbyRefusal("the former primary has prepared transactions");
+    sources_.log.Event("the former primary was fenced", {{"former_primary", request.former}});
+    return OkStatus();
+  }
+
+  // Before the promotion beside a primary that responds. Afterwards, the standby has all its commits.
+  Status FenceFirst() {
+    if (record_.role != StandbyRole::kFollowing || record_.position.IsZero())
+      return StandbyRefusal("the cluster is not a standby with a complete copy");
+    // The duties stay until the promotion, because the standby goes on copying them.
+    RETURN_IF_ERROR(SendFence(record_.connection, {identity_, record_.peer, database_.Now()}));
+    const Timestamp end{database_.Now().wall_ns + 2 * sources_.clock_offset_max.count(), 0};
+    for (const runtime::Context limited = context_.WithTimeout(30s); record_.position < end;) {
+      RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(limited, 100ms).Annotate("waiting for the last changes"));
+      RETURN_IF_ERROR(Load());
+    }
     return OkStatus();
   }
 
@@ -296,13 +350,13 @@ class StandbyCommand {
 
   Status CheckFence(const FenceRequest& request) const {
     // After promotions in both directions, each cluster remembers the other as its former primary.
-    const Timestamp own = record_.is_forked() ? record_.target : record_.switched_at;
+    const Timestamp own = std::max(promotion_.latest, record_.switched_at);
     if (request.former == identity_ && own < request.promoted) return OkStatus();
     return StandbyRefusal("the other cluster was not promoted in the place of this one");
   }
 
   Status Fence(const FenceRequest& request) {
-    if (record_.role == StandbyRole::kFollowing || record_.is_fenced()) return OkStatus();
+    if (record_.role == StandbyRole::kFollowing) return OkStatus();
     return Committed(catalog_.BecomeStandby([&](kv::Txn& txn) {
       const DutyChange duties(context_, sources_, txn);
       RETURN_IF_ERROR(duties.InterruptSubscriptions());
@@ -317,10 +371,11 @@ class StandbyCommand {
     const std::string connection = arguments.Text("url");
     ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
     if (record_.role == StandbyRole::kFollowing) return StandbyRefusal("the cluster is already a standby");
-    if (!peer["forked_at"].is_number_integer() || !peer["promoted_at"].is_number_integer() || !peer["peer"].is_string())
+    if (!peer["forked_at"].is_number_integer() || !peer["promoted_at"].is_number_integer() ||
+        !peer["former"].is_string())
       return StandbyRefusal("the other cluster runs an earlier release");
     FenceRequest request{
-        peer["cluster"].get<std::string>(), peer["peer"].get<std::string>(), {peer["promoted_at"].get<int64_t>(), 0}};
+        peer["cluster"].get<std::string>(), peer["former"].get<std::string>(), {peer["promoted_at"].get<int64_t>(), 0}};
     RETURN_IF_ERROR(CheckFence(request));
     StandbyRewind rewind(context_, sources_, {peer["forked_at"].get<int64_t>(), 0});
     if (arguments.Flag("applies")) {
@@ -432,9 +487,8 @@ class StandbyCommand {
     RETURN_IF_ERROR(database_.AllocateIds(context_, kv::kNextDescriptorId, kSkippedIds).status());
     ASSIGN_OR_RETURN(const StandbyResponse now,
                      local_.Ask({.kind = StandbyRequest::Kind::kProtect, .standby = record_.peer}));
-    return BecomePrimary(
-        margin, {.connection = record_.connection, .position = record_.position, .target = {now.readable.wall_ns, 0}},
-        /*takes_duties=*/true);
+    promotion_ = {{}, identity_, record_.peer, record_.connection, record_.position, {now.readable.wall_ns, 0}};
+    return BecomePrimary(margin, {}, /*takes_duties=*/true);
   }
 
   // Afterwards nothing is applied, and nothing remains of an unfinished interval.
@@ -454,14 +508,17 @@ class StandbyCommand {
   Status BecomePrimary(uint64_t margin, StandbyRecord next, bool takes_duties) {
     next.peer = record_.peer;
     ASSIGN_OR_RETURN(const StandbyDuties duties, takes_duties ? StoredDuties() : StandbyDuties());
+    const bool needs_fence = !promotion_.former.empty() && promotion_.job == 0;
+    promotion_.latest = database_.Now();
     std::vector<jobs::Record> created;
     RETURN_IF_ERROR(Committed(catalog_.Promote(margin, [&](kv::Txn& txn) -> Status {
       ASSIGN_OR_RETURN(created, DutyChange(context_, sources_, txn).Take(duties));
-      if (next.is_forked()) {
+      if (needs_fence) {
         created.push_back({.kind = kTakeoverJobs, .description = "fence cluster " + next.peer});
         RETURN_IF_ERROR(sources_.jobs.Create(context_, txn, created.back()));
-        next.job = created.back().id;
+        promotion_.job = created.back().id;
       }
+      RETURN_IF_ERROR(services::WriteClusterRecord(context_, txn, kPromotionRecord, promotion_));
       return Edit(txn, [&](StandbyRecord& record) { record = next; });
     })));
     for (const jobs::Record& job : created) sources_.jobs.Launch(job);
@@ -507,6 +564,7 @@ class StandbyCommand {
   const sql::StandbyCatalog catalog_{context_, sources_.catalog};
   const StandbySource local_ = StandbySource::Local(context_, sources_);
   StandbyRecord record_, edited_;
+  PromotionRecord promotion_;
   AddressedSpans addressed_;
 };
 
@@ -543,7 +601,7 @@ Status Standby::Supervise(jobs::Job& job) const {
 }
 
 StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context) const {
-  constexpr Duration kLagMax = 30s, kReportedLagMax = 1min;  // a standby reports its position every 20 s
+  constexpr Duration kLagMax = 30s, kReportedLagMax = 1min;  // earlier releases report only every 20 s
   const auto age = [&](Timestamp ts) { return Duration(sources_.database.Now().wall_ns - ts.wall_ns); };
   StandbyTroubles troubles;
   ASSIGN_OR_RETURN(const auto record,
@@ -556,13 +614,25 @@ StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context)
     if (!job.ok() || job->state != jobs::State::kRunning || job->request != jobs::Request::kRun ||
         job->progress.phase.starts_with("retrying") || (!record.position.IsZero() && age(record.position) > kLagMax))
       troubles.stuck.emplace_back("this standby does not keep up with its primary: see dbctl standby status");
+    ASSIGN_OR_RETURN(const auto duties,
+                     services::ReadClusterRecord<StandbyDuties>(context, sources_.database, kDutiesRecord));
+    if (duties.is_fenced) troubles.stuck.emplace_back("the primary of this standby is fenced, and receives no changes");
   } else if (record.role != StandbyRole::kPrimary) {
     troubles.pauses.emplace_back("a switchover has paused writes: repeat it if it was interrupted");
   }
+  ASSIGN_OR_RETURN(const auto promotion,
+                   services::ReadClusterRecord<PromotionRecord>(context, sources_.database, kPromotionRecord));
+  ASSIGN_OR_RETURN(const auto running,
+                   services::ListClusterRecords<jobs::Record>(context, sources_.database, jobs::kRunningJobs));
+  for (const jobs::Record& job : running) {
+    const std::string& phase = job.progress.phase;
+    if ((job.id == promotion.job || job.kind == kDatabaseFenceJobs) && phase.starts_with("retrying") &&
+        !IsSilence(phase) && !phase.ends_with(kAwaitsPromotion))
+      troubles.stuck.push_back("the former primary responds, but job " + std::to_string(job.id) + " cannot fence it");
+  }
   ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context, sources_.database));
   for (const kv::Protection& protection : protections) {
-    const bool is_for_rejoin =
-        record.is_forked() && protection.owner == StandbyProtection(record.peer) && protection.since <= record.target;
+    const bool is_for_rejoin = protection.owner == StandbyProtection(promotion.former);
     if (protection.owner.starts_with(StandbyProtection("")) && !is_for_rejoin &&
         age(protection.since) > kReportedLagMax)
       troubles.stuck.push_back("the " + protection.owner + " is over a minute behind: see dbctl standby --help");

@@ -5,8 +5,10 @@
 
 #include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
+#include "orrery/kv/client/protection.h"
 #include "orrery/replication/slots.h"
 #include "orrery/services/cluster_records.h"
+#include "replication/standby/standby_source.h"
 
 namespace orrery::replication {
 namespace {
@@ -77,7 +79,30 @@ StatusOr<StandbyDuties> ReadDuties(const runtime::Context& context, const servic
   ASSIGN_OR_RETURN(const auto running, ScanDuties<jobs::Record>(context, *txn, jobs::kRunningJobs));
   for (const jobs::Record& job : running)
     if (job.kind == feeds::kFeedJobs) duties.immovable.push_back("change feed of " + job.description);
+  StandbyRecord role;
+  RETURN_IF_ERROR(GetDuty(context, *txn, kStandbyRecord, role));
+  duties.is_fenced = role.is_fenced();
+  kv::Protections protections;
+  RETURN_IF_ERROR(GetDuty(context, *txn, kv::kProtections, protections));
+  for (const kv::Protection& one : protections.all)
+    if (one.owner.starts_with(StandbyProtection("")) && one.until_wall_ns > at.wall_ns)
+      duties.standbys.push_back(one.owner);
   return duties;
+}
+
+StatusOr<pgoutput::Lsn> PositionOfStandbys(const runtime::Context& context, kv::Database& database,
+                                           const SubscriptionState& subscription) {
+  constexpr Duration kLagMax = 5min;
+  ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context, database));
+  pgoutput::Lsn position = UINT64_MAX;
+  for (const kv::Protection& one : protections) {
+    if (!one.owner.starts_with(StandbyProtection("")) || Duration(database.Now().wall_ns - one.since.wall_ns) > kLagMax)
+      continue;
+    SubscriptionState then;
+    RETURN_IF_ERROR(GetDuty(context, *database.Begin({.read_at = one.since}), subscription.name(), then));
+    position = std::min(position, then.applied);
+  }
+  return position;
 }
 
 StatusOr<DutyList> ListDuties(const runtime::Context& context, const services::DataSources& sources,
@@ -138,10 +163,11 @@ StatusOr<std::vector<jobs::Record>> DutyChange::Take(const StandbyDuties& duties
 }
 
 Status DutyChange::Shed(const StandbyDuties& of_primary) const {
-  StandbyDuties shed;
+  ASSIGN_OR_RETURN(auto shed, services::LockClusterRecord<StandbyDuties>(context_, txn_, kDutiesRecord));
+  if (!shed.as_of.IsZero()) shed = {};  // an earlier release has left the copy behind
   ASSIGN_OR_RETURN(const auto archive,
                    services::LockClusterRecord<backup::ArchiveSettings>(context_, txn_, backup::kArchiveSettings));
-  if (archive.url == of_primary.archive.url) {
+  if (!archive.url.empty() && archive.url == of_primary.archive.url) {
     shed.archive = archive;
     RETURN_IF_ERROR(services::WriteClusterRecord(context_, txn_, backup::kArchiveSettings, backup::ArchiveSettings()));
   }

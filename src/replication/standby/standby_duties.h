@@ -22,6 +22,8 @@ struct StandbyDuties {
   backup::ArchiveSettings archive;
   backup_jobs::BackupSchedules backups, rehearsals;
   std::vector<std::string> immovable;  // descriptions of what depends on the primary's own timestamps
+  bool is_fenced = false;
+  std::vector<std::string> standbys;
   template <class V>
   void Visit(V& v) {
     v(1, as_of);
@@ -31,10 +33,17 @@ struct StandbyDuties {
     v(5, backups);
     v(6, rehearsals);
     v(7, immovable);
+    v(8, is_fenced);
+    v(9, standbys);
   }
 };
 
 StatusOr<StandbyDuties> ReadDuties(const runtime::Context& context, const services::DataSources& sources, Timestamp at);
+
+// The position of the subscription that all standbys have; unlimited without any. If the publisher retains what
+// follows it, the subscription survives a failover. A standby that is five minutes behind no longer counts.
+StatusOr<pgoutput::Lsn> PositionOfStandbys(const runtime::Context& context, kv::Database& database,
+                                           const SubscriptionState& subscription);
 
 struct DutyList {
   std::vector<std::string> movable, left_behind;

@@ -12,7 +12,7 @@ namespace orrery::replication {
 
 Status StandbyJob::Run() {
   using enum StandbyRequest::Kind;
-  constexpr Duration kInterval = 250ms, kProtectEvery = 20s;
+  constexpr Duration kInterval = 250ms, kProtectEvery = 3s;
   kv::Database& database = sources_.database;
   runtime::Runtime& runtime = context_.runtime();
   ASSIGN_OR_RETURN(initial_, StandbySource::Local(context_, sources_).ReadCatalog({}, database.Now()));

@@ -25,7 +25,7 @@ struct StandbyRecord {
   std::string own;   // the identity of this cluster when it took the role
   std::string peer;  // and that of the other one
   std::string connection;
-  uint64_t job = 0;    // the only one that may apply changes, end a freeze, or fence the former primary
+  uint64_t job = 0;    // the only one that may apply changes or end a freeze
   Timestamp position;  // W35: the data equals the peer's at this time. Zero until the first copy is complete
   // While new spans are copied ahead of their descriptors: as of when, and what is left of them.
   Timestamp target;
@@ -33,8 +33,6 @@ struct StandbyRecord {
   std::string copied_to;
   Timestamp switched_at;  // of a primary: its data at this time equals that of its frozen predecessor
   Timestamp frozen_at;    // identifies the switchover, on both sides
-  // A promoted cluster's data at its own time `target` equals the former primary's at `position`.
-  bool is_forked() const { return role == StandbyRole::kPrimary && !position.IsZero(); }
   bool is_fenced() const { return role == StandbyRole::kHandedOver && frozen_at.IsZero(); }
   template <class V>
   void Visit(V& v) {
@@ -49,6 +47,27 @@ struct StandbyRecord {
     v(9, copied_to);
     v(10, switched_at);
     v(11, frozen_at);
+  }
+};
+
+// What a cluster remembers of its promotions, whatever roles it takes later.
+inline constexpr std::string_view kPromotionRecord = "standby_promotion";
+struct PromotionRecord {
+  Timestamp latest;  // at which it became a primary in any way
+  // Until the former primary follows: this cluster's data at `promoted` equals that one's at `forked`.
+  std::string own, former;
+  std::string connection;
+  Timestamp forked, promoted;
+  uint64_t job = 0;  // which fences it
+  template <class V>
+  void Visit(V& v) {
+    v(1, latest);
+    v(2, own);
+    v(3, former);
+    v(4, connection);
+    v(5, forked);
+    v(6, promoted);
+    v(7, job);
   }
 };
 

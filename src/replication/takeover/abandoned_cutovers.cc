@@ -10,14 +10,17 @@ namespace orrery::replication {
 namespace {
 
 Status ReopenSource(const runtime::Context& context, const services::DataSources& sources,
-                    const ConnectToServer& connect, const sql::SubscriptionDescriptor& subscription) {
+                    const ConnectToServer& connect, const sql::SubscriptionDescriptor& subscription,
+                    const std::string& owner) {
   ASSIGN_OR_RETURN(const auto ownership, sources.ownership(context, SubscriptionState{subscription.id}.name()));
   if (ownership != services::Ownership::kOwn) return FailedPreconditionError("the subscription is inherited");
   ASSIGN_OR_RETURN(const auto source, connect(context, {subscription.connection, "abandoned cutover"}));
   // With the claim, no late statement of either party can follow those of the other.
-  ASSIGN_OR_RETURN(const std::string is_claimed, source->Value(context, ClaimMigrationQuery(subscription.name)));
+  ASSIGN_OR_RETURN(const std::string is_claimed, source->Value(context, ClaimMigrationQuery(kPauseClaim)));
   if (is_claimed != "t") return AbortedError("dbctl still has a session on the source");
-  return DatabaseFence(context, *source).Open();
+  const DatabaseFence fence(context, *source);
+  ASSIGN_OR_RETURN(const std::string present, fence.Owner());
+  return present == owner ? fence.Open() : OkStatus();  // the source may have been cut over to another target since
 }
 
 // dbctl commits the switch in the session that holds the claim, so it cannot switch once this session has it.
@@ -39,11 +42,13 @@ Status UndoIfAbandoned(const runtime::Context& context, const services::DataSour
   if (pause->is_of_source) {
     for (const sql::SubscriptionDescriptor& subscription : access->descriptor().subscriptions) {
       if (subscription.database == id && subscription.name == migration && subscription.enabled)
-        RETURN_IF_ERROR(ReopenSource(context, sources, connect, subscription));
+        RETURN_IF_ERROR(ReopenSource(context, sources, connect, subscription, pause->owner));
     }
   } else {
-    const auto has_switched = [](const std::string& setting) {
-      return setting.find(R"("state":"moved back")") != std::string::npos;
+    const auto has_switched = [&](const std::string& setting) {
+      constexpr size_t kNameBytesMax = 53;  // as in dbctl
+      return setting.starts_with("dbctl.migration_" + migration.substr(0, kNameBytesMax) + "=") &&
+             setting.find(R"("state":"moved back")") != std::string::npos;
     };
     if (std::ranges::any_of(database->settings, has_switched)) return OkStatus();  // only dbctl can reach the source
     statements += "; " + alter + " RESET default_transaction_read_only";
@@ -59,7 +64,8 @@ std::optional<CutoverPause> FindCutoverPause(const sql::DatabaseDescriptor& targ
   for (const bool is_of_source : {true, false}) {
     const std::string prefix = std::string(kPauseSetting) + (is_of_source ? "=source " : "=target ");
     for (const std::string& setting : target.settings)
-      if (setting.starts_with(prefix)) return CutoverPause{is_of_source, setting.substr(prefix.size())};
+      if (setting.starts_with(prefix))
+        return CutoverPause{is_of_source, setting.substr(setting.rfind(' ') + 1), setting.substr(prefix.size())};
   }
   return std::nullopt;
 }

@@ -1,11 +1,18 @@
 #include "orrery/replication/database_fence.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "orrery/base/hash.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::replication {
 namespace {
+
+// The user's event triggers may log dbctl's own statements in a table. The fence's owner could drop it anyway.
+constexpr char kIsClient[] =
+    "NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'dbctl_fence' AND pg_get_userbyid(nspowner) = session_user "
+    "AND current_setting('dbctl_fence.passes', true) = 'on')";
 
 std::string FenceFunction(const char* signature, const char* condition, const char* hint, const char* ending) {
   return absl::StrCat(
@@ -19,6 +26,15 @@ std::string FenceFunction(const char* signature, const char* condition, const ch
 }
 
 }  // namespace
+
+bool IsSilence(std::string_view error) {
+  // A proxy without a server behind it closes the connection.
+  constexpr std::string_view kCauses[] = {"Connection refused",     "Connection timed out",
+                                          "timeout expired",        "No route to host",
+                                          "Network is unreachable", "could not translate host name",
+                                          "failed: No such file",   "server closed the connection"};
+  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
+}
 
 std::string ClaimMigrationQuery(std::string_view name) {
   return absl::StrCat("SELECT pg_try_advisory_lock(", Hash64("dbctl migrate " + std::string(name)) >> 1, ")");
@@ -38,8 +54,13 @@ StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteSe
 
 Status DatabaseFence::RunGenerated(const std::string& query) const {
   ASSIGN_OR_RETURN(const auto statements, server_.Query(context_, query, 1));
-  for (const auto& statement : statements) RETURN_IF_ERROR(server_.Run(context_, statement[0]));
-  return OkStatus();
+  Status skipped;
+  for (const auto& statement : statements) {
+    const Status status = server_.Run(context_, statement[0]);
+    if (status.sqlstate() == "55P03") skipped = status;  // one locked table should not hold up the others
+    else RETURN_IF_ERROR(status);
+  }
+  return skipped;
 }
 
 Status DatabaseFence::SetReadOnlyDefault(const std::string& value) const {
@@ -70,10 +91,31 @@ Status DatabaseFence::CheckNothingPrepared() const {
   return FailedPreconditionError("the database has the prepared transaction " + QuotedText(prepared));
 }
 
-Status DatabaseFence::Close() const {
+StatusOr<std::string> DatabaseFence::Owner() const {
+  return server_.Value(context_,
+                       "SELECT obj_description(oid, 'pg_namespace') FROM pg_namespace WHERE nspname = 'dbctl_fence'");
+}
+
+Status DatabaseFence::MakeReadOnly(const std::string& owner) const {
   RETURN_IF_ERROR(server_.Run(context_, "SET synchronous_commit = local"));
-  RETURN_IF_ERROR(SetReadOnlyDefault("on"));
-  RETURN_IF_ERROR(EndSessions());
+  RETURN_IF_ERROR(
+      RunGenerated("SELECT format('CREATE SCHEMA IF NOT EXISTS dbctl_fence; COMMENT ON SCHEMA dbctl_fence IS %L; "
+                   "ALTER DATABASE %I SET default_transaction_read_only TO on', " +
+                   QuotedText(owner) + ", current_database())"));
+  return EndSessions();
+}
+
+Status DatabaseFence::CloseWhatIsPossible(const std::string& owner) const {
+  ASSIGN_OR_RETURN(const std::string present, Owner());
+  if (present != owner) RETURN_IF_ERROR(MakeReadOnly(owner));
+  RETURN_IF_ERROR(server_.Run(context_, "SET lock_timeout = 1000"));
+  const Status added = AddTriggers();
+  RETURN_IF_ERROR(CheckNothingPrepared());
+  return added;
+}
+
+Status DatabaseFence::Close(const std::string& owner) const {
+  RETURN_IF_ERROR(MakeReadOnly(owner));
   RETURN_IF_ERROR(CheckNothingPrepared());
   RETURN_IF_ERROR(AddTriggers());
   return SetReadOnlyDefault("on");  // this commit flushes the asynchronous ones before it
@@ -83,7 +125,7 @@ Status DatabaseFence::Open() const { return SetReadOnlyDefault("DEFAULT"); }
 
 // Each trigger waits for the writers of its table, in a separate transaction so that it cannot deadlock with them.
 Status DatabaseFence::AddTriggers() const {
-  RETURN_IF_ERROR(server_.Run(context_, "CREATE SCHEMA IF NOT EXISTS dbctl_fence"));
+  RETURN_IF_ERROR(server_.Run(context_, "SET dbctl_fence.passes = on; CREATE SCHEMA IF NOT EXISTS dbctl_fence"));
   // The schema's owner could replace the functions, and so run code as any role that writes.
   ASSIGN_OR_RETURN(const std::string stranger,
                    server_.Value(context_,
@@ -92,7 +134,7 @@ Status DatabaseFence::AddTriggers() const {
   if (!stranger.empty())
     return FailedPreconditionError("the schema dbctl_fence belongs to the role " + stranger).WithHint("Drop it.");
   RETURN_IF_ERROR(server_.Run(
-      context_, FenceFunction("refuse_write() RETURNS trigger", "true",
+      context_, FenceFunction("refuse_write() RETURNS trigger", kIsClient,
                               "To repair rows here, set session_replication_role to replica.", "RETURN NULL; ")));
   const std::string event_trigger =
       FenceFunction("refuse_definition() RETURNS event_trigger",

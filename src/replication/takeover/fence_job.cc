@@ -1,5 +1,7 @@
 #include "replication/takeover/fence_job.h"
 
+#include <algorithm>
+
 #include "orrery/replication/database_fence.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/services/cluster_records.h"
@@ -26,10 +28,18 @@ Status TryDatabaseFence(const services::DataSources& sources, const ConnectToSer
   ASSIGN_OR_RETURN(const auto record,
                    services::ReadClusterRecord<FenceRecord>(context, sources.database, kFenceRecords + identity));
   if (record.job != job.record().id) return OkStatus();
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccessIn(context, sql::kDatabaseId));
+  const std::string id = std::to_string(record.job);
+  const auto is_promoted = [&](const auto& database) {
+    return std::ranges::count(database.settings, "dbctl.fence=" + id) > 0;
+  };
+  if (std::ranges::none_of(access->databases(), is_promoted)) return UnavailableError(kAwaitsPromotion);
   if (!connect) return UnsupportedError("a connection from this node");
   ASSIGN_OR_RETURN(const auto server, connect(context, {record.connection, "fence"}));
   ASSIGN_OR_RETURN(const std::string found, IdentifyDatabase(context, *server, connect, record.connection));
-  if (found == identity) RETURN_IF_ERROR(DatabaseFence(context, *server).Close());
+  if (found == identity)
+    RETURN_IF_ERROR(DatabaseFence(context, *server)
+                        .CloseWhatIsPossible("promotion at " + std::to_string(job.record().started_wall_ns)));
   sources.log.Event(found == identity ? "the former primary was fenced" : "the former primary was replaced",
                     {{"former_primary", identity}});
   return OkStatus();
@@ -48,8 +58,8 @@ Status PersistInJob(jobs::Job& job, const std::function<Status()>& attempt) {
   }
 }
 
-Status StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
-                          const std::string& source) {
+StatusOr<uint64_t> StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
+                                      const std::string& source) {
   const size_t space = source.find(' ');
   if (space == std::string::npos) return InvalidArgumentError("a fence needs an identity and a connection string");
   const std::string identity = source.substr(0, space);
@@ -60,7 +70,7 @@ Status StartDatabaseFence(const runtime::Context& context, const services::DataS
                                         FenceRecord{job.id, source.substr(space + 1)});
   }));
   sources.jobs.Launch(job);
-  return OkStatus();
+  return job.id;
 }
 
 void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,

@@ -11,10 +11,12 @@
 namespace orrery::replication {
 
 inline constexpr char kDatabaseFenceJobs[] = "database fence";
+inline constexpr char kAwaitsPromotion[] = "the promotion is not finished";
 
-// `source` is the result of IdentifyDatabase, a space, and a connection string. It replaces an earlier job.
-Status StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
-                          const std::string& source);
+// `source` is the result of IdentifyDatabase, a space, and a connection string. It replaces an earlier job. The job
+// waits for the promotion, which sets dbctl.fence of a database to the returned job ID.
+StatusOr<uint64_t> StartDatabaseFence(const runtime::Context& context, const services::DataSources& sources,
+                                      const std::string& source);
 void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,
                          const ConnectToServer& connect, jobs::Job& job);
 

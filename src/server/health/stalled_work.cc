@@ -8,6 +8,7 @@
 #include "orrery/feeds/feed_job.h"
 #include "orrery/jobs/records.h"
 #include "orrery/replication/abandoned_cutovers.h"
+#include "orrery/replication/slots.h"
 #include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
 
@@ -38,6 +39,30 @@ Status AddStuckSubscriptions(const runtime::Context& context, const services::Da
   return OkStatus();
 }
 
+Status AddStuckConsumers(const runtime::Context& context, kv::Database& database,
+                         const std::vector<jobs::Record>& running, std::vector<std::string>& stuck) {
+  constexpr Duration kFeedLagMax = 30s, kSlotLagMax = 1min;
+  const Timestamp now = database.Now();
+  for (const jobs::Record& job : running) {
+    if (job.kind != feeds::kFeedJobs || job.request != jobs::Request::kRun) continue;
+    feeds::FeedSpec spec;
+    feeds::FeedCheckpoint checkpoint;
+    RETURN_IF_ERROR(wire::Decode(job.payload, spec));
+    RETURN_IF_ERROR(wire::Decode(job.checkpoint, checkpoint));
+    const bool is_late = !checkpoint.resolved.IsZero() &&
+                         Duration(now.wall_ns - checkpoint.target.wall_ns - spec.every_ns) > kFeedLagMax;
+    if (is_late || job.progress.phase.starts_with("retrying"))
+      stuck.push_back("the change feed of job " + std::to_string(job.id) + " does not keep up");
+  }
+  ASSIGN_OR_RETURN(const auto slots,
+                   services::ListClusterRecords<replication::Slot>(context, database, replication::kSlotRecords));
+  for (const replication::Slot& slot : slots) {
+    if (!slot.is_temporary && !slot.IsLost(now) && slot.Lag(now) > kSlotLagMax)
+      stuck.push_back("replication slot " + slot.name + " is over a minute behind");
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<StalledWork> FindStalledWork(const runtime::Context& context, const services::DataSources& sources,
@@ -54,10 +79,7 @@ StatusOr<StalledWork> FindStalledWork(const runtime::Context& context, const ser
                              " has paused writes: repeat it if it was interrupted");
     }
   }
-  for (const jobs::Record& job : running) {
-    if (job.kind == feeds::kFeedJobs && job.progress.phase.starts_with("retrying"))
-      found.stuck.push_back("the change feed of job " + std::to_string(job.id) + " cannot deliver");
-  }
+  RETURN_IF_ERROR(AddStuckConsumers(context, sources.database, running, found.stuck));
   ASSIGN_OR_RETURN(const backup::ArchiveSettings archive, backup::FindArchive(context, sources.database));
   if (!archive.url.empty()) {
     ASSIGN_OR_RETURN(const backup::ArchiveStatus status, backup::ReadArchiveStatus(context, sources.database));
