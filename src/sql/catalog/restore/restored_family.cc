@@ -27,6 +27,7 @@ void DetachRoot(RestoredFamily& family) {
 void DropOrphanedTriggers(RestoredFamily& family) {
   std::set<uint32_t> kept;
   for (TableDescriptor& table : family.tables) {
+    std::erase_if(table.triggers, [](const auto& own) { return own.name == "dbctl_fence"; });  // it is the database's
     std::erase_if(table.triggers, [&](const auto& own) { return own.copy_of != 0 && !kept.contains(own.copy_of); });
     for (const TriggerDescriptor& trigger : table.triggers) kept.insert(trigger.oid);
   }
