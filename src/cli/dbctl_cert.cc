@@ -142,9 +142,17 @@ Status PlanTrust(const CertSettings& settings, CertFiles& files, const std::stri
   if (exists && !settings.replaces_authority) {
     const auto trusted = ReadCertificates(files, path);
     if (!trusted.ok()) return trusted.status().Annotate(path).WithHint("--replace-ca replaces the file.");
-    if (std::ranges::count(*trusted, issuer.fingerprint, &runtime::CertificateFacts::fingerprint) > 0)
+    const auto is_trusted = [&](const auto& one) {
+      return std::ranges::count(*trusted, one.fingerprint, &runtime::CertificateFacts::fingerprint) > 0;
+    };
+    ASSIGN_OR_RETURN(const auto bundle, ReadCertificates(files, settings.folder + "/ca.crt"));
+    const auto known = size_t(std::ranges::count_if(bundle, is_trusted));
+    if (known == bundle.size()) {
+      if (known < trusted->size()) ReportStep("notice: " + path + " keeps its other CAs; --replace-ca removes them");
       return OkStatus();
-    if (std::ranges::any_of(*trusted, [&](const auto& one) { return one.life.to_s > files.now_s(); })) {
+    }
+    const bool only_adds = known == trusted->size() && is_trusted(issuer);
+    if (!only_adds && std::ranges::any_of(*trusted, [&](const auto& one) { return one.life.to_s > files.now_s(); })) {
       return FailedPreconditionError(path + " has another CA, so the other nodes may not trust this one")
           .WithHint("Append the new CA to every ca.crt first. For another cluster, use --replace-ca.");
     }

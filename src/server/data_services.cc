@@ -30,6 +30,7 @@ services::DataSources DataServices::Completed(services::DataSources sources) {
 
 // To leave an idle cluster quiet, only the first node and those that show a condition poll the records.
 void DataServices::WatchConditions(const runtime::Context& context) {
+  MonoTime undo_at;
   for (bool is_due = true; !context.cancelled();) {
     if (is_due || options_.is_first_node()) {
       const StatusOr<bool> is_raised = UpdateConditions(context.WithTimeout(1min));
@@ -37,7 +38,8 @@ void DataServices::WatchConditions(const runtime::Context& context) {
     }
     const bool is_paused = std::ranges::count(options_.health.Conditions(), std::string("writes_paused"),
                                               &observability::Health::Condition::name) > 0;
-    if (is_paused && options_.is_first_node()) {
+    if (is_paused && options_.is_first_node() && context.runtime().clock().MonoNow() >= undo_at) {
+      undo_at = context.runtime().clock().MonoNow() + 5s;  // each attempt changes the catalog
       IgnoreError(replication::UndoAbandonedCutovers(context.WithTimeout(20s), sources_,
                                                      options_.replication.sessions(), options_.replication.connect),
                   "the condition stays, and the next round tries again");

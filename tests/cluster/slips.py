@@ -43,12 +43,14 @@ def migration(run, proxy, name, servers):
     right = migrate(source.via, target.via, "--from-for-target", source.url, "--to-for-source", target.url)
     promote = ["promote", "--to", target.via, "--name", name]
     operator.perform([*right, "--standby"], [[*right, "--back"], promote], 16, source)
-    verify = run.random.choice(("before", "after"))
+    location = f"file://{run.folder}/backups"
+    target.node.dbctl("backup", "create", location)
     cutover = [*right, "--cutover", "--reverse"]
-    operator.dbctl([*cutover, f"--verify={verify}"], 9, lambda process: process.kill())
+    operator.dbctl(cutover, 9, lambda process: process.kill())
     run.wait_until(lambda: not operator.problems() and operator.write() is source, 60, "the nodes end the pause", 0.3)
     operator.perform(cutover, [*slips("--cutover"), slips()[0], [*right, "--back"], promote], 20, target)
     operator.changes_nothing(migrate(source.url, spare.url, "--cutover"))
+    target.node.dbctl("restore", "--from", location, "--table", f"{name}.public.log", "--as-table=copy", "--dry-run")
     if source.node:
         lose(run, operator, target, source)
         operator.perform(["promote", "--to", source.via, "--name", f"{name}_back"], [promote], 5, source)

@@ -102,13 +102,17 @@ class StandbyTool {
   }
 
   Status Promote() {
+    if (of_standby_["role"] == "primary" && options_.fences.value_or(false) && of_standby_.value("former", "").empty())
+      return FailedPreconditionError("the cluster is already a primary, and can no longer fence the other one")
+          .WithHint("Stop that one's nodes.");
     if (of_standby_["role"] == "primary")
       return Run([&] { return Print(of_standby_, "The cluster is already a primary."); });
     ASSIGN_OR_RETURN(const std::string sign, FindLifeOfPeer());
     if (!sign.empty() && !options_.is_forced) {
       return FailedPreconditionError("the other cluster may still accept writes: " + sign)
-          .WithHint(
-              "Use dbctl standby switchover. Otherwise add --force, and --fence if this cluster is to replace it.");
+          .WithHint(of_standby_["role"] != "standby" ? "If it is lost, add --force."
+                                                     : "Use dbctl standby switchover. Otherwise add --force, and "
+                                                       "--fence if this cluster is to replace it.");
     }
     const bool is_standby = of_standby_["role"] == "standby", can_fence = is_standby && TakesOptions(of_standby_);
     if (options_.fences.value_or(false) && !can_fence)
@@ -281,8 +285,7 @@ class StandbyTool {
   Status FenceFirst() {
     const Status fenced = Call(standby_, "fence_first").status();
     if (fenced.ok()) of_standby_["lag_s"] = 0;
-    else
-      ReportStep("warning: the primary may have, or still accept, further commits: " + std::string(fenced.message()));
+    else ReportStep("WARNING: the primary may not be fenced, so stop its nodes: " + std::string(fenced.message()));
     return context_.Check();
   }
 

@@ -97,7 +97,12 @@ Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& 
 
 Status PlanPromotion(Migration& migration, Operation& operation) {
   const MigrationOptions& options = migration.options;
-  if (migration.report.state == "promoted" && migration.report.was_finished) return OkStatus();
+  if (migration.report.state == "promoted" && migration.report.was_finished) {
+    ASSIGN_OR_RETURN(const std::string job, ReadDatabaseSetting(migration.target, "dbctl.fence"));
+    if (!job.empty() || !options.fences.value_or(false)) return OkStatus();
+    return FailedPreconditionError("the target is already promoted, and can no longer fence the publisher")
+        .WithHint("Keep applications away from it.");
+  }
   migration.report = {.state = "promoted"};
   const std::string name = replication::QuotedName(options.name);
   const std::string query =

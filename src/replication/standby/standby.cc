@@ -308,7 +308,10 @@ class StandbyCommand {
       sources_.log.Event("the former primary was replaced", {{"former_primary", request.former}});
       return OkStatus();
     }
-    RETURN_IF_ERROR(CallPeer(connection, "fence", sql::ToBase64(wire::Encode(request))).status());
+    if (peer["role"] == "standby") return OkStatus();
+    // An earlier release knows no fence, but its freeze has no deadline.
+    if (!peer.contains("duties")) RETURN_IF_ERROR(CallPeer(connection, "freeze", identity_).status());
+    else RETURN_IF_ERROR(CallPeer(connection, "fence", sql::ToBase64(wire::Encode(request))).status());
     // Transactions that have already written could still commit.
     const runtime::Context limited = context_.WithTimeout(10s);
     ASSIGN_OR_RETURN(const auto server, connect_(limited, {connection, "standby"}));
@@ -507,7 +510,14 @@ class StandbyCommand {
 
   Status BecomePrimary(uint64_t margin, StandbyRecord next, bool takes_duties) {
     next.peer = record_.peer;
-    ASSIGN_OR_RETURN(const StandbyDuties duties, takes_duties ? StoredDuties() : StandbyDuties());
+    ASSIGN_OR_RETURN(StandbyDuties duties, StoredDuties());
+    if (!takes_duties) {  // without its position, a subscription would copy its tables again
+      duties = {.subscriptions = duties.subscriptions, .tables = duties.tables};
+      for (SubscriptionState& state : duties.subscriptions) {
+        state.job = 0;
+        state.error = "left to the former primary; ALTER SUBSCRIPTION ... ENABLE takes it over";
+      }
+    }
     const bool needs_fence = !promotion_.former.empty() && promotion_.job == 0;
     promotion_.latest = database_.Now();
     std::vector<jobs::Record> created;

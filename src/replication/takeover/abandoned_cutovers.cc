@@ -9,6 +9,14 @@
 namespace orrery::replication {
 namespace {
 
+// A restored or copied subscription has no slot, and must leave the source alone.
+const sql::SubscriptionDescriptor* FindWayToSource(const sql::Access& access, DescriptorId database,
+                                                   const std::string& name) {
+  for (const sql::SubscriptionDescriptor& one : access.descriptor().subscriptions)
+    if (one.database == database && one.name == name && !one.slot.empty()) return &one;
+  return nullptr;
+}
+
 Status ReopenSource(const runtime::Context& context, const services::DataSources& sources,
                     const ConnectToServer& connect, const sql::SubscriptionDescriptor& subscription,
                     const std::string& owner) {
@@ -39,19 +47,24 @@ Status UndoIfAbandoned(const runtime::Context& context, const services::DataSour
   const std::optional<CutoverPause> pause = database != nullptr ? FindCutoverPause(*database) : std::nullopt;
   if (!pause || pause->migration != migration) return OkStatus();
   std::string statements = alter + " RESET " + kPauseSetting;
+  const auto has_switched = [&](const std::string& setting) {
+    constexpr size_t kNameBytesMax = 53;  // as in dbctl
+    return setting.starts_with("dbctl.migration_" + migration.substr(0, kNameBytesMax) + "=") &&
+           (pause->is_of_source || setting.find(R"("state":"moved back")") != std::string::npos);
+  };
+  if (std::ranges::any_of(database->settings, has_switched)) {
+    // An earlier dbctl has finished the cutover. After --back, only dbctl can reach the source.
+    return pause->is_of_source ? local.Run(statements) : OkStatus();
+  }
   if (pause->is_of_source) {
-    for (const sql::SubscriptionDescriptor& subscription : access->descriptor().subscriptions) {
-      if (subscription.database == id && subscription.name == migration && subscription.enabled)
-        RETURN_IF_ERROR(ReopenSource(context, sources, connect, subscription, pause->owner));
-    }
+    const sql::SubscriptionDescriptor* const subscription = FindWayToSource(*access, id, migration);
+    if (subscription == nullptr) return OkStatus();
+    RETURN_IF_ERROR(ReopenSource(context, sources, connect, *subscription, pause->owner));
   } else {
-    const auto has_switched = [&](const std::string& setting) {
-      constexpr size_t kNameBytesMax = 53;  // as in dbctl
-      return setting.starts_with("dbctl.migration_" + migration.substr(0, kNameBytesMax) + "=") &&
-             setting.find(R"("state":"moved back")") != std::string::npos;
-    };
-    if (std::ranges::any_of(database->settings, has_switched)) return OkStatus();  // only dbctl can reach the source
-    statements += "; " + alter + " RESET default_transaction_read_only";
+    ASSIGN_OR_RETURN(const std::string is_own,
+                     local.Print("SELECT obj_description(oid, 'pg_namespace') = " + QuotedText(pause->owner) +
+                                 " FROM pg_namespace WHERE nspname = 'dbctl_fence'"));
+    if (is_own.starts_with('t')) statements += "; " + alter + " RESET default_transaction_read_only";
   }
   RETURN_IF_ERROR(local.Run(statements));
   sources.log.Event("an abandoned cutover was undone", {{"migration", migration}});

@@ -108,6 +108,7 @@ Status DatabaseFence::MakeReadOnly(const std::string& owner) const {
 Status DatabaseFence::CloseWhatIsPossible(const std::string& owner) const {
   ASSIGN_OR_RETURN(const std::string present, Owner());
   if (present != owner) RETURN_IF_ERROR(MakeReadOnly(owner));
+  RETURN_IF_ERROR(SetReadOnlyDefault("on"));  // a session that has just ended may have been undoing a pause
   RETURN_IF_ERROR(server_.Run(context_, "SET lock_timeout = 1000"));
   const Status added = AddTriggers();
   RETURN_IF_ERROR(CheckNothingPrepared());
