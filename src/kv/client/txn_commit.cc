@@ -285,13 +285,15 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
       may_have_committed = true;
       continue;
     }
+    const auto* retry = GetError<TxnRetryError>(error);
+    // T13: unlike a missing record, a recorded abort proves that no earlier attempt has committed.
+    if (retry && retry->reason == RetryReason::kAbortedByPusher) may_have_committed = false;
     if (may_have_committed || !ProvesNoCommit(error)) {
       if (attempt >= Knob<int>("client.commit_attempts_max") || !WithdrawCommit(context))
         return ResolveAmbiguity(context, error);
       NumberRequests();
       continue;
     }
-    const auto* retry = GetError<TxnRetryError>(error);
     if (retry && retry->aborted()) state_ = State::kAborted;
     if (!retry) state_ = State::kFailed;
     const bool refreshable =
