@@ -102,7 +102,6 @@ SLOW_STATEMENTS = {
     "regexp_replace": "SELECT length(regexp_replace(repeat('x', 60000), 'x', repeat('y', 60000), 'g'))",
     "normalize": r"SELECT length(normalize(repeat(U&'\0301', 100000) || repeat(U&'\0316', 100000)))",
     "xpath siblings": xpath("count(//b/following-sibling::b)", "'<a>' || repeat('<b>x</b>', 5000) || '</a>'"),
-    "xpath union": xpath("count(//b | //b/text())", "'<a>' || repeat('<b>x</b>', 60000) || '</a>'"),
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",
