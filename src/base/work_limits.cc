@@ -81,7 +81,14 @@ WorkGuard::WorkGuard() : outer_(std::exchange(CurrentTask().guard, this)) {
   task.heap_admitted = 0;
 }
 
-WorkGuard::~WorkGuard() { CurrentTask().guard = outer_; }
+WorkGuard::~WorkGuard() {
+  TaskState& task = CurrentTask();
+  task.guard = outer_;
+  if (task.heap_admitted == 0 || !WorkLimits::Exist()) return;
+  // This returns what large work has freed to the system, before the next statements allocate in addition to it.
+  const NoUnwinding in_destructor;
+  process_limits.has_space.load()(0, process_limits.heap_bytes_max);
+}
 
 Status CheckWork() {
   TaskState& task = CurrentTask();
