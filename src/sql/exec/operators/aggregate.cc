@@ -8,6 +8,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
@@ -140,7 +141,7 @@ class AggregateState {
   Status Accumulate(ExecState& state, std::span<const Datum> args) {
     const ArgumentTypes types(state.env.eval, *call_->function, call_->args);
     uint64_t before = aggregate().heap_bytes(memory_.get());
-    RETURN_IF_ERROR(aggregate().Update(state.env.eval, memory_.get(), args));
+    RETURN_IF_ERROR(Transition(state, args));
     uint64_t after = aggregate().heap_bytes(memory_.get());
     return after > before ? space_->budget.Add(after - before) : OkStatus();
   }
@@ -154,7 +155,7 @@ class AggregateState {
       const ArgumentTypes types(state.env.eval, *call_->function, call_->args);
       for (const std::span<const Datum> row : rows) {
         const std::span<const Datum> args = row.subspan(call_->order_by.size());
-        RETURN_IF_ERROR(aggregate().Update(state.env.eval, memory_.get(), args));
+        RETURN_IF_ERROR(Transition(state, args));
       }
       cells_ = {};
     }
@@ -175,6 +176,15 @@ class AggregateState {
   }
 
  private:
+  // Short values are checked often enough with their batch.
+  Status Transition(ExecState& state, std::span<const Datum> args) {
+    constexpr size_t kShortValueBytes = 256;
+    size_t steps = 0;
+    for (const Datum& arg : args) steps += StepsToRead(arg);
+    const auto update = [&] { return aggregate().Update(state.env.eval, memory_.get(), args); };
+    return steps <= kShortValueBytes ? update() : Interruptibly(steps, update);
+  }
+
   const Aggregate& aggregate() const { return *call_->function->aggregate; }
 
   Status Postpone(ExecState& state, std::span<const Datum> args) {
