@@ -47,6 +47,7 @@ std::string Split(std::string_view text, std::string_view what, const Visit& vis
   const std::vector<Character> wanted = CharactersOf(what);
   std::string part;
   for (size_t i = 0; i < in.size();) {
+    SpendWork(wanted.size());
     const bool is_here = !wanted.empty() && in.size() - i >= wanted.size() &&
                          std::equal(wanted.begin(), wanted.end(), in.begin() + ptrdiff_t(i),
                                     [](const Character& a, const Character& b) { return a.folded == b.folded; });
