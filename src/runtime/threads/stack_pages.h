@@ -10,7 +10,7 @@
 
 namespace orrery::runtime::internal {
 
-inline void UseSmallPages(void* lowest, size_t bytes) { (void)::madvise(lowest, bytes, MADV_NOHUGEPAGE); }
+inline void UseSmallPages(void* lowest, size_t bytes) { ::madvise(lowest, bytes, MADV_NOHUGEPAGE); }
 
 inline void UseSmallPagesForOwnStack() {
   pthread_attr_t attributes;
