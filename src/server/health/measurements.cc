@@ -38,14 +38,17 @@ StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Cont
   monitoring::ReplicaCensus census{.stores = uint64_t(std::ranges::count_if(nodes, &kv::PlacementNode::stays))};
   for (const kv::RangeDescriptor& range : ranges) {
     const kv::PlacementRule& rule = rules ? rules->Find(range.start) : usual;
-    size_t voters = 0, non_voters = 0;
+    size_t voters = 0;
+    std::vector<std::string> unserved = rule.non_voters;
     for (const kv::ReplicaDescriptor& replica : range.replicas) {
       const auto node = std::ranges::find(nodes, replica.node, &kv::PlacementNode::node);
       if (node == nodes.end() || !node->live || !node->stays()) continue;
       voters += replica.votes() && rule.Allows(node->locality);
-      non_voters += replica.type == kv::ReplicaType::kNonVoter;
+      // A voter serves stale reads too, and its location may have no other node.
+      if (replica.votes() || replica.type == kv::ReplicaType::kNonVoter)
+        std::erase_if(unserved, [&](const std::string& location) { return node->locality.IsIn(location); });
     }
-    if (voters >= rule.voters && non_voters >= rule.non_voters.size()) continue;
+    if (voters >= rule.voters && unserved.empty()) continue;
     ++(voters == 1 && range.VoterCount() == 1 ? census.unreplicated : census.lacking);
   }
   return census;
