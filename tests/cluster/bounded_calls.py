@@ -133,7 +133,7 @@ def functions(bench: Bench) -> None:
 
 
 def statements(bench: Bench) -> None:
-    for timeout, texts in (TIMEOUT, extreme_values.SLOW_STATEMENTS), ("1s", extreme_values.LARGE_STATEMENTS):
+    for timeout, texts in ("1s" if LONG else "300ms", extreme_values.SLOW_STATEMENTS), ("1s", extreme_values.LARGE_STATEMENTS):
         for name, text in texts.items():
             if bench.wants(f"statement {name}"):
                 bench.session.query(f"SET statement_timeout = '{timeout}'")

@@ -102,6 +102,15 @@ SLOW_STATEMENTS = {
     "regexp_replace": "SELECT length(regexp_replace(repeat('x', 60000), 'x', repeat('y', 60000), 'g'))",
     "normalize": r"SELECT length(normalize(repeat(U&'\0301', 100000) || repeat(U&'\0316', 100000)))",
     "xpath siblings": xpath("count(//b/following-sibling::b)", "'<a>' || repeat('<b>x</b>', 5000) || '</a>'"),
+    "xpath union": xpath("count(//b | //b/text())", "'<a>' || repeat('<b>x</b>', 100000) || '</a>'"),
+    "xpath translate": xpath("translate(/a/b, /a/c, /a/c)",
+                             "'<a><b>' || repeat('x', 200000) || '</b><c>' || repeat('y', 200000) || '</c></a>'"),
+    "xpath contains": xpath("//b[contains(/a, 1)]", "'<a>' || repeat('<b>x</b>', 60000) || '</a>'"),
+    "xpath attributes": xpath("count(//@*)", "'<a ' || " + listed("'b' || i || '=\"\"'", 60000, " ") + " || '/>'"),
+    "xpath namespaces": xpath("count(//namespace::*)", "'<a ' || " + listed("'xmlns:p' || i || '=\"u:\"'", 5000, " ") +
+                              " || '>' || repeat('<b/>', 5000) || '</a>'"),
+    "blowfish": "SELECT crypt('a', gen_salt('bf', 31))",
+    "extended DES": "SELECT crypt('a', gen_salt('xdes', 16777215))",
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",

@@ -2,17 +2,15 @@
 #include <crypt.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 
+#include "orrery/base/library_watch.h"
 #include "sql/types/errors.h"
 #include "sql/types/extensions/extension_contents.h"
 
 namespace orrery::sql {
 
 namespace {
-
-constexpr int kBlowfishRoundsMax = 16;  // as a power of two; 2¹⁶ take some seconds, which nobody can interrupt
 
 constexpr std::string_view kSaltCharacters = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 constexpr std::string_view kBlowfishCharacters = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -24,16 +22,12 @@ Status Crypt(EvalContext&, Args a, Datum* out) {
   const std::string salt(a[1].as_bytes());
   const bool is_blowfish = salt.starts_with("$2a$") || salt.starts_with("$2x$");
   if (salt.size() < 2 || (salt[0] == '$' && !is_blowfish && !salt.starts_with("$1$"))) return BadSalt();
-  if (is_blowfish) {
-    int rounds = 0;
-    const size_t at = 4;
-    std::from_chars(salt.data() + std::min(at, salt.size()), salt.data() + std::min(at + 2, salt.size()), rounds);
-    if (rounds > kBlowfishRoundsMax) {
-      return UnsupportedError("crypt() with more than 2^" + std::to_string(kBlowfishRoundsMax) + " rounds");
-    }
-  }
   const auto data = std::make_unique<crypt_data>();  // 32 KiB: too much for a session's stack
-  const char* const hash = crypt_r(password.c_str(), salt.c_str(), data.get());
+  static const LibraryCode kCode = FindLibraryCode("libcrypt.so");
+  LibraryWatch watch(kCode);
+  // The watch may unwind the call, so the compiler must not see that it is declared noexcept.
+  char* (*const volatile compute)(const char*, const char*, crypt_data*) = &crypt_r;
+  const char* const hash = compute(password.c_str(), salt.c_str(), data.get());
   if (hash == nullptr || hash[0] == '*') return BadSalt();
   return SetText(hash, out);
 }

@@ -8,11 +8,18 @@
 #include <new>
 
 #include "orrery/base/task_state.h"
-#include "orrery/base/work_limits.h"
 
 namespace orrery::sql {
+namespace {
 
-XmlMemory::XmlMemory() {
+LibraryCode XmlLibraryCode() {
+  static const LibraryCode kCode = FindLibraryCode("libxml2.so");
+  return kCode;
+}
+
+}  // namespace
+
+XmlMemory::XmlMemory() : watch_(XmlLibraryCode()) {
   [[maybe_unused]] static const bool kIsInitialized = [] {
     const auto allocate = [](size_t bytes) { return Reallocate(nullptr, bytes); };
     const auto duplicate = [](const char* text) {
@@ -33,7 +40,7 @@ XmlMemory::~XmlMemory() {
   while (blocks_.next != &blocks_) {
     Link* const link = blocks_.next;
     link->Unlink();
-    if (is_abandoned_) std::free(link);
+    if (watch_.has_unwound()) std::free(link);
   }
 }
 
@@ -44,14 +51,8 @@ void XmlMemory::Link::Unlink() {
 }
 
 void* XmlMemory::Reallocate(void* block, size_t bytes) {
-  constexpr size_t kStepsPerBlock = 2048;  // the library has long loops between its allocations
   XmlMemory* const owner = CurrentTask().xml_memory;
-  if (owner != nullptr && !owner->is_abandoned_) {
-    owner->is_abandoned_ = true;
-    SpendWork(kStepsPerBlock);
-    AnnounceAllocation(bytes);
-    owner->is_abandoned_ = false;
-  }
+  if (owner != nullptr) owner->watch_.OnAllocate(bytes);
   Link* const old = block != nullptr ? static_cast<Link*>(block) - 1 : nullptr;
   const bool is_owned = owner != nullptr && (old == nullptr || old->next != old);
   if (old != nullptr) old->Unlink();
@@ -66,8 +67,9 @@ void* XmlMemory::Reallocate(void* block, size_t bytes) {
 }
 
 void XmlMemory::Free(void* block) {
-  const XmlMemory* const owner = CurrentTask().xml_memory;
-  if (block == nullptr || (owner != nullptr && owner->is_abandoned_)) return;
+  XmlMemory* const owner = CurrentTask().xml_memory;
+  if (owner != nullptr) owner->watch_.OnFree();
+  if (block == nullptr || (owner != nullptr && owner->watch_.has_unwound())) return;
   Link* const link = static_cast<Link*>(block) - 1;
   link->Unlink();
   std::free(link);

@@ -1,11 +1,13 @@
-// XmlMemory owns the blocks that libxml2 allocates while it exists. Each allocation counts as work, and may therefore
-// unwind the stack through the library (base/work_limits.h); the blocks are then freed here. Returning null instead
+// XmlMemory owns the blocks that libxml2 allocates while it exists. An allocation or a long loop may
+// unwind the stack through the library (base/library_watch.h); the blocks are then freed here. Returning null instead
 // would rely on the library's handling of failed allocations, which is incomplete.
 //
 // It must be a local variable that outlives all objects of the library, and the task must not wait meanwhile.
 #pragma once
 
 #include <cstddef>
+
+#include "orrery/base/library_watch.h"
 
 namespace orrery::sql {
 
@@ -28,7 +30,7 @@ class XmlMemory {
   static void Free(void* block);
 
   Link blocks_;
-  bool is_abandoned_ = false;  // the library was unwound, so its objects may be inconsistent
+  LibraryWatch watch_;
 };
 
 }  // namespace orrery::sql

@@ -8,7 +8,6 @@
 #include <memory>
 
 #include "absl/strings/str_replace.h"
-#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/stored_types.h"
@@ -19,10 +18,8 @@
 namespace orrery::sql {
 namespace {
 
-// The library can be interrupted only where it allocates or counts steps, so its input and its work are also limited.
 constexpr size_t kXpathBytesMax = 8192;
 constexpr size_t kXpathStepsMax = 100'000'000;
-constexpr size_t kXpathFirstSteps = 20'000;
 constexpr size_t kTreeBytesPerTag = 256;
 
 template <class T>
@@ -79,7 +76,9 @@ class XpathQuery {
     xmlXPathOrderDocElems(document_.get());
     const XmlOwned<xmlXPathCompExpr> compiled(xmlXPathCtxtCompile(context_.get(), ToXmlChars(path)),
                                               &xmlXPathFreeCompExpr);
-    if (compiled) Evaluate(*compiled, kXpathFirstSteps + 4 * tags);
+    context_->node = reinterpret_cast<xmlNode*>(document_.get());
+    context_->opLimit = kXpathStepsMax;
+    if (compiled) result_.reset(xmlXPathCompiledEval(compiled.get(), context_.get()));
     if (context_->opCount >= kXpathStepsMax) return XpathLimit("the number of steps");
     return result_ ? OkStatus() : Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
   }
@@ -104,20 +103,6 @@ class XpathQuery {
   }
 
  private:
-  // The library cannot resume at its limit of steps, so each attempt starts again with twice as many.
-  void Evaluate(xmlXPathCompExpr& compiled, size_t steps) {
-    for (;; steps *= 2) {
-      context_->node = reinterpret_cast<xmlNode*>(document_.get());
-      context_->contextSize = context_->proximityPosition = -1;
-      context_->depth = 0;
-      context_->opCount = 0;
-      context_->opLimit = std::min(steps, kXpathStepsMax);
-      result_.reset(xmlXPathCompiledEval(&compiled, context_.get()));
-      if (context_->opCount < context_->opLimit || steps >= kXpathStepsMax) return;
-      SpendWork(kXpathStepsMax);
-    }
-  }
-
   std::span<xmlNode*> nodes() const {
     const xmlNodeSet* const set = result_->nodesetval;
     return set == nullptr ? std::span<xmlNode*>() : std::span(set->nodeTab, size_t(set->nodeNr));
