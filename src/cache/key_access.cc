@@ -2,6 +2,7 @@
 
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/value_access.h"
 
 namespace orrery::cache {
 
@@ -13,11 +14,8 @@ Hears WhatHears(const sql::Access& access, sql::RoleId role, const sql::Table& t
       (sql::SchemaPrivileges(access, role, schema->schema).held & sql::privilege::kUsage) == 0) {
     return Hears::kNothing;
   }
-  sql::RequiredPrivilege select;
-  select.object = table.id();
-  select.needed = sql::privilege::kSelect;
-  if (sql::HasRequired(access, role, table, select) && !sql::IsUnderRowSecurity(access, role, table.descriptor))
-    return Hears::kNames;
+  if (sql::MaySeeValues(access, role, table)) return Hears::kNames;
+  sql::RequiredPrivilege select{.object = table.id(), .needed = sql::privilege::kSelect};
   select.any_column = true;
   return sql::HasRequired(access, role, table, select) ? Hears::kThatSomeChanged : Hears::kNothing;
 }

@@ -17,6 +17,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_ranges.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
@@ -102,9 +103,7 @@ class Advisor {
       taken_names_.insert(FullNameOf(*table));
       for (const Table::Index& index : table->indexes) taken_names_.insert(InSchemaOf(*table, index.descriptor.name));
       for (const auto& object : table->descriptor.statistics) taken_names_.insert(InSchemaOf(*table, object.name));
-      const bool may_read = HasRequired(read_.access, read_.source.role, *table,
-                                        {.object = table->id(), .needed = sql::privilege::kSelect}) &&
-                            !IsUnderRowSecurity(read_.access, read_.source.role, table->descriptor);
+      const bool may_read = sql::MaySeeValues(read_.access, read_.source.role, *table);
       if (may_read && !table->is_view() && !table->is_sequence() && !table->schema_name.starts_with("pg_temp"))
         tables_[table->id()] = table.get();
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
@@ -51,8 +52,7 @@ std::string VisibleDetail(const Status& error, const ErrorValues& values, const 
                           std::span<const RequiredPrivilege> statement) {
   const Table& table = values.table;
   const auto may_read = [&](std::vector<uint32_t> columns) {
-    return HasRequired(access, role, table,
-                       {.object = table.id(), .needed = privilege::kSelect, .columns = std::move(columns)});
+    return MaySeeValues(access, role, table, std::move(columns));
   };
   if (IsUnderRowSecurity(access, role, table.descriptor)) return values.hidden_detail;
   if (!values.origin) return may_read(values.columns) ? error.fields().detail : values.hidden_detail;

@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
+#include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
@@ -81,9 +82,7 @@ class IndexDirectory {
       const auto& [table, index] = found->second;
       if (index->key_prefix.starts_with(key)) return Text(IndexLabel(*table, *index));
       if (key.starts_with(index->key_prefix)) {
-        const bool may_read =
-            HasRequired(access_, role_, *table, {.object = table->id(), .needed = privilege::kSelect}) &&
-            !IsUnderRowSecurity(access_, role_, table->descriptor);
+        const bool may_read = MaySeeValues(access_, role_, *table);
         return Text(IndexLabel(*table, *index) + (may_read ? KeyColumnsText(*index, key) : "/<hidden>"));
       }
     }

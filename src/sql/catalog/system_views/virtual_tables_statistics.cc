@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
@@ -83,13 +84,11 @@ double ShownDistinct(const ColumnStatistics& c, double rows) {
 // Statistics are made of the values of all rows: they are for roles that may read those.
 void Stats(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
-    if (IsUnderRowSecurity(*view.access, view.role, table->descriptor)) continue;
     const TableStatisticsPtr known = table->is_view() ? nullptr : view.statistics_of(*table);
     if (!known) continue;
     for (const ColumnDescriptor& column : table->columns()) {
       const ColumnStatistics* const c = column.hidden ? nullptr : known->Find(column.id);
-      const RequiredPrivilege need{.object = table->id(), .needed = privilege::kSelect, .columns = {column.id}};
-      if (c == nullptr || !HasRequired(*view.access, view.role, *table, need)) continue;
+      if (c == nullptr || !MaySeeValues(*view.access, view.role, *table, {column.id})) continue;
       rows.push_back({Text(table->schema_name), Text(table->name()), Text(column.name), Datum::Bool(false),
                       Datum::Float(c->null_part), Datum::Int(std::lround(c->width)),
                       Datum::Float(ShownDistinct(*c, known->rows)), Values(view, column.type, c->common),
