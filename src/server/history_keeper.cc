@@ -66,9 +66,9 @@ void HistoryKeeper::ProtectTransactions(const Context& context, NodeId node, sql
   while (context.runtime().scheduler().SleepFor(context, interval).ok()) {
     const int64_t now = context.runtime().clock().WallNowNs();
     Duration oldest{0};
-    for (const sql::ActivityRow& session : sessions.Activity()) {
-      const Duration age = std::chrono::microseconds(sql::FromUnixUs(now / 1000) - session.transaction_started);
-      if (session.transaction_started != 0 && age < kAgeMax) oldest = std::max(oldest, age);
+    for (const sql::TimestampUs time : sessions.SnapshotTimes()) {
+      const Duration age = std::chrono::microseconds(sql::FromUnixUs(now / 1000) - time);
+      if (age < kAgeMax) oldest = std::max(oldest, age);
     }
     if (const auto snapshot = client.OldestSnapshotAfter({now - kAgeMax.count(), 0}))
       oldest = std::max(oldest, Duration(now - snapshot->wall_ns));

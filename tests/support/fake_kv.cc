@@ -311,6 +311,9 @@ class FakeTxn : public Txn {
     return OkStatus();
   }
 
+  bool MayReadOutside() const override {
+    return isolation_ == IsolationLevel::kReadCommitted && !finished_ && writes_.empty();
+  }
   void BeginStatement() override {
     if (isolation_ != IsolationLevel::kReadCommitted || finished_) return;
     SpinGuard guard(store_.busy);

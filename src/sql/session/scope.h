@@ -33,8 +33,14 @@ class Session::Scope {
       session.state_.eval.format.session = &session.info_;
       session.state_.eval.format.transaction_time = session.state_.eval.statement_time;
     }
+    if (SessionActivity& activity = session.state_.slot->activity(); activity.snapshot_time() == 0) {
+      activity.SetSnapshotTime(session.state_.eval.statement_time);
+      if (session.transaction_.txn) session.transaction_.txn->BeginStatement();  // its versions were not protected
+    }
   }
   ~Scope() {
+    if (session_.transaction_.state() == SessionTransaction::State::kNone && !session_.transaction_.txn)
+      session_.state_.slot->activity().SetSnapshotTime(0);
     session_.state_.query_text = {};
     session_.state_.client = nullptr;
     session_.state_.team.FinishRequest(*session_.request_context_);

@@ -123,6 +123,7 @@ class SessionManager final : public SessionFactory {
   }
 
   std::vector<ActivityRow> Activity() override { return shared_.Activity(); }
+  std::vector<TimestampUs> SnapshotTimes() override { return shared_.SnapshotTimes(); }
   std::string StatementOf(int32_t pid) override { return shared_.StatementOf(pid); }
   void OnError(const Status& error) override { shared_.metrics.Failed(error); }
 

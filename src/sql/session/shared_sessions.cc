@@ -109,6 +109,15 @@ std::vector<ActivityRow> SharedSessions::Activity() {
   return rows;
 }
 
+std::vector<TimestampUs> SharedSessions::SnapshotTimes() {
+  const runtime::MutexLock lock(mutex);
+  std::vector<TimestampUs> times;
+  for (const auto& [pid, slot] : slots) {
+    if (const TimestampUs time = slot->activity().snapshot_time(); time != 0) times.push_back(time);
+  }
+  return times;
+}
+
 std::shared_ptr<CancelSlot> SharedSessions::Find(int32_t pid) {
   runtime::MutexLock lock(mutex);
   const auto found = slots.find(pid);

@@ -98,6 +98,7 @@ struct SharedSessions {
 
   int64_t NextRowId(runtime::Clock& clock);
   std::vector<ActivityRow> Activity();
+  std::vector<TimestampUs> SnapshotTimes();
   uint64_t SessionsIn(uint64_t database);
   std::shared_ptr<CancelSlot> Find(int32_t pid);  // null: there is none on this node
   // What the session of that pid runs, or ran last, on this node; empty: there is none.

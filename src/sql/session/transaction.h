@@ -91,6 +91,7 @@ class SessionTransaction {
     deferred = {};
     large_objects.clear();
     key_moves.reset();
+    has_exported_snapshot = false;
     commit_tried = false;
     replay_failure = {};
     deadline = MonoTime::Infinite();
@@ -103,6 +104,9 @@ class SessionTransaction {
   CatalogTxn::End rollback_end() const {
     return commit_tried ? CatalogTxn::End::kUnknown : CatalogTxn::End::kRolledBack;
   }
+  // Whether it needs old versions between its statements, apart from its portals. As in PostgreSQL, one that has only
+  // read under READ COMMITTED does not.
+  bool KeepsSnapshot() const { return has_exported_snapshot || (txn && !txn->MayReadOutside()); }
   // The latest savepoint of that name; −1 if there is none.
   int FindSavepoint(std::string_view name) const {
     for (size_t i = savepoints.size(); i-- > 0;) {
@@ -132,6 +136,7 @@ class SessionTransaction {
   DeferredKeys deferred;
   std::vector<OpenLargeObject> large_objects;  // by descriptor
   std::unique_ptr<KeyMoves> key_moves;  // null until a cursor is declared
+  bool has_exported_snapshot = false;
   bool commit_tried = false;
   Status replay_failure;      // the conflict that a replay could not hide; the savepoints are gone
   bool is_first_run = false;  // of a statement that would run again after a retry error

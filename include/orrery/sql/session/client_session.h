@@ -231,6 +231,8 @@ class SessionFactory {
   virtual Status Run(const runtime::Context&) { return OkStatus(); }
   // The sessions of this node.
   virtual std::vector<ActivityRow> Activity() { return {}; }
+  // For each session of this node that has a snapshot, a time that is not later than it.
+  virtual std::vector<TimestampUs> SnapshotTimes() { return {}; }
   // What a session of this node runs, or ran last; empty: there is none of that pid.
   virtual std::string StatementOf(int32_t) { return {}; }
   // How many sessions of this node are in the database of that id.

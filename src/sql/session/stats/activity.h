@@ -34,6 +34,9 @@ class SessionActivity {
   void SetIndexProgress(const std::optional<IndexProgressRow>& progress);
   void SetQueryId(uint64_t id) { query_id_.store(id, std::memory_order_relaxed); }
   ActivityRow Row() const;
+  // The session reads no version that was replaced before this time. 0: it has no snapshot.
+  TimestampUs snapshot_time() const { return snapshot_time_.load(std::memory_order_relaxed); }
+  void SetSnapshotTime(TimestampUs time) { snapshot_time_.store(time, std::memory_order_relaxed); }
 
   runtime::Activity& waits() { return *waits_; }
   // Makes the context report its waits here.
@@ -42,6 +45,7 @@ class SessionActivity {
  private:
   const std::shared_ptr<runtime::Activity> waits_ = std::make_shared<runtime::Activity>();
   std::atomic<uint64_t> query_id_{0};
+  std::atomic<TimestampUs> snapshot_time_{0};
   mutable runtime::Mutex mutex_{"session_activity"};
   ActivityRow row_ ABSL_GUARDED_BY(mutex_);
   std::optional<std::string> stream_ ABSL_GUARDED_BY(mutex_);

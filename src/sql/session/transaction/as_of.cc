@@ -133,10 +133,11 @@ StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransactio
   return at;
 }
 
-StatusOr<std::string> ExportSnapshot(SessionState& state, const SessionTransaction& transaction) {
+StatusOr<std::string> ExportSnapshot(SessionState& state, SessionTransaction& transaction) {
   if (!transaction.savepoints.empty())
     return Status(Code::kFailedPrecondition, "25001", "cannot export a snapshot from a subtransaction");
   RETURN_IF_ERROR(state.replay.NoteEffect());
+  transaction.has_exported_snapshot = true;
   const Timestamp at = transaction.txn ? transaction.txn->read_timestamp() : state.shared.services.database.Now();
   char text[64];
   const int size = std::snprintf(text, sizeof text, "%0*llX-%08X-1", kSnapshotWallDigits,

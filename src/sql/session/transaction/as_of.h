@@ -42,7 +42,7 @@ StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement);
 // such as '-10s', relative to the statement's start, or a bound such as 'max 10s'. 22023 for a future time.
 StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransaction& transaction, std::string_view time);
 // pg_export_snapshot().
-StatusOr<std::string> ExportSnapshot(SessionState& state, const SessionTransaction& transaction);
+StatusOr<std::string> ExportSnapshot(SessionState& state, SessionTransaction& transaction);
 // The timestamp of an exported snapshot; 22023 for any other text. Waits if the exporting node's clock is ahead.
 StatusOr<Timestamp> ImportSnapshot(SessionState& state, std::string_view snapshot);
 
