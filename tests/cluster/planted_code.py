@@ -75,10 +75,12 @@ FOR_EACH_TABLE = [
 STATEMENTS = ["REFRESH MATERIALIZED VIEW stored_view", "REFRESH MATERIALIZED VIEW CONCURRENTLY stored_view",
               "REINDEX SCHEMA public", "ANALYZE whole", "ALTER TABLE whole DETACH PARTITION part",
               "ALTER TABLE whole ATTACH PARTITION part FOR VALUES IN (true)", "ALTER DOMAIN checked ADD CHECK (true)"]
+INDEXED = {"conversion", "exclusion", "expression", "indexed_domain", "op", "predicate"}
 # A deletion computes the row's index entries in order to remove them. It runs the owner's triggers in any case.
-DIFFERENCES = {"DELETE FROM @": {"conversion", "exclusion", "expression", "indexed_domain", "op", "predicate"}}
-# These start clusters of their own, need a second one, act as an application, or only stop a node or read files.
-NOT_RUN = ("faults", "workload", "dr", "migrate", "promote", "standby", "cert", "check-schema", "node decommission")
+DIFFERENCES = {"DELETE FROM @": INDEXED}
+# These connect to no existing cluster, or act as an application.
+NOT_RUN = ("faults", "workload", "dr drill", "cert", "check-schema")
+WITH_SECOND_CLUSTER = ("migrate", "promote", "standby")
 
 
 def plant(port: int) -> None:
@@ -125,7 +127,7 @@ def commands(run: Run, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
     if not names:
         yield " ".join(path), text
     for name in names:
-        if " ".join((*path, name)) not in NOT_RUN:
+        if " ".join((*path, name)) not in NOT_RUN + WITH_SECOND_CLUSTER:
             yield from commands(run, (*path, name))
 
 
@@ -150,6 +152,31 @@ def run_dbctl(run: Run, node: LoneNode) -> Iterator[tuple[str, str]]:
         yield f"dbctl {command}", result[1]
         if command in succeeding:
             succeeds(result)
+
+
+def run_with_second_cluster(run: Run, node: LoneNode) -> Iterator[tuple[str, str]]:
+    other = LoneNode(run, "other")
+    other.start()
+    here, there = (f"postgresql://postgres@127.0.0.1:{one.port}" for one in (node, other))
+
+    def dbctl(line: str) -> tuple[str, str]:
+        return f"dbctl {line}", succeeds(attempt([run.bin / "dbctl", *line.split()], cwd=run.folder))
+
+    yield dbctl(f"standby create --primary {here}/shop --standby {there}")
+    yield dbctl(f"standby status --standby {there}/shop")
+    yield dbctl(f"standby compare --standby {there}/shop")
+    yield dbctl(f"standby switchover --primary {here}/shop --standby {there}/shop")
+    yield dbctl(f"standby switchover --primary {there}/shop --standby {here}/shop")
+    yield dbctl(f"standby promote --standby {there}/shop --force")
+    succeeds(node.psql("CREATE DATABASE moved OWNER team"))
+    for step in "--check", "", "--compare":
+        yield dbctl(f"migrate --from {here}/shop --to {here}/moved --identity-full {step}")
+    yield dbctl(f"promote --to {here}/moved --force --no-fence")
+    # As in PostgreSQL 15, a subscription writes rows as its owner, and so evaluates constraints and indexes.
+    borrowed = Witness(node.port, "moved").borrowed() - INDEXED - {"chk", "generated", "dom", "parted"}
+    check(not borrowed, f"a migration has run {borrowed} as a superuser")
+    yield "the second cluster", other.log()
+    other.stop()
 
 
 def run_api(run: Run, node: LoneNode) -> Iterator[tuple[str, str]]:
@@ -201,7 +228,7 @@ def test(run: Run) -> None:
     plant(postgres.base_port)
     ours, faults = Witness(node.port), []
     run.on_failure.append(lambda: print(*faults, sep="\n"))
-    for actions in run_dbctl, run_api, run_others:
+    for actions in run_dbctl, run_api, run_others, run_with_second_cluster:
         for action, output in actions(run, node):
             if (borrowed := ours.borrowed()) or "nextval" in output:  # it fails in a read-only transaction
                 faults.append(f"{action}: {sorted(borrowed) or output}")
