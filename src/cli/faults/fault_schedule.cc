@@ -12,7 +12,6 @@
 namespace orrery::cli {
 namespace {
 
-constexpr Duration kSinglePassTimeMax = 230s;
 constexpr Duration kCalmTime = 1500ms;  // between faults
 constexpr Duration kEvidencePatience = 30s;
 
@@ -81,7 +80,7 @@ class FaultInjector {
     for (int pass = 0; !deck.empty() && (pass == 0 || schedule.duration); ++pass) {
       Shuffle(deck);
       for (const FaultType* type : deck) {
-        if (traffic_.Elapsed() >= schedule.duration.value_or(kSinglePassTimeMax)) return OkStatus();
+        if (schedule.duration && traffic_.Elapsed() >= *schedule.duration) return OkStatus();
         const FaultType* other = deck[rng_.Below(deck.size())];
         const bool overlaps = pass > 0 && other->kind == FaultClass::kMild && type->kind != FaultClass::kMild;
         RETURN_IF_ERROR(overlaps ? Play(*other, type) : Play(*type, nullptr));

@@ -12,7 +12,7 @@ namespace orrery::cli {
 
 struct FaultSchedule {
   std::vector<std::string> faults;   // names of FaultTypes()
-  std::optional<Duration> duration;  // none: each fault once, for at most four minutes
+  std::optional<Duration> duration;  // none: each fault once
 };
 
 // The cluster has recovered when this returns OK. An error is a failure of the cluster, unless the run was cancelled.
