@@ -40,7 +40,7 @@ Status SettingCommands::RunSet(const ParsedSet& node, ResultSink& sink) {
       if (const std::string name = ToLower(node.name); SessionRoles::IsIdentity(name))
         RETURN_IF_ERROR(roles_.CheckMayChangeIdentity(name));
       RETURN_IF_ERROR(roles_.CheckMaySet(node.name));
-      RETURN_IF_ERROR(state_.settings.Reset(node.name));
+      RETURN_IF_ERROR(node.local ? state_.settings.ResetLocally(node.name) : state_.settings.Reset(node.name));
       break;
     case ParsedSet::Kind::kValue: {
       std::string value;

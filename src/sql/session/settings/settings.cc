@@ -420,6 +420,25 @@ Status Settings::Reset(std::string_view name) {
   return OkStatus();
 }
 
+Status Settings::ResetLocally(std::string_view name) {
+  Values before = session_;
+  RETURN_IF_ERROR(Reset(name));
+  // An identity is stored under several keys, some of which only a layer defines.
+  Values hiding;
+  for (const auto& [key, value] : before) {
+    const auto now = session_.find(key);
+    if (now != session_.end() && now->second == value) continue;
+    const std::string* const reset = Find(key);
+    hiding[key] = reset != nullptr ? *reset : key == kRoleKey ? "0" : Get(key).value_or("");
+  }
+  for (const auto& [key, value] : session_)
+    if (!before.contains(key)) hiding[key] = value;
+  session_ = std::move(before);
+  if (in_transaction_) local_.merge(hiding);
+  Changed();
+  return OkStatus();
+}
+
 // Who acts stays.
 void Settings::ResetAll() {
   const auto is_identity = [](const Values::value_type& entry) {

@@ -95,6 +95,8 @@ class Settings {
   // What RESET goes back to; no access check.
   Status SetDefault(std::string_view name, std::string_view value);
   Status Reset(std::string_view name);
+  // The same until the transaction ends.
+  Status ResetLocally(std::string_view name);
   void ResetAll();
   // As SHOW prints it. nullopt: no such parameter.
   std::optional<std::string> Get(std::string_view name) const;
