@@ -25,6 +25,8 @@ def end_sessions(run: Run, node: LoneNode, role: str) -> None:
 
 
 def only_superusers(node: LoneNode) -> None:
+    for head in "ALTER ROLE ann", "CREATE FUNCTION pg_temp.f() RETURNS int LANGUAGE sql AS 'SELECT 1'":
+        fails(node.psql(head + ' SET "orrery.tables_without_triggers=x" = 1', user="ann"), "invalid configuration")
     succeeds(node.psql("ALTER ROLE ann SET orrery.weight = 50"))
     for statement in "SET", "ALTER ROLE ann SET", "ALTER DATABASE shop SET":
         fails(node.psql(f"{statement} orrery.weight = 1000", user="ann"), "permission denied")

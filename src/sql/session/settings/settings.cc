@@ -354,6 +354,9 @@ std::string Settings::Canonical(std::string_view name, std::string_view value) c
 Status Settings::CheckStored(std::string_view name, std::string_view value) const {
   const std::string key = ToLower(name);
   const SettingDefinition* const definition = FindDefinition(key);
+  // It is stored as name=value, and would be read as another parameter.
+  if (key.find('=') != std::string::npos)
+    return {Code::kInvalidArgument, "42602", "invalid configuration parameter name \"" + std::string(name) + "\""};
   if (definition == nullptr) return key.find('.') == std::string::npos ? Unrecognized(name) : OkStatus();
   if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
   return Validate(*definition, value).status();
