@@ -7,6 +7,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/value_access.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
@@ -81,9 +82,11 @@ Status WithFailingRow(const Status& error, const Table& table, std::span<const D
     const ColumnDescriptor& column = table.columns()[i];
     if (column.hidden) continue;
     values->columns.push_back(column.id);
-    values->texts.push_back(row[i].is_null()        ? "null"
-                            : IsPlaceholder(row[i]) ? "..."
-                                                    : ClippedValue(FormatText(column.type, row[i], format)));
+    std::string text = row[i].is_null() ? "null" : "...";
+    if (!row[i].is_null() && !IsPlaceholder(row[i])) {
+      ASSIGN_OR_RETURN(text, FormatBounded(column.type, row[i], format));
+    }
+    values->texts.push_back(ClippedValue(std::move(text)));
     all += (values->texts.size() > 1 ? ", " : "") + values->texts.back();
   }
   return error.WithDetail("Failing row contains (" + all + ").").WithPayload(std::move(values));

@@ -14,7 +14,7 @@ namespace orrery::sql::pgwire {
 namespace {
 
 // Integers and strings are most of what clients read: they skip the general path.
-Status AppendValueText(Oid type, const Datum& value, const FormatContext& format, std::string& out) {
+void AppendValueText(Oid type, const Datum& value, const FormatContext& format, std::string& out) {
   switch (type) {
     case oid::kInt2:
     case oid::kInt4:
@@ -22,17 +22,12 @@ Status AppendValueText(Oid type, const Datum& value, const FormatContext& format
       char digits[24];
       auto end = std::to_chars(digits, digits + sizeof digits, value.as_int()).ptr;
       out.append(digits, size_t(end - digits));
-      return OkStatus();
+      return;
     }
     case oid::kText:
     case oid::kVarchar:
-    case oid::kBpchar: out.append(value.as_bytes()); return OkStatus();
-    default:
-      // The quotes of nested records double at each level.
-      return Interruptibly(0, [&] {
-        AppendText(type, value, format, out);
-        return OkStatus();
-      });
+    case oid::kBpchar: out.append(value.as_bytes()); return;
+    default: AppendText(type, value, format, out);
   }
 }
 
@@ -47,6 +42,14 @@ Status MessageSink::Row(std::span<const Datum> values) {
   }
   size_t message = BeginMessage(out_, 'D');
   absl::Cleanup discard = [&] { out_.resize(message); };  // an error must not follow half a message
+  // Columns can share one large value, and the quotes of nested records double at each level.
+  RETURN_IF_ERROR(Interruptibly(0, [&] { return AppendValues(values); }));
+  std::move(discard).Cancel();
+  EndMessage(out_, message);
+  return out_.size() > output_bytes_max_ && hold_ == Hold::kNone ? FlushIfFull() : OkStatus();
+}
+
+Status MessageSink::AppendValues(std::span<const Datum> values) {
   AppendInt16(out_, int16_t(values.size()));
   for (size_t i = 0; i < values.size(); ++i) {
     if (values[i].is_null()) {
@@ -59,7 +62,7 @@ Status MessageSink::Row(std::span<const Datum> values) {
     if (rows_encoding_ != Encoding::kUtf8) {
       RETURN_IF_ERROR(AppendEncodedValue(type, values[i], FormatOf(*formats_, i) != 0));
     } else if (FormatOf(*formats_, i) == 0) {
-      RETURN_IF_ERROR(AppendValueText(type, values[i], *format_, out_));
+      AppendValueText(type, values[i], *format_, out_);
     } else {
       AppendBinary(type, values[i], out_);
     }
@@ -69,15 +72,13 @@ Status MessageSink::Row(std::span<const Datum> values) {
     out_[length_at + 2] = char(length >> 8);
     out_[length_at + 3] = char(length);
   }
-  std::move(discard).Cancel();
-  EndMessage(out_, message);
-  return out_.size() > output_bytes_max_ && hold_ == Hold::kNone ? FlushIfFull() : OkStatus();
+  return OkStatus();
 }
 
 Status MessageSink::AppendEncodedValue(Oid type, const Datum& value, bool binary) {
   std::string text;
   if (!binary) {
-    RETURN_IF_ERROR(AppendValueText(type, value, *format_, text));
+    AppendValueText(type, value, *format_, text);
     return AppendEncoded(text, rows_encoding_, out_);
   }
   AppendBinary(type, value, text);

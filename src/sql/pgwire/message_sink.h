@@ -55,6 +55,7 @@ class MessageSink final : public ResultSink {
   const Status& flush_status() const { return flush_status_; }
 
  private:
+  Status AppendValues(std::span<const Datum> values);
   Status FlushIfFull();
   Encoding client_encoding() const { return session_ ? session_->client_encoding() : Encoding::kUtf8; }
   Status AppendEncodedValue(Oid type, const Datum& value, bool binary);

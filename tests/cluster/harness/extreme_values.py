@@ -78,7 +78,16 @@ def xpath(path: str, document: str) -> str:
     return f"SELECT xpath('{path}', ({document})::xml) IS NULL"
 
 
+WIDE_ROW = ("SELECT " + ", ".join(f"x AS c{i}" for i in range(300)) +
+            " FROM (SELECT repeat('x', 5000000 + i) x FROM generate_series(1, 1) i OFFSET 0) s")
+QUOTED_ROW = "SELECT " + "ROW(" * 14 + "repeat('\"', 100000 + i)" + ")" * 14 + " FROM generate_series(1, 1) i"
 LARGE_STATEMENTS = {
+    **{f"wide row in {use}": use.format(WIDE_ROW) for use in (
+        "{}", "{} ORDER BY 1", "COPY ({}) TO STDOUT", "COPY ({}) TO STDOUT (FORMAT binary)",
+        "CREATE TEMP TABLE wide AS {}", "SELECT DISTINCT * FROM ({}) w", "SELECT length(w::text) FROM ({}) w")},
+    **{f"quoted row in {use}": use.format(QUOTED_ROW) for use in (
+        "COPY ({}) TO STDOUT", "DO $$BEGIN RAISE DEBUG '%', ({}); END$$")},
+    "open elements": "SELECT xml_is_well_formed(repeat('<a>', 9000000))",
     "subscript": "DO $$DECLARE a int[]; BEGIN a[1] := 1; a[130000000] := 1; END$$",
     "format": "SELECT length(format('%1000000000s%1000000000s', 'a', 'b'))",
     "array_fill": "SELECT cardinality(array_fill(repeat('x', 100000), ARRAY[40000]))",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/exec/change_journal.h"
@@ -75,6 +76,16 @@ auto OfStoredRow(ExprEnv& expr, const Compute& compute) {
 StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> row,
                                              std::string& key) {
   return OfStoredRow(expr, [&] { return entries.AppendKey(expr, row, key); });
+}
+
+// Columns can share one large value, so a row may need far more memory once it is encoded.
+Status CheckSpaceToEncode(std::span<const Datum> row) {
+  size_t bytes = 0;
+  for (const Datum& value : row) bytes += value.kind() == Datum::Kind::kBytes ? value.as_bytes().size() : 0;
+  return Interruptibly(0, [bytes] {
+    AnnounceAllocation(bytes);
+    return OkStatus();
+  });
 }
 
 Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
@@ -161,6 +172,7 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
     RETURN_IF_ERROR(Evaluate(*a.expr, expr, row, &value));
     row[a.ordinal] = value.Owned();
   }
+  RETURN_IF_ERROR(CheckSpaceToEncode(row));
   RETURN_IF_ERROR(CheckPolicies(expr, row, made));
   const RowOrigin origin = made == CheckKind::kInserted ? RowOrigin::kInserted : RowOrigin::kUpdated;
   for (uint32_t i = 0; i < row.size(); ++i) {

@@ -60,13 +60,13 @@ class CopyOutSink final : public RowSink {
         encoding_(copy.options.encoding.value_or(client)),
         binary_(copy.options.format == CopyFormat::kBinary) {}
   Status Row(std::span<const Datum> values) override {
-    if (binary_) {
-      RETURN_IF_ERROR(AppendCopyBinaryRow(values, types_, encoding_, bytes_));
-      return SendBinary();
-    }
-    bytes_.clear();
-    formatter_.AppendRow(values, format_, bytes_);
-    return SendText();
+    RETURN_IF_ERROR(Interruptibly(0, [&] {
+      if (binary_) return AppendCopyBinaryRow(values, types_, encoding_, bytes_);
+      bytes_.clear();
+      formatter_.AppendRow(values, format_, bytes_);
+      return OkStatus();
+    }));
+    return binary_ ? SendBinary() : SendText();
   }
   Status CopyOut(std::string_view bytes) override { return sink_.CopyOut(bytes); }
 

@@ -11,6 +11,7 @@
 
 #include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/catalog/row_versions.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -383,7 +384,8 @@ StatusOr<std::optional<std::string>> PlFrame::EvaluateText(int query) {
   Type type;
   RETURN_IF_ERROR(EvaluateDatum(query, value, type));
   if (value.is_null()) return std::optional<std::string>();
-  return std::optional(FormatText(type.oid, value, sql_.parts().state.eval.format));
+  ASSIGN_OR_RETURN(std::string text, FormatBounded(type.oid, value, sql_.parts().state.eval.format));
+  return std::optional(std::move(text));
 }
 
 }  // namespace orrery::sql

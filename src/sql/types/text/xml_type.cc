@@ -1,8 +1,10 @@
 // The type xml: well-formed content, stored as it was written.
 #include <expat.h>
 
+#include <cstdlib>
 #include <memory>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/type_forms.h"
@@ -10,9 +12,16 @@
 namespace orrery::sql {
 namespace {
 
+// Expat stops cleanly when an allocation fails. The interrupted call's result is discarded.
+void* ReallocateForExpat(void* block, size_t bytes) { return MustStop(bytes) ? nullptr : std::realloc(block, bytes); }
+
 // Declarations of entities are refused, so that nothing is ever expanded or fetched.
 bool IsXmlDocument(std::initializer_list<std::string_view> parts) {
-  const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> parser(XML_ParserCreate("UTF-8"), &XML_ParserFree);
+  const XML_Memory_Handling_Suite memory{[](size_t bytes) { return ReallocateForExpat(nullptr, bytes); },
+                                         &ReallocateForExpat, &std::free};
+  const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> parser(
+      XML_ParserCreate_MM("UTF-8", &memory, nullptr), &XML_ParserFree);
+  if (!parser) return false;
   XML_UseParserAsHandlerArg(parser.get());
   XML_SetEntityDeclHandler(parser.get(), [](void* self, auto...) { XML_StopParser(XML_Parser(self), XML_FALSE); });
   for (const std::string_view part : parts)
