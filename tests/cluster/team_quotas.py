@@ -109,10 +109,13 @@ def weights(run: Run, node: LoneNode) -> None:
 
 
 def locked_roles(node: LoneNode) -> None:
-    succeeds(node.psql("CREATE USER manager CREATEROLE"))
-    with Session(node.port, user="ann", timeout=60) as ann:
-        ann.query("BEGIN; ALTER ROLE ann SET work_mem = '5MB'")
-        succeeds(node.psql("ALTER ROLE bob PASSWORD 'new'"))
+    succeeds(node.psql("CREATE USER manager CREATEROLE; ALTER ROLE ann CREATEDB"))
+    for change in ("ALTER ROLE bob PASSWORD 'new'", "GRANT CONNECT ON DATABASE shop TO bob",
+                   "SELECT set_authentication_rules('host all all all trust')"):
+        with Session(node.port, user="ann", timeout=60) as ann:
+            ann.query("BEGIN; ALTER ROLE ann SET work_mem = '5MB'")
+            ann.send(message("Q", b"SELECT pg_sleep(1000)\0"))
+            succeeds(node.psql(change))
     with Session(node.port, user="manager", timeout=60) as manager:
         manager.query("BEGIN; CREATE ROLE hired")
         fails(node.psql("SET lock_timeout = '3s'; ALTER ROLE bob PASSWORD NULL"), "lock timeout")

@@ -25,6 +25,7 @@
 #include "sql/session/set_authentication_rules.h"
 #include "sql/session/settings/setting_commands.h"
 #include "sql/session/settings/settings.h"
+#include "sql/session/teams/administrator_precedence.h"
 #include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
@@ -140,6 +141,7 @@ StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std
     RETURN_IF_ERROR(state_.replay.NoteEffect());
     const bool has_changes =
         transaction_.catalog && transaction_.catalog->has_changes();  // would wait for its own locks
+    const AdministratorPrecedence precedence(state_, AdministratorPrecedence::Waiter::kSeparateTransaction);
     const Status set =
         has_changes ? Status(Code::kFailedPrecondition, "25001",
                              "the rules of authentication cannot change after the schema in one transaction")

@@ -191,7 +191,8 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   if (std::holds_alternative<ParsedCreateIndex>(node) || CreatedDatabaseOf(node) != nullptr)
     RETURN_IF_ERROR(CheckMayStoreMore(state_));
   std::optional<AdministratorPrecedence> precedence;
-  if (std::holds_alternative<RoleStatementPtr>(node) || compiled.command.ends_with("DATABASE"))
+  if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
+      compiled.command.ends_with("DATABASE"))
     precedence.emplace(state_);
   // In a pipeline, CONCURRENTLY commits by itself, but ALTER TABLE belongs to the transaction of what follows.
   const bool may_commit = alone || (transaction_.state() == SessionTransaction::State::kNone &&

@@ -2,6 +2,7 @@
 // AdministratorPrecedence exists, it ends the sessions of ordinary roles that make a superuser wait for that lock.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "orrery/runtime/scheduler.h"
@@ -12,8 +13,10 @@ struct SessionState;
 
 class AdministratorPrecedence {
  public:
+  enum class Waiter : uint8_t { kSession, kSeparateTransaction };
+
   // Does nothing unless the session acts as a superuser.
-  explicit AdministratorPrecedence(SessionState& state);
+  explicit AdministratorPrecedence(SessionState& state, Waiter waiter = Waiter::kSession);
   ~AdministratorPrecedence();
   AdministratorPrecedence(const AdministratorPrecedence&) = delete;
   AdministratorPrecedence& operator=(const AdministratorPrecedence&) = delete;
