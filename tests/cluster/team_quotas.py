@@ -65,7 +65,11 @@ def quotas(run: Run, node: LoneNode, kind: str, name: str) -> None:
                       "DO 'BEGIN INSERT INTO t VALUES (0); END'"):
         fails(ann(statement), error)
     succeeds(ann("SELECT i FROM t WHERE i = 7 FOR UPDATE"), "7")
-    succeeds(ann("DELETE FROM t"), "DELETE 2000")
+    for growth in ("UPDATE t SET i = 0", "ALTER TABLE t ADD r float8 DEFAULT random()", "ALTER TABLE t ADD UNIQUE (i)",
+                   "SELECT lo_from_bytea(0, 'a')"):
+        fails(ann(growth), "orrery.storage_quota")
+    succeeds(ann("ANALYZE t"))
+    succeeds(ann("DELETE FROM t WHERE i IN (SELECT i FROM t FOR UPDATE SKIP LOCKED)"), "DELETE 2000")
     run.wait_until(lambda: ann("INSERT INTO t VALUES (0)")[0] == 0, 60, "there is space again", 0.2)
     succeeds(ann("DROP TABLE t"))
     succeeds(node.psql(f"ALTER {kind} {name} RESET ALL"))

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/change_job.h"
 #include "sql/session/online/change_plan.h"
 #include "sql/session/routines/ddl_triggers.h"
+#include "sql/session/teams/storage_quota.h"
 
 namespace orrery::sql {
 namespace {
@@ -86,6 +88,8 @@ class OnlineStatement {
                         (drop->cascade ? "CASCADE" : "dropping multiple objects"));
     }
     ASSIGN_OR_RETURN(trial_, TryChange(parts_, *statement_.parsed));
+    for (const TableJob& job : trial_.result.jobs)
+      RETURN_IF_ERROR(CheckMayStoreMore(parts_.state, OwnerOf(job.to->descriptor)));
     if (altered_) {
       ASSIGN_OR_RETURN(plan_, PlanAlter(parts_, node_, altered_, trial_));
       return plan_.change.has_value();

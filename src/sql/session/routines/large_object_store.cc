@@ -7,6 +7,7 @@
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/session/runner/restricted_operation.h"
+#include "sql/session/teams/storage_quota.h"
 
 namespace orrery::sql {
 namespace {
@@ -193,6 +194,7 @@ StatusOr<std::string> LargeObjectStore::ReadPage(Oid object, int64_t offset) {
 
 Status LargeObjectStore::Write(Oid object, int64_t offset, std::string_view bytes) {
   constexpr size_t kPagesPerStatement = 512;
+  RETURN_IF_ERROR(CheckMayStoreMore(sql_.parts().state, sql_.parts().roles.acting()));
   if (offset + std::ssize(bytes) > kBytesMax)
     return {Code::kInvalidArgument, "22023",
             "invalid large object write request size: " + std::to_string(bytes.size())};

@@ -26,9 +26,8 @@ const Table* TableOf(const CompiledStatement& compiled, DescriptorId id) {
 // Deletions remain possible, with the actions of their foreign keys.
 Status CheckStorageQuotas(SessionState& state, const CompiledStatement& compiled) {
   if (state.is_node) return OkStatus();
-  const bool only_locks = compiled.command == "SELECT" && !(compiled.plan && PlanOf(*compiled.plan).hides_own_writes);
-  const bool may_update = only_locks || state.frames.top().is_server();
   for (const RequiredPrivilege& need : compiled.privileges) {
+    const bool may_update = need.any_column || state.frames.top().is_server();  // FOR UPDATE assigns no column
     if ((need.needed & privilege::kInsert) == 0 && (may_update || (need.needed & privilege::kUpdate) == 0)) continue;
     if (const Table* const table = TableOf(compiled, need.object))
       RETURN_IF_ERROR(state.shared.teams->CheckStorage(OwnerOf(table->descriptor), state.slot->database()));

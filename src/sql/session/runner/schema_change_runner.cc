@@ -68,6 +68,7 @@
 #include "sql/session/session_roles.h"
 #include "sql/session/session_state.h"
 #include "sql/session/teams/administrator_precedence.h"
+#include "sql/session/teams/storage_quota.h"
 #include "sql/session/transaction.h"
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/commit.h"
@@ -163,11 +164,6 @@ bool HasQuery(const ParsedNode& node) {
   return std::holds_alternative<ViewStatementPtr>(node) || (create && !create->likes.empty());
 }
 
-Status CheckMayStoreMore(const SessionState& state) {
-  if (state.is_node || state.settings.hot().is_superuser) return OkStatus();
-  return state.shared.teams->CheckStorage(state.settings.hot().acting_role, state.slot->database());
-}
-
 bool EvaluatesExpressions(const IndexDescriptor& index) {
   const auto is_computed = [](const IndexPart& part) { return !part.expression_sql.empty(); };
   return !index.predicate_sql.empty() || std::ranges::any_of(index.parts, is_computed);
@@ -188,8 +184,7 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   }
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
   const ParsedNode& node = compiled.parsed->node;
-  if (std::holds_alternative<ParsedCreateIndex>(node) || CreatedDatabaseOf(node) != nullptr)
-    RETURN_IF_ERROR(CheckMayStoreMore(state_));
+  if (CreatedDatabaseOf(node) != nullptr) RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));
   std::optional<AdministratorPrecedence> precedence;
   if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
       compiled.command.ends_with("DATABASE"))
@@ -493,6 +488,7 @@ Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& stat
 Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes,
                                   std::string_view command) {
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
+  RETURN_IF_ERROR(CheckMayStoreMore(state_, OwnerOf(job.to->descriptor)));
   if (beside) transaction_.txn->BeginStatement();
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
   // The expressions of indexes run as the owner. Only a rewrite that evaluates none computes its columns as the caller.
@@ -549,7 +545,7 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
 
 StatusOr<CompiledStatement> SchemaChangeRunner::PlanRows(const BoundStatement& rows, const RoutineUses& uses,
                                                          std::span<const Datum> values) {
-  RETURN_IF_ERROR(CheckMayStoreMore(state_));
+  RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;

@@ -215,7 +215,8 @@ Status TableAnalyzer::LookAt(const Table& table) {
     names += (names.empty() ? "" : ", ") + QuoteIdentifier(column.name);
   }
   StatementFrame frame(state_.frames, {.as_server = true});
-  RETURN_IF_ERROR(frame.memory().Charge(kSampleBytes));
+  // Most samples are far smaller, so a small quota must not prevent ANALYZE.
+  RETURN_IF_ERROR(frame.memory().Charge(std::min(kSampleBytes, frame.memory().spare_bytes())));
   AddExpressions(table, columns, names);
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled, compiler_.CompileText(ScanQuery(table, names), {}));
   // The node itself looks at the rows of a moment ago, so that nobody who writes now is in its way.
