@@ -111,11 +111,12 @@ def silent_directory(node: LoneNode, port: int) -> None:
         waiting = [pool.submit(node.psql, "SELECT 1", "bob-secret", "bob") for _ in range(12)]
         with silent.accept()[0]:
             succeeds(node.psql("SELECT 1", "ann-secret", "ann"))
-            run_module.check_time(not any(login.done() for login in waiting), "another login has waited")
+            run_module.check_time(not all(login.done() for login in waiting), "another login has waited")
             succeeds(set_rules(node, f"all all all {server}{port + 2} ldapscheme=ldaps"))
             fails(node.psql("SELECT 1", "ann-secret", "ann"), "unavailable")
             for login in waiting:
                 fails(login.result(), "unavailable")
+            check("the server does not respond" in node.log(), "logins have queued for a silent server")
 
 
 def oidc(run: Run, node: LoneNode, port: int) -> None:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,7 @@ using GroupNames = std::vector<std::string>;
 
 constexpr Duration kDirectoryTimeout = 5s;  // for each server
 constexpr int kLdapRequestsMax = 8;         // at a time to one server; each occupies a thread
+constexpr Duration kSilenceMax = 2s;
 constexpr Duration kKeysFreshFor = 5min;
 constexpr Duration kKeysUsableFor = 1h;  // while the provider is unreachable
 constexpr Duration kKeyFetchPause = 1s;  // forged tokens must not flood the provider
@@ -71,17 +73,31 @@ class DirectoryLogins {
     Status failure;  // of the last fetch
   };
 
-  // Further requests to that server wait without a thread, and those to others do not wait at all.
+  struct Requests {
+    int count = 0;
+    std::optional<MonoTime> silent_since;  // the start of the first request after the last response
+  };
+
+  // Further requests to that server wait without a thread, and those to others do not wait at all. None waits for a
+  // silent server, because each occupies a connection or a slot of the console that other logins need.
   Status WithSlot(const runtime::Context& context, const std::string& server, int slots,
                   absl::FunctionRef<Status()> request) {
+    runtime::Clock& clock = context.runtime().clock();
     {
       const runtime::MutexLock lock(mutex_);
-      while (requests_[server] >= slots) RETURN_IF_ERROR(slot_freed_.Wait(context, mutex_));
-      ++requests_[server];
+      for (Requests& running = requests_[server]; running.count >= slots;) {
+        const MonoTime end = running.silent_since.value_or(clock.MonoNow()) + kSilenceMax;
+        if (clock.MonoNow() >= end) return UnavailableError("the server does not respond");
+        if (!slot_freed_.Wait(context.WithDeadline(end), mutex_).ok()) RETURN_IF_ERROR(context.Check());
+      }
+      Requests& running = requests_[server];
+      ++running.count;
+      if (!running.silent_since) running.silent_since = clock.MonoNow();
     }
     Status status = request();
     const runtime::MutexLock lock(mutex_);
-    --requests_[server];
+    --requests_[server].count;
+    if (status.ok() || status.code() == Code::kPermissionDenied) requests_[server].silent_since.reset();
     slot_freed_.NotifyAll();
     return status;
   }
@@ -187,7 +203,7 @@ class DirectoryLogins {
   runtime::Mutex mutex_{"directory logins"};
   runtime::CondVar slot_freed_;
   // Both have an entry for each server that a rule has named.
-  std::map<std::string, int> requests_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Requests> requests_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, KeySet> key_sets_ ABSL_GUARDED_BY(mutex_);
 };
 
