@@ -72,7 +72,7 @@ StatusOr<std::vector<ExprPtr>> InputsOf(ExpressionBinder& binder, const RoutineC
     }
     if (given.empty()) {
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(parameter.default_sql));
-      ASSIGN_OR_RETURN(out.emplace_back(), binder.Bind(*parsed, Scope()));
+      ASSIGN_OR_RETURN(out.emplace_back(), binder.BindAs(*parsed, Scope(), {parameter.type}, CastContext::kAssignment));
     } else if (choice.packs_array && parameter.mode == ParameterMode::kVariadic) {
       const auto array = New(Expr::Kind::kFunction, {ArrayTypeOf(choice.types.back())}, given[0]->position);
       if (array->type.oid == oid::kInvalid)
