@@ -35,14 +35,15 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "overload": "more writes than throttled disks can take",
          "changes": "the lag and the cost of a feed and a subscriber on 2,000 ranges",
          "repair": "how fast a replaced node catches up, and what clients notice",
+         "instructions": "instructions and allocations of five operations, compared with their budgets",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
 UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak",
-              "overload", "repair", "changes")
+              "overload", "repair", "changes", "instructions")
 
 
 def usage(program):
-    lines = "\n".join(f"  {name:9} {what}" for name, what in NAMES.items())
+    lines = "\n".join(f"  {name:12} {what}" for name, what in NAMES.items())
     return f"usage: {program} NAME [options]          ({program} NAME --help lists them)\n\n{lines}"
 
 

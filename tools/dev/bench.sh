@@ -18,6 +18,7 @@ case ${profile[*]}${1:-} in --profilefailover) exec /usr/bin/python3 "$script" "
 case ${1:-} in
   sysbench) extra+=(sysbench) ;;
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
+  instructions) extra+=(valgrind) ;;
   zones) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
   bulk | queries | large | soak | overload | repair) ;;

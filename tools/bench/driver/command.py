@@ -102,4 +102,4 @@ def main(name_module, name, words, profile):
     if document is None:
         return 1
     print("\n".join(profiler.written) if profile else report.render(document, options.format))
-    return 0
+    return 1 if document.get("failed") else 0
