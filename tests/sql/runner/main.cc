@@ -83,8 +83,17 @@ class FileRun {
           pending_[record.connection] = &record;
           sessions_.Settle(record.connection);
         } else {
-          Judge(record, sessions_.Await(record.connection));
+          Judge(record, AwaitExpected(record));
         }
+    }
+  }
+
+  Answer AwaitExpected(const Record& record) {
+    constexpr int kAttemptsMax = 1000;
+    for (int attempt = 1;; ++attempt) {
+      Answer answer = sessions_.Await(record.connection);
+      if (!record.eventually || attempt == kAttemptsMax || Compare(record, answer).empty()) return answer;
+      sessions_.Send(record.connection, record.sql, extended_);
     }
   }
 

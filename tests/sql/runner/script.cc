@@ -48,6 +48,8 @@ void ParseQuery(std::string rest, Record& r) {
     const std::string word = TakeWord(rest);
     if (word == "rowsort") {
       r.rowsort = true;
+    } else if (word == "eventually") {
+      r.eventually = true;
     } else if (word == "async") {
       r.async = true;
     } else if (word.starts_with("conn=")) {
@@ -81,6 +83,7 @@ Record ParseHeader(const std::string& line, int number) {
 
 std::string HeaderOf(const Record& r) {
   std::string out = r.kind == Kind::kQuery ? "query" : "statement";
+  if (r.eventually) out += " eventually";
   if (r.async) out += " async";
   if (!r.connection.empty()) out += " conn=" + r.connection;
   if (r.kind == Kind::kQuery) {

@@ -14,6 +14,7 @@ struct Record {
   std::vector<std::string> verbatim;  // kText: comments and empty lines
   std::string connection;             // empty: the default one
   bool async = false;
+  bool eventually = false;  // the query is repeated until it has the expected result
   bool expect_error = false;
   std::string sqlstate;               // of the expected error
   std::string message;                // expected message, or command tag of a statement; empty: any
