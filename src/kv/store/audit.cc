@@ -114,7 +114,7 @@ void ConsistencyQueue::RunAudits(const runtime::Context& context) {
                                     options().tick_interval, KnobTime("store.audit_poll_max"));
   while (Sleep(context, pause).ok()) {
     if (!store().HasFeature(Feature::kAudits)) continue;
-    for (const auto& replica : store().AllReplicas()) {
+    for (const auto& replica : store().replicas().All()) {
       if (context.cancelled()) return;
       if (!IsAuditDue(*replica, Now())) continue;
       IgnoreError(AuditUnlessProven(context, replica, INT64_MAX), "the range's next turn retries");

@@ -64,7 +64,7 @@ void ClosedTimestamps::Run(const runtime::Context& context) {
     const ClosingPace& pace = is_eager ? kEagerClosing : kLazyClosing;
     Duration interval = pace.interval;
     if (store().HasFeature(Feature::kZones)) {
-      const std::vector<ReplicaPtr> replicas = store().AllReplicas();
+      const std::vector<ReplicaPtr> replicas = store().replicas().All();
       if (has_readers) AskPeers(replicas);
       CloseAll(context, replicas, pace.lag);
       interval = std::max(interval, pace.interval_per_range * std::ssize(replicas));
@@ -210,7 +210,7 @@ std::shared_ptr<const std::vector<Timestamp>> ClosedTimestamps::ListServable() {
   }
   auto servable = std::make_shared<std::vector<Timestamp>>();
   const Timestamp stalled = EarlierBy(deps().clock.Now(), kUsualStaleness + kEagerClosing.lag);
-  for (const ReplicaPtr& replica : store().AllReplicas()) {
+  for (const ReplicaPtr& replica : store().replicas().All()) {
     const auto range = replica->descriptor();
     const ReplicaDescriptor* const own = range ? range->FindReplica(replica->id()) : nullptr;
     if (!own || !own->is_settled() || range->end <= kTableDataStart) continue;

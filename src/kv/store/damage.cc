@@ -66,7 +66,7 @@ void StoreImpl::RunVerification(const runtime::Context& context) {
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
     const uint64_t met = deps_.engine.DamageMet();
     if (met == seen || mono_clock().MonoNow() < next) continue;
-    for (const auto& replica : AllReplicas()) {
+    for (const auto& replica : replicas_.All()) {
       if (replica->initialised()) IgnoreError(Digest(replica->range()), "reading marks a corrupt replica");
       if (context.cancelled()) return;
     }
@@ -101,7 +101,7 @@ RangeTrouble StoreImpl::CountTrouble() const {
     if (is_new) it->second = node == options_.node || LifeOf(node).live;
     return it->second;
   };
-  for (const auto& replica : AllReplicas()) {
+  for (const auto& replica : replicas_.All()) {
     const auto descriptor = replica->descriptor();
     if (!descriptor || !descriptor->FindReplica(replica->id())) continue;
     NodeId first;

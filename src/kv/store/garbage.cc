@@ -47,7 +47,7 @@ std::vector<MvccGcQueue::Candidate> MvccGcQueue::Rank(const runtime::Context& co
   int64_t garbage_bytes = 0;
   MonoTime oldest_due = now;
   StatusOr<Timestamp> threshold = Timestamp();
-  for (const ReplicaPtr& replica : store().AllReplicas()) {
+  for (const ReplicaPtr& replica : store().replicas().All()) {
     const AppliedStateRecord applied = replica->applied_state();
     if (!replica->initialised() || applied.stats.version_count <= applied.stats.live_count) continue;
     Progress& progress = progress_[replica->range()] = before.try_emplace(replica->range(), now).first->second;

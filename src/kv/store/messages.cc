@@ -99,7 +99,7 @@ StatusOr<bool> StoreImpl::IsBuried(RangeId range, ReplicaId replica) const {
 
 // Whether each range of the store has a live and sound majority on other nodes.
 static bool IsStoreDispensable(StoreImpl& store) {
-  return std::ranges::all_of(store.AllReplicas(), [&](const ReplicaPtr& replica) {
+  return std::ranges::all_of(store.replicas().All(), [&](const ReplicaPtr& replica) {
     const auto range = replica->descriptor();
     const auto serves = [&](const ReplicaDescriptor& other) {
       return other.replica != replica->id() && other.is_settled() && store.LifeOf(other.node).live &&
@@ -126,21 +126,8 @@ ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope, CycleOutpu
   // In the log of the same store before any vote of this replica: durable no later than that.
   PutRecord(out.log, ColumnFamily::kState, local_keys::LocalReplica(envelope.range),
             LocalReplicaRecord{envelope.to.replica});
-  Insert(replica);
+  replicas_.Insert(replica);
   return replica;
-}
-
-std::vector<ReplicaPtr> StoreImpl::FindOverlapping(const RangeDescriptor& descriptor) const {
-  std::vector<ReplicaPtr> found;
-  // As those here do not overlap each other, only the last one before the span can reach into it.
-  MutexLock lock(mutex_);
-  auto it = by_start_.upper_bound(descriptor.start);
-  if (it != by_start_.begin()) --it;
-  for (; it != by_start_.end() && it->first < descriptor.end; ++it) {
-    const auto other = it->second->descriptor();
-    if (other && other->range != descriptor.range && descriptor.start < other->end) found.push_back(it->second);
-  }
-  return found;
 }
 
 }  // namespace orrery::kv

@@ -33,9 +33,9 @@ void StoreImpl::RunTicks(const runtime::Context& context) {
     LookAtDisk();
     LookAtSyncs();
     admission_.Tick();
-    WatchNodes();
-    WakeSome();
-    for (const auto& replica : AwakeReplicas()) {
+    waker_.WatchNodes();
+    waker_.WakeSome();
+    for (const auto& replica : replicas_.Awake()) {
       replica->PostTick();
       driver_->Enqueue(replica);
     }
@@ -46,7 +46,7 @@ void StoreImpl::RunTicks(const runtime::Context& context) {
 void StoreImpl::RunQueues(const runtime::Context& context) {
   runtime::TaskGroup changes(context, "range change");
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
-    for (const auto& replica : NextToLookAfter()) {
+    for (const auto& replica : replicas_.NextToLookAfter()) {
       if (!context.cancelled()) LookAfter(context, replica, changes);
     }
   }
@@ -57,7 +57,7 @@ void StoreImpl::RunQueues(const runtime::Context& context) {
 void StoreImpl::RunMergeRecovery(const runtime::Context& context) {
   while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
     snapshots_.DropAbandoned();
-    for (const auto& replica : AwakeReplicas()) {
+    for (const auto& replica : replicas_.Awake()) {
       if (replica->OwnsLease()) (void)changer_.ResolveFreeze(context, replica).ok();
     }
   }
@@ -96,7 +96,7 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
   const auto descriptor = replica->descriptor();
   if (std::string_view(descriptor->start) < kTableDataStart) return OkStatus();
   if (const auto border = deps().placement ? deps().placement->FindBorder(*descriptor) : std::nullopt) {
-    store().HurryLooks();
+    store().replicas().HurryLooks();
     return store().changer().AdminSplit(context, replica, *border, Boundary::kMergeable);
   }
   const auto is_small = [&] {
@@ -158,7 +158,7 @@ void ReplicateQueue::MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& 
   }
   if (action.empty() && deps().placement) action = deps().placement->Decide(Describe(*replica, *descriptor));
   if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return store().changer().EndChange(replica->range());
-  store().HurryLooks();
+  store().replicas().HurryLooks();
   tasks.Spawn({}, [this, replica, action, descriptor](const runtime::Context& context) {
     (void)Repair(context, replica, action, descriptor->generation).ok();
     store().changer().EndChange(replica->range());
@@ -400,10 +400,10 @@ void StoreImpl::Retire(const ReplicaPtr& replica, ReplicaId next_replica, storag
   cleanup_.Forget(range);
   closed_.Forget(range);
   consistency_.Forget(range);
+  replicas_.Erase(range);
   bool was_damaged = false;
   {
     MutexLock lock(mutex_);
-    Forget(range);
     was_damaged = damaged_.erase(range) != 0;
   }
   if (was_damaged) TellDamage();

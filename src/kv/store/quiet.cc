@@ -11,9 +11,6 @@ using runtime::MutexLock;
 
 namespace {
 
-// Quiet ranges looked after in one round of the queues, and while the cluster is changing or leases are evened out.
-constexpr size_t kQuietLooks = 100;
-constexpr size_t kHurriedLooks = 1000;
 // However many ranges a lost node led, all have woken after this many ticks.
 constexpr size_t kTicksToWakeAll = 12;
 constexpr size_t kWakesPerTickMin = 50;
@@ -21,34 +18,19 @@ constexpr size_t kHandOversAtOnce = 16;
 
 }  // namespace
 
-NodeLife StoreImpl::LifeOf(NodeId node) const { return deps_.liveness ? deps_.liveness->LifeOf(node) : NodeLife{}; }
-
-std::vector<ReplicaPtr> StoreImpl::AwakeReplicas() const {
-  MutexLock lock(mutex_);
-  std::vector<ReplicaPtr> all;
-  all.reserve(awake_.size());
-  for (const auto& [range, replica] : awake_) all.push_back(replica);
-  return all;
-}
-
-void StoreImpl::OnQuietChanged(Replica& replica, Quiet quiet) {
+void QuietWaker::Watch(const Replica& replica, Heard heard) {
   const auto descriptor = replica.descriptor();
-  std::vector<std::pair<NodeId, NodeLife>> nodes;
-  if (quiet == Quiet::kYes && descriptor) {
-    for (const auto& r : descriptor->replicas) nodes.emplace_back(r.node, LifeOf(r.node));
+  if (!descriptor) return;
+  for (const auto& r : descriptor->replicas) {
+    const NodeLife life = heard == Heard::kBefore ? LifeOf(r.node) : NodeLife{};
+    MutexLock lock(mutex_);
+    lives_.try_emplace(r.node, life);
   }
-  const uint64_t range = replica.range().value();
-  MutexLock lock(mutex_);
-  const auto it = replicas_.find(range);
-  if (it == replicas_.end() || it->second.get() != &replica) return;
-  (quiet == Quiet::kYes ? awake_ : quiet_).erase(range);
-  (quiet == Quiet::kYes ? quiet_ : awake_)[range] = it->second;
-  for (const auto& [node, life] : nodes) lives_.try_emplace(node, life);
 }
 
 // A range that goes quiet while its nodes change compares them once more when it is known to be quiet
 // (Replica::NoteQuiet), so that no change falls between the two.
-void StoreImpl::WatchNodes() {
+void QuietWaker::WatchNodes() {
   std::map<NodeId, NodeLife> before;
   {
     MutexLock lock(mutex_);
@@ -61,18 +43,18 @@ void StoreImpl::WatchNodes() {
     {
       MutexLock lock(mutex_);
       lives_[node] = now;
-      if (!first) hurried_looks_ = quiet_.size();
     }
+    if (!first) replicas_.HurryLooks(replicas_.Count().quiet);
     OnNodeChanged(node, first ? Heard::kForTheFirstTime : Heard::kBefore, life, now);
   }
 }
 
 // Ranges that have slept since this store started know nothing of the nodes, and a node that is heard for the first time is no news
 // to them. But one that has fallen quiet since may have done so without it.
-void StoreImpl::OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLife now) {
+void QuietWaker::OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLife now) {
   const bool anew = now.incarnation != before.incarnation;
   const bool back = now.live && (anew || !before.live);
-  for (auto& replica : AllReplicas()) {
+  for (auto& replica : replicas_.All()) {
     const Rest rest = replica->rest();
     const auto descriptor = replica->descriptor();
     if (!rest.quiet || !descriptor || !descriptor->FindNode(node)) continue;
@@ -86,33 +68,11 @@ void StoreImpl::OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLif
 }
 
 // Thousands of elections at one instant would hold up each other, and everything else.
-void StoreImpl::WakeSome() {
+void QuietWaker::WakeSome() {
   for (size_t i = 0; i < wakes_per_tick_ && !to_wake_.empty(); ++i) {
     to_wake_.front().first->PostWake(to_wake_.front().second);
     to_wake_.pop_front();
   }
-}
-
-// There is something to be done with many of the quiet ranges.
-void StoreImpl::HurryLooks() {
-  MutexLock lock(mutex_);
-  hurried_looks_ = std::max(hurried_looks_, kHurriedLooks);
-}
-
-// All that are awake, and the next of those that are not.
-std::vector<ReplicaPtr> StoreImpl::NextToLookAfter() {
-  std::vector<ReplicaPtr> next = AwakeReplicas();
-  MutexLock lock(mutex_);
-  size_t looks = hurried_looks_ > 0 ? kHurriedLooks : kQuietLooks;
-  hurried_looks_ -= std::min(hurried_looks_, looks);
-  looks = std::min(looks, quiet_.size());
-  for (auto it = quiet_.lower_bound(next_quiet_look_); looks > 0; --looks) {
-    if (it == quiet_.end()) it = quiet_.begin();
-    next.push_back(it->second);
-    next_quiet_look_ = it->first + 1;
-    ++it;
-  }
-  return next;
 }
 
 bool StoreImpl::IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& replica, bool quiet) const {
@@ -124,7 +84,7 @@ bool StoreImpl::IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& 
 void StoreImpl::HandOverLeases() {
   draining_ = true;
   std::vector<ReplicaPtr> leases;
-  for (auto& replica : AllReplicas()) {
+  for (auto& replica : replicas_.All()) {
     if (replica->OwnsLease() && replica->initialised()) leases.push_back(std::move(replica));
   }
   std::atomic<size_t> next{0};

@@ -120,7 +120,7 @@ RangeActivity RangeCommands::Describe(const Replica& replica) const {
 
 RangeCommandResult RangeCommands::List(const Span& span) const {
   RangeCommandResult result;
-  for (const ReplicaPtr& replica : store().AllReplicas()) {
+  for (const ReplicaPtr& replica : store().replicas().All()) {
     const auto range = replica->descriptor();
     if (!range || !replica->OwnsLease() || !span.Overlaps({range->start, range->end})) continue;
     result.ranges.push_back(Describe(*replica));
@@ -137,7 +137,7 @@ RangeCommandResult RangeCommands::Report(const RangeCommand& command) {
   if (is_stale) result.commits.clear();
   result.has_bad_disk =
       store().disk_space() != storage::SpaceLevel::kEnough || store().store_health() != ReplicaHealth::kSound;
-  for (const ReplicaPtr& replica : wants_all ? store().AllReplicas() : store().AwakeReplicas()) {
+  for (const ReplicaPtr& replica : wants_all ? store().replicas().All() : store().replicas().Awake()) {
     auto [count, samples] = replica->load().Take();
     if (is_stale) samples.clear();
     if (!replica->initialised() || !replica->OwnsLease() || (samples.empty() && !wants_all)) continue;

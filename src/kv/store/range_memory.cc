@@ -18,7 +18,7 @@ void RangeMemory::Run(const runtime::Context& context) {
   for (Duration rest = KnobTime("store.memory_check_interval"); Sleep(context, rest).ok();) {
     const MonoTime start = Now();
     const size_t reads_before = total_.reads;
-    for (const ReplicaPtr& replica : store().AwakeReplicas()) Measure(*replica);
+    for (const ReplicaPtr& replica : store().replicas().Awake()) Measure(*replica);
     const bool grows_fast = total_.reads > reads_before + size_t(rest / 1ms) * (8 << 10);  // 8 MiB a second
     rest = std::clamp<Duration>(
         20 * (Now() - start),

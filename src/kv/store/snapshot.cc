@@ -411,7 +411,7 @@ void SnapshotTransfer::Offer(const ReplicaPtr& replica, const RangeDescriptor& d
 // The exception is the frozen right range of a merge that the snapshot contains.
 Status SnapshotTransfer::CheckNoOverlap(const RangeDescriptor& descriptor) {
   RangeId other;
-  for (const ReplicaPtr& replica : store().FindOverlapping(descriptor)) {
+  for (const ReplicaPtr& replica : store().replicas().FindOverlapping(descriptor)) {
     const ReplicaPtr absorber = store().changer().FindAbsorber(*replica);
     const bool is_absorbed = absorber && absorber->range() == descriptor.range &&
                              absorber->descriptor()->generation < descriptor.generation;
@@ -451,7 +451,7 @@ StatusOr<bool> SnapshotTransfer::Install(Replica& replica, const raft::SnapshotM
     InstallJob job{replica.shared_from_this(), {incoming.staged_chunks, replica.id(), meta}};
     if (incoming.versions) job.marker.staged = incoming.snapshot;
     PutRecord(job.begin, ColumnFamily::kState, local_keys::InstallMarker(range), job.marker);
-    const std::vector<ReplicaPtr> absorbed = store().FindOverlapping(incoming.descriptor);
+    const std::vector<ReplicaPtr> absorbed = store().replicas().FindOverlapping(incoming.descriptor);
     for (const ReplicaPtr& right : absorbed) {
       ORRERY_PROBE(store().runtime(), "store: a snapshot contains a merge");
       store().Bury(right, kNoMoreReplicas, job.begin, out);
@@ -468,7 +468,7 @@ StatusOr<bool> SnapshotTransfer::Install(Replica& replica, const raft::SnapshotM
     store().counters().snapshots_installed.fetch_add(1, std::memory_order_relaxed);
     status = replica.ReloadAfterInstall();
   }
-  if (status.ok()) store().NoteStart(range, incoming.descriptor.start);
+  if (status.ok()) store().replicas().NoteStart(range, incoming.descriptor.start);
   if (deps().changes != nullptr) deps().changes->OnMissed();
   MutexLock lock(mutex_);
   incoming_.erase(range.value());

@@ -27,6 +27,16 @@ void MaybeStallAfterAnswers(const runtime::Context& context) {
   (void)runtime.scheduler().SleepFor(context, Duration(int64_t(runtime.random().Next() % kStallMaxNs))).ok();
 }
 
+// Who was routed by old borders learns the new ones here, before the meta records tell them.
+void AddDescriptorOf(const ReplicaMap& replicas, std::string_view key, std::vector<RangeDescriptor>& descriptors) {
+  const ReplicaPtr replica = replicas.FindByStart(key);
+  const auto descriptor = replica ? replica->descriptor() : nullptr;
+  if (!descriptor || !descriptor->ContainsKey(key)) return;
+  const bool known = std::any_of(descriptors.begin(), descriptors.end(),
+                                 [&](const auto& d) { return d.range == descriptor->range; });
+  if (!known) descriptors.push_back(*descriptor);
+}
+
 }  // namespace
 
 std::unique_ptr<Store> Store::Create(const StoreOptions& options, StoreDeps deps) {
@@ -135,7 +145,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
   }
   for (size_t i = 0; i < kSnapshotInstallers; ++i)
     spawn("snapshot writer", &snapshots_, &SnapshotTransfer::RunInstaller);
-  for (const auto& replica : AllReplicas()) {
+  for (const auto& replica : replicas_.All()) {
     if (const auto descriptor = replica->descriptor()) {
       OnDescriptorChanged(*descriptor);
       // The only voter of a group need not wait for an election timeout.
@@ -180,7 +190,8 @@ Status StoreImpl::LoadReplicas() {
     } else {
       RETURN_IF_ERROR(loaded.Annotate("loading range " + ToString(range)));
     }
-    Insert(std::move(replica));
+    replicas_.Insert(replica);
+    if (replica->rest().quiet) waker_.Watch(*replica, QuietWaker::Heard::kForTheFirstTime);
   }
   return OkStatus();
 }
@@ -194,49 +205,6 @@ void StoreImpl::Stop(StopMode mode) {
   (void)tasks_->Join().ok();
   digests_wanted_.reset();  // their snapshots must not outlive the engine
   tasks_.reset();
-}
-
-ReplicaPtr StoreImpl::Find(RangeId range) const {
-  MutexLock lock(mutex_);
-  const auto it = replicas_.find(range.value());
-  return it == replicas_.end() ? nullptr : it->second;
-}
-
-std::vector<ReplicaPtr> StoreImpl::AllReplicas() const {
-  std::vector<ReplicaPtr> all;
-  {
-    MutexLock lock(mutex_);
-    all.reserve(replicas_.size());
-    for (const auto& [id, replica] : replicas_) all.push_back(replica);
-  }
-  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a->range() < b->range(); });
-  return all;
-}
-
-void StoreImpl::Insert(ReplicaPtr replica) {
-  MutexLock lock(mutex_);
-  Forget(replica->range());
-  const auto descriptor = replica->descriptor();
-  const bool quiet = replica->rest().quiet;
-  (quiet ? quiet_ : awake_)[replica->range().value()] = replica;
-  if (descriptor) by_start_[descriptor->start] = replica;
-  // Nothing is known yet of the nodes that it rests on: what WatchNodes sees first is no change.
-  if (quiet && descriptor) {
-    for (const auto& r : descriptor->replicas) lives_.try_emplace(r.node, NodeLife{});
-  }
-  replicas_[replica->range().value()] = std::move(replica);
-}
-
-void StoreImpl::Forget(RangeId range) {
-  const auto it = replicas_.find(range.value());
-  if (it == replicas_.end()) return;
-  if (const auto descriptor = it->second->descriptor()) {
-    const auto place = by_start_.find(descriptor->start);
-    if (place != by_start_.end() && place->second == it->second) by_start_.erase(place);
-  }
-  replicas_.erase(it);
-  awake_.erase(range.value());
-  quiet_.erase(range.value());
 }
 
 BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchRequest& request) {
@@ -256,7 +224,7 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
     response.error = KvError{RangeNotFoundError{request.header.range}, std::nullopt};
     // The range may have been merged, and the meta records may not say so yet.
     if (!request.requests.empty())
-      AddDescriptorOf(SpanOf(request.requests[0], request.header).start, response.descriptors);
+      AddDescriptorOf(replicas_, SpanOf(request.requests[0], request.header).start, response.descriptors);
     response.now = deps_.clock.Peek();
     return response;
   }
@@ -284,7 +252,8 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
   BatchResponse response = replica.Send(context, request);
   if (response.error && !request.requests.empty()) {
     auto* mismatch = std::get_if<RangeKeyMismatchError>(&response.error->detail);
-    if (mismatch) AddDescriptorOf(SpanOf(request.requests.front(), request.header).start, mismatch->descriptors);
+    if (mismatch)
+      AddDescriptorOf(replicas_, SpanOf(request.requests.front(), request.header).start, mismatch->descriptors);
   }
   // The boundaries of a dropped table or index go with its data.
   const auto* clear = request.requests.empty() ? nullptr : std::get_if<ClearRangeRequest>(&request.requests[0]);
@@ -304,24 +273,8 @@ void StoreImpl::AcceptLoan(RangeId range, LentPart part, const ReadLoan& loan, M
   if (const ReplicaPtr replica = Find(range)) replica->AcceptLoan(part, loan, asked_at);
 }
 
-// Who was routed by old borders learns the new ones here, before the meta records tell them.
-void StoreImpl::AddDescriptorOf(std::string_view key, std::vector<RangeDescriptor>& descriptors) const {
-  const ReplicaPtr replica = FindByStart(key);
-  const auto descriptor = replica ? replica->descriptor() : nullptr;
-  if (!descriptor || !descriptor->ContainsKey(key)) return;
-  const bool known = std::any_of(descriptors.begin(), descriptors.end(),
-                                 [&](const auto& d) { return d.range == descriptor->range; });
-  if (!known) descriptors.push_back(*descriptor);
-}
-
-ReplicaPtr StoreImpl::FindByStart(std::string_view key) const {
-  MutexLock lock(mutex_);
-  auto it = by_start_.upper_bound(key);
-  return it == by_start_.begin() ? nullptr : (--it)->second;
-}
-
 bool StoreImpl::Follows(std::string_view key) const {
-  const ReplicaPtr replica = FindByStart(key);
+  const ReplicaPtr replica = replicas_.FindByStart(key);
   if (!replica || !replica->initialised() || MustBeReplaced(replica->fitness().own())) return false;
   const auto descriptor = replica->descriptor();
   return descriptor && descriptor->ContainsKey(key) && descriptor->FindNode(options_.node) != nullptr;
@@ -332,11 +285,11 @@ void StoreImpl::RunInCycle(std::function<void(CycleOutput&)> action) {
   driver_->EnqueueExclusive(agent_);
 }
 
-// A replica gets its data, and with it its place: a range's first key never changes.
-void StoreImpl::NoteStart(RangeId range, const std::string& start) {
-  MutexLock lock(mutex_);
-  const auto it = replicas_.find(range.value());
-  if (it != replicas_.end()) by_start_[start] = it->second;
+NodeLife StoreImpl::LifeOf(NodeId node) const { return deps_.liveness ? deps_.liveness->LifeOf(node) : NodeLife{}; }
+
+void StoreImpl::OnQuietChanged(Replica& replica, Quiet quiet) {
+  replicas_.SetQuiet(replica, quiet == Quiet::kYes);
+  if (quiet == Quiet::kYes) waker_.Watch(replica, QuietWaker::Heard::kBefore);
 }
 
 void StoreImpl::OnDescriptorChanged(const RangeDescriptor& descriptor) {
@@ -345,7 +298,7 @@ void StoreImpl::OnDescriptorChanged(const RangeDescriptor& descriptor) {
 
 std::vector<RangeStatus> StoreImpl::ListRanges() const {
   std::vector<RangeStatus> out;
-  for (const auto& replica : AllReplicas()) {
+  for (const auto& replica : replicas_.All()) {
     const auto descriptor = replica->descriptor();
     if (!descriptor) continue;
     RangeStatus status;
@@ -367,7 +320,7 @@ std::vector<RangeStatus> StoreImpl::ListRanges() const {
 
 LockList StoreImpl::ListLocks(size_t reports_max) const {
   LockList list{.has_spans = 1};
-  for (const auto& replica : AllReplicas()) {
+  for (const auto& replica : replicas_.All()) {
     const auto range = replica->descriptor();
     const bool has_lease = replica->OwnsLease();
     // A range that has been idle since the nodes started has no leaseholder to wait for.
@@ -381,10 +334,11 @@ LockList StoreImpl::ListLocks(size_t reports_max) const {
 
 StoreMetrics StoreImpl::GetMetrics() const {
   StoreMetrics metrics;
+  const ReplicaMap::Counts counts = replicas_.Count();
+  metrics.range_count = counts.all;
+  metrics.quiet_count = counts.quiet;
   {
     MutexLock lock(mutex_);
-    metrics.range_count = replicas_.size();
-    metrics.quiet_count = quiet_.size();
     metrics.damaged_count = damaged_.size();
   }
   metrics.lease_count = uint64_t(std::max<int64_t>(0, counters_.leases));
@@ -499,7 +453,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
     }
     replica->InheritFromLeftHalf(std::move(locks));
     if (left) LockRecovery(*replica).InheritCommits(*left);
-    Insert(replica);
+    replicas_.Insert(replica);
     Replica::Care(*replica).Condemn(health, DataLossError("split off from a damaged replica"));
     if (then == AfterSplit::kCampaign) {
       replica->Post([](Replica& r, CycleOutput& cycle) { (void)r.raft()->Campaign(cycle.now).ok(); });

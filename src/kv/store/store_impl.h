@@ -3,23 +3,22 @@
 // damage.cc). Background work is done by the StoreParts that it owns.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/flat_hash_map.h"
 #include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/closed_timestamps.h"
 #include "kv/store/garbage.h"
 #include "kv/store/queues.h"
+#include "kv/store/quiet.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/range_commands.h"
 #include "kv/store/range_memory.h"
+#include "kv/store/replica_map.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
@@ -102,13 +101,14 @@ class StoreImpl final : public Store, public ReplicaHost {
   StatusOr<bool> InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta, CycleOutput& out) override {
     return snapshots_.Install(replica, meta, out);
   }
-  ReplicaPtr Find(RangeId range) const override;
+  ReplicaPtr Find(RangeId range) const override { return replicas_.Find(range); }
   void OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) override;
 
   // ---- For the StoreParts.
   const StoreOptions& options() const { return options_; }
   const StoreDeps& deps() const { return deps_; }
   runtime::Runtime& runtime() const { return *runtime_; }
+  ReplicaMap& replicas() { return replicas_; }
   RangeChanger& changer() { return changer_; }
   ReplicateQueue& replicate_queue() { return replicate_queue_; }
   ConsistencyQueue& consistency() { return consistency_; }
@@ -117,19 +117,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   RestSurvey& rest_survey() { return rest_survey_; }
   void Transmit(NodeId to, RaftMessageBatch batch);  // immediately
   void RunInCycle(std::function<void(CycleOutput&)> action);  // an exclusive one
-  std::vector<ReplicaPtr> AllReplicas() const;  // in order of range id, as the next
-  std::vector<ReplicaPtr> AwakeReplicas() const;
-  // The initialised replica whose range begins nearest below the key: the only one that may hold it.
-  ReplicaPtr FindByStart(std::string_view key) const;
-  // The initialised replicas of other ranges in the descriptor's span.
-  std::vector<ReplicaPtr> FindOverlapping(const RangeDescriptor& descriptor) const;
   StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key);
   // Inside a cycle: deletes the replica and its data with `batch`, unless it is installing a snapshot.
   void Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out);
-  void NoteStart(RangeId range, const std::string& start);
   // Inside a cycle: a replica without data, made because a peer speaks to it. Null if it may not be (B21).
   ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out);
-  void HurryLooks();
   // Whether a leader's peer takes part: the leader hears from it; or the range is quiet, and the peer's node lives.
   bool IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& replica, bool quiet) const;
 
@@ -137,14 +129,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   // A range of the driver that stands for the store itself: what must not race with applying runs in it.
   class Agent;
 
-  void Insert(ReplicaPtr replica);
-  void Forget(RangeId range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status LoadReplicas();
   // A peer speaks to another replica of the range than the one here.
   void NoteSuperseded(const ReplicaPtr& replica, ReplicaId younger);
   // Whether a tombstone bars the replica from this store (B21).
   StatusOr<bool> IsBuried(RangeId range, ReplicaId replica) const;
-  void AddDescriptorOf(std::string_view key, std::vector<RangeDescriptor>& descriptors) const;
   void SendMessages(NodeId to, RaftMessageBatch batch);
   void LoseOneRange(RaftMessageBatch& batch);
 
@@ -162,11 +151,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   Status AskOtherStores(const runtime::Context& context, const Sibling& sibling);
 
   // quiet.cc
-  void WatchNodes();
-  enum class Heard : uint8_t { kForTheFirstTime, kBefore };  // since this store started
-  void OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLife now);
-  void WakeSome();
-  std::vector<ReplicaPtr> NextToLookAfter();
   void HandOverLeases();
   void HandOver(const runtime::Context& context, const ReplicaPtr& replica);
   NodeId FindSuccessor(const Replica& replica, const std::vector<NodeId>& but) const;
@@ -213,6 +197,8 @@ class StoreImpl final : public Store, public ReplicaHost {
   ConsistencyQueue consistency_{*this};
   RestSurvey rest_survey_{*this};
   ClosedTimestamps closed_{*this};
+  ReplicaMap replicas_;
+  QuietWaker waker_{replicas_, deps_.liveness};
   Timestamp initial_read_promise_;
   std::atomic<bool> draining_{false};  // no range is changed any more
   std::atomic<storage::SpaceLevel> disk_space_{storage::SpaceLevel::kEnough};  // written by the task of the ticks
@@ -220,21 +206,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::atomic<ReplicaHealth> store_health_{ReplicaHealth::kSound};             // written by that task
 
   runtime::Mutex damage_mutex_{"store.damage"};  // orders the calls of on_damage; before mutex_
-  mutable runtime::Mutex mutex_{"store"};
-  absl::flat_hash_map<uint64_t, ReplicaPtr> replicas_ ABSL_GUARDED_BY(mutex_);
-  absl::btree_map<std::string, ReplicaPtr, std::less<>> by_start_ ABSL_GUARDED_BY(mutex_);  // the initialised ones
-  std::map<uint64_t, ReplicaPtr> awake_ ABSL_GUARDED_BY(mutex_);  // together all of replicas_
-  std::map<uint64_t, ReplicaPtr> quiet_ ABSL_GUARDED_BY(mutex_);
-  std::map<NodeId, NodeLife> lives_ ABSL_GUARDED_BY(mutex_);      // of nodes that quiet ranges rest on, as last seen
-  uint64_t next_quiet_look_ ABSL_GUARDED_BY(mutex_) = 0;          // the walk over quiet ranges goes on here
-  size_t hurried_looks_ ABSL_GUARDED_BY(mutex_) = 0;              // of that walk: nodes have changed, or leases move
+  mutable runtime::Mutex mutex_{"store.rest"};
   std::map<RangeId, DamagedReplica> damaged_ ABSL_GUARDED_BY(mutex_);
   std::map<RangeId, Sibling> to_ask_about_ ABSL_GUARDED_BY(mutex_);        // of joint entries, and open for long
   std::map<RangeId, CommittedTerms> told_terms_ ABSL_GUARDED_BY(mutex_);  // by other stores, of such ranges
 
-  // Of the task of the ticks: quiet ranges to wake, a few at each tick.
-  std::deque<std::pair<ReplicaPtr, WakeReason>> to_wake_;
-  size_t wakes_per_tick_ = 0;
 
   RangeId unheard_;  // LoseOneRange, which only a simulation calls
   MonoTime unheard_until_;

@@ -88,7 +88,7 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
     for (CommitPart& part : parts) {
       if (part.descriptor->ContainsKey(key)) return &part;
     }
-    ReplicaPtr replica = key.empty() ? nullptr : FindByStart(key);
+    ReplicaPtr replica = key.empty() ? nullptr : replicas_.FindByStart(key);
     auto descriptor = replica ? replica->descriptor() : nullptr;
     if (!descriptor || !descriptor->ContainsKey(key)) return nullptr;
     if (!replica->OwnsLease() || !MayBeJoint(*descriptor)) return nullptr;

@@ -111,7 +111,7 @@ std::vector<Span> Joined(std::vector<Span> spans) {
 ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const ResolveChangesRequest& request) {
   const Timestamp from = request.from, to = request.to;
   std::vector<ReplicaPtr> candidates, to_export;
-  for (ReplicaPtr& replica : AllReplicas()) {
+  for (ReplicaPtr& replica : replicas_.All()) {
     const auto range = replica->descriptor();
     if (!range || !replica->OwnsLease() || WantedIn(*range, request).empty()) continue;
     const AppliedStateRecord state = replica->applied_state();

@@ -60,7 +60,7 @@ WriteAdmission::Ticket::Ticket(WriteAdmission& admission, const runtime::Context
     return;
   }
   // The ranges of a joint commit have the same voters.
-  const ReplicaPtr replica = admission.store().FindByStart(SpanOf(batch.requests[0], batch.header).start);
+  const ReplicaPtr replica = admission.store().replicas().FindByStart(SpanOf(batch.requests[0], batch.header).start);
   const NodeId node = admission.options().node;
   if (!replica || replica->lease().holder.node != node) return;  // the batch will be redirected
   if (admission.Admit(context.WithTimeout(kAdmissionWaitMax), write, *replica->descriptor(), Limits::kBurstsToo).ok()) {
