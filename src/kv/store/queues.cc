@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/replica/joint.h"
+#include "kv/store/lease_drain.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
@@ -139,12 +140,13 @@ void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr&
 
 PlacementQuestion ReplicateQueue::Describe(const Replica& replica, const RangeDescriptor& descriptor) const {
   PlacementQuestion question{.descriptor = descriptor};
+  const PeerActivity peers{options().node, deps().liveness};
   const raft::GroupStatus status = replica.raft_status();
   for (const auto& peer : status.peers) {
     const auto* r = descriptor.FindReplica(peer.id);
     const ReplicaHealth health = peer.id == replica.id() ? ReplicaHealth::kSound : replica.fitness().Of(peer.id);
     if (r && MustBeReplaced(health)) question.damaged.push_back(r->node);
-    if (r && r->votes() && health == ReplicaHealth::kSound && store().IsActive(peer, *r, status.quiet))
+    if (r && r->votes() && health == ReplicaHealth::kSound && peers.IsActive(peer, r->node, status.quiet))
       question.active_voters.push_back(r->node);
   }
   return question;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/replica/replica_merge.h"
+#include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
@@ -198,7 +199,10 @@ Status StoreImpl::LoadReplicas() {
 
 void StoreImpl::Stop(StopMode mode) {
   if (!tasks_) return;
-  if (mode == StopMode::kDrain) HandOverLeases();
+  if (mode == StopMode::kDrain) {
+    draining_ = true;
+    LeaseDrain(changer_, {options_.node, deps_.liveness}).Run(*context_, replicas_.All());
+  }
   driver_->Stop();
   digests_wanted_->Close();
   tasks_->Cancel();

@@ -122,8 +122,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out);
   // Inside a cycle: a replica without data, made because a peer speaks to it. Null if it may not be (B21).
   ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out);
-  // Whether a leader's peer takes part: the leader hears from it; or the range is quiet, and the peer's node lives.
-  bool IsActive(const raft::PeerStatus& peer, const ReplicaDescriptor& replica, bool quiet) const;
 
  private:
   // A range of the driver that stands for the store itself: what must not race with applying runs in it.
@@ -149,13 +147,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   void HearOfLogs(NodeId from, RaftMessageBatch& batch);
   void RunSiblingQuestions(const runtime::Context& context);
   Status AskOtherStores(const runtime::Context& context, const Sibling& sibling);
-
-  // quiet.cc
-  void HandOverLeases();
-  void HandOver(const runtime::Context& context, const ReplicaPtr& replica);
-  NodeId FindSuccessor(const Replica& replica, const std::vector<NodeId>& but) const;
-
-
 
   // damage.cc
   void LookAtSyncs();
