@@ -1,5 +1,4 @@
-// What a store does about damage and slowness of its disk (B57, B58; docs/design/replica.md, "Damaged replicas"). Each
-// replica cares for itself (kv/replica/care.h); here they are counted, told, and looked for.
+// How a store finds and counts corrupt replicas (B58). Each replica then cares for itself (kv/replica/care.h).
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +8,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::ColumnFamily;
 
 Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
@@ -29,32 +27,13 @@ Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
 // ---- Damaged replicas.
 
 void StoreImpl::OnFitnessChanged(const Replica& replica, const Status& why) {
-  {
-    MutexLock lock(mutex_);
-    const ReplicaHealth health = replica.fitness().own();
-    if (!MustBeReplaced(health)) {
-      damaged_.erase(replica.range());
-    } else {
-      DamagedReplica& damaged = damaged_[replica.range()];
-      if (!why.ok() || damaged.replica != replica.id()) damaged.why = why.message();
-      damaged.range = replica.range();
-      damaged.replica = replica.id();
-      damaged.health = health;
-      damaged.serves = replica.fitness().is_last();
-    }
-  }
-  TellDamage();
-}
-
-void StoreImpl::TellDamage() {
-  if (!deps_.on_damage) return;
-  const MutexLock reporting(damage_mutex_);
-  std::vector<DamagedReplica> all;
-  {
-    MutexLock lock(mutex_);
-    for (const auto& [range, damaged] : damaged_) all.push_back(damaged);
-  }
-  deps_.on_damage(all);
+  DamagedReplica state;
+  state.range = replica.range();
+  state.replica = replica.id();
+  state.health = replica.fitness().own();
+  state.serves = replica.fitness().is_last();
+  state.why = why.message();
+  health_.NoteFitness(std::move(state));
 }
 
 // A compaction that has met damage does not say whose data it is: they are all read. It is tried again and again, but
@@ -71,21 +50,10 @@ void StoreImpl::RunVerification(const runtime::Context& context) {
       if (context.cancelled()) return;
     }
     const bool again = std::exchange(seen, met) != 0;
-    if (again && GetMetrics().damaged_count == 0 && deps_.on_damaged_file) deps_.on_damaged_file();
+    if (again && health_.damaged_count() == 0 && deps_.on_damaged_file) deps_.on_damaged_file();
     next = mono_clock().MonoNow() + pause;
     pause = std::min(2 * pause, KnobTime("store.file_check_pause_max"));
   }
-}
-
-// ---- A slow disk.
-
-void StoreImpl::LookAtSyncs() {
-  const Duration longest = driver_->TakeLongestSync();
-  const bool before = sync_watch_.slow();
-  const bool slow = sync_watch_.Look(longest, mono_clock().MonoNow());
-  if (slow == before) return;
-  store_health_.store(slow ? ReplicaHealth::kSlow : ReplicaHealth::kSound, std::memory_order_relaxed);
-  if (deps_.on_slow_disk) deps_.on_slow_disk(slow ? longest : Duration(0));
 }
 
 // ---- For operators.

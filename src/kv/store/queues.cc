@@ -21,18 +21,11 @@ constexpr size_t kLocksPerLook = 256;
 
 }  // namespace
 
-// N10. At each tick, so that even at a gigabyte a second no more than the reserve is written before it is noticed
-// that it is due.
-void StoreImpl::LookAtDisk() {
-  const storage::DiskSpace space = deps_.engine.CheckSpace();
-  const storage::SpaceLevel before = disk_space_.exchange(space.level, std::memory_order_relaxed);
-  if (before != space.level && deps_.on_disk_space) deps_.on_disk_space(space);
-}
-
 void StoreImpl::RunTicks(const runtime::Context& context) {
   while (runtime_->scheduler().SleepFor(context, options_.tick_interval).ok()) {
-    LookAtDisk();
-    LookAtSyncs();
+    // N10: at each tick, so that even at a gigabyte a second no more than the reserve is written unnoticed.
+    health_.NoteSpace(deps_.engine.CheckSpace());
+    health_.NoteSyncs(driver_->TakeLongestSync(), mono_clock().MonoNow());
     admission_.Tick();
     waker_.WatchNodes();
     waker_.WakeSome();
@@ -403,12 +396,7 @@ void StoreImpl::Retire(const ReplicaPtr& replica, ReplicaId next_replica, storag
   closed_.Forget(range);
   consistency_.Forget(range);
   replicas_.Erase(range);
-  bool was_damaged = false;
-  {
-    MutexLock lock(mutex_);
-    was_damaged = damaged_.erase(range) != 0;
-  }
-  if (was_damaged) TellDamage();
+  health_.Forget(range);
 }
 
 }  // namespace orrery::kv

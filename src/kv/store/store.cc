@@ -83,8 +83,8 @@ class StoreImpl::Agent final : public DrivenRange {
 
 StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
     : options_(options), deps_(std::move(deps)),
-      spare_appends_(options.spare_wait, [this](NodeId to, RaftMessageBatch batch) { Transmit(to, std::move(batch)); }),
-      sync_watch_(options.slow_sync) {
+      spare_appends_(options.spare_wait,
+                     [this](NodeId to, RaftMessageBatch batch) { Transmit(to, std::move(batch)); }) {
   limits_.election_timeout = options.election_timeout;
   limits_.heartbeat_interval = options.heartbeat_interval;
   limits_.commit_news_period = options.spare_wait;
@@ -341,10 +341,7 @@ StoreMetrics StoreImpl::GetMetrics() const {
   const ReplicaMap::Counts counts = replicas_.Count();
   metrics.range_count = counts.all;
   metrics.quiet_count = counts.quiet;
-  {
-    MutexLock lock(mutex_);
-    metrics.damaged_count = damaged_.size();
-  }
+  metrics.damaged_count = health_.damaged_count();
   metrics.lease_count = uint64_t(std::max<int64_t>(0, counters_.leases));
   metrics.times_quiet = counters_.times_quiet;
   metrics.commands_applied = counters_.commands_applied;

@@ -22,7 +22,7 @@
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
-#include "kv/store/sync_watch.h"
+#include "kv/store/store_health.h"
 #include "kv/store/write_admission.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/runtime.h"
@@ -75,8 +75,8 @@ class StoreImpl final : public Store, public ReplicaHost {
   RecentWrites& recent_writes() override { return recent_writes_; }
   ReplicaCounters& counters() override { return counters_; }
   bool HasFeature(Feature feature) const override { return !deps_.version || deps_.version->IsActive(feature); }
-  storage::SpaceLevel disk_space() const override { return disk_space_.load(std::memory_order_relaxed); }
-  ReplicaHealth store_health() const override { return store_health_.load(std::memory_order_relaxed); }
+  storage::SpaceLevel disk_space() const override { return health_.disk_space(); }
+  ReplicaHealth store_health() const override { return health_.of_disk(); }
   Fate FateOf(const Sibling& sibling, const std::shared_ptr<Replica>& asker) override;
   void AskAbout(const std::vector<Sibling>& siblings) override;
   void OnFitnessChanged(const Replica& replica, const Status& why) override;
@@ -149,12 +149,9 @@ class StoreImpl final : public Store, public ReplicaHost {
   Status AskOtherStores(const runtime::Context& context, const Sibling& sibling);
 
   // damage.cc
-  void LookAtSyncs();
-  void TellDamage();
   void RunVerification(const runtime::Context& context);
 
   // queues.cc
-  void LookAtDisk();
   void RunTicks(const runtime::Context& context);
   void RunQueues(const runtime::Context& context);
   void RunMergeRecovery(const runtime::Context& context);
@@ -190,15 +187,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   ClosedTimestamps closed_{*this};
   ReplicaMap replicas_;
   QuietWaker waker_{replicas_, deps_.liveness};
+  StoreHealth health_{deps_, options_.slow_sync};
   Timestamp initial_read_promise_;
   std::atomic<bool> draining_{false};  // no range is changed any more
-  std::atomic<storage::SpaceLevel> disk_space_{storage::SpaceLevel::kEnough};  // written by the task of the ticks
-  SyncWatch sync_watch_;                                                       // of that task
-  std::atomic<ReplicaHealth> store_health_{ReplicaHealth::kSound};             // written by that task
 
-  runtime::Mutex damage_mutex_{"store.damage"};  // orders the calls of on_damage; before mutex_
   mutable runtime::Mutex mutex_{"store.rest"};
-  std::map<RangeId, DamagedReplica> damaged_ ABSL_GUARDED_BY(mutex_);
   std::map<RangeId, Sibling> to_ask_about_ ABSL_GUARDED_BY(mutex_);        // of joint entries, and open for long
   std::map<RangeId, CommittedTerms> told_terms_ ABSL_GUARDED_BY(mutex_);  // by other stores, of such ranges
 
