@@ -51,7 +51,7 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
   if (!driver_ || !wire::Decode(message, batch).ok()) return;  // as if it had been lost
   if (deps_.is_current && !deps_.is_current(from, batch.incarnation_mark)) return;
   spare_appends_.Hear(from, batch.messages, mono_clock().MonoNow());
-  HearOfLogs(from, batch);
+  siblings_.HearOfLogs(*driver_, from, batch);
   rest_survey_.Hear(from, batch);
   closed_.Hear(batch);
   admission_.Hear(from, batch.pressure);

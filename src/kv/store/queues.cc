@@ -377,8 +377,7 @@ void StoreImpl::OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) {
   CommittedTerms log = Replica::Joint(*right).Tell();
   Retire(right, kNoMoreReplicas, out.effects, out);
   counters_.merges.fetch_add(1, std::memory_order_relaxed);
-  RaftMessageBatch news{.told = {std::move(log)}};
-  HearOfLogs(options_.node, news);
+  siblings_.Learn(std::move(log));
 }
 
 void StoreImpl::Retire(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch,

@@ -1,8 +1,7 @@
-// What became of the siblings of joint entries (T31, docs/design/commits.md): nearly always the sibling's replica on
-// this store knows. Where it has gone, or is behind, other stores are asked; what a log has committed is the same
-// everywhere.
+#include "kv/store/siblings.h"
+
 #include "kv/replica/joint.h"
-#include "kv/store/store_impl.h"
+#include "kv/store/range_changer.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
@@ -17,58 +16,59 @@ constexpr size_t kToldMax = 1000;  // ranges; what is forgotten is asked for aga
 
 }  // namespace
 
-Fate StoreImpl::FateOf(const Sibling& sibling, const std::shared_ptr<Replica>& asker) {
-  const ReplicaPtr replica = Find(sibling.range);
+Fate SiblingFates::FateOf(runtime::Runtime& runtime, const Sibling& sibling, const ReplicaPtr& asker) {
+  const ReplicaPtr replica = replicas_.Find(sibling.range);
   if (replica) {
     CommittedLog& log = Replica::Joint(*replica).committed();
     if (options_.planted == PlantedBug::kTrustsIndexes && log.last_index() >= sibling.index) return Fate::kCommitted;
     const Fate fate = log.FateOf(sibling.entry(), asker);
-    if (fate == Fate::kLost) ORRERY_PROBE(*runtime_, "store: a part of a joint entry is void");
+    if (fate == Fate::kLost) ORRERY_PROBE(runtime, "store: a part of a joint entry is void");
     if (fate != Fate::kOpen) return fate;
-    ORRERY_PROBE(*runtime_, "store: a part of a joint entry waits for its sibling");
+    ORRERY_PROBE(runtime, "store: a part of a joint entry waits for its sibling");
   }
   MutexLock lock(mutex_);
   const auto told = told_terms_.find(sibling.range);
   const Fate fate = told == told_terms_.end() ? Fate::kOpen : told->second.FateOf(sibling.entry());
-  if (fate != Fate::kOpen) ORRERY_PROBE(*runtime_, "store: another store knew of a part's sibling");
+  if (fate != Fate::kOpen) ORRERY_PROBE(runtime, "store: another store knew of a part's sibling");
   return fate;
 }
 
 // A range that sleeps since a restart may have nobody to lead it: awake, its members find out.
-void StoreImpl::AskAbout(const std::vector<Sibling>& siblings) {
+void SiblingFates::AskAbout(RaftDriver& driver, const std::vector<Sibling>& siblings) {
   for (const Sibling& sibling : siblings) {
-    if (const ReplicaPtr replica = Find(sibling.range); replica && replica->rest().quiet) {
+    if (const ReplicaPtr replica = replicas_.Find(sibling.range); replica && replica->rest().quiet) {
       replica->Post([](Replica&, CycleOutput&) {});
-      driver_->Enqueue(replica);
+      driver.Enqueue(replica);
     }
     MutexLock lock(mutex_);
     to_ask_about_.emplace(sibling.range, sibling);
   }
 }
 
-void StoreImpl::HearOfLogs(NodeId from, RaftMessageBatch& batch) {
+void SiblingFates::HearOfLogs(RaftDriver& driver, NodeId from, RaftMessageBatch& batch) {
   for (const RangeId range : batch.asked) {
-    const ReplicaPtr replica = Find(range);
+    const ReplicaPtr replica = replicas_.Find(range);
     if (!replica) continue;
     replica->Post([this, from](Replica& self, CycleOutput&) {
       RaftMessageBatch answer;
       answer.told.push_back(Replica::Joint(self).Tell());
-      SendMessages(from, std::move(answer));
+      peers_.send(from, std::move(answer));
     });
-    driver_->Enqueue(replica);
+    driver.Enqueue(replica);
   }
-  if (batch.told.empty()) return;
-  MutexLock lock(mutex_);
+  for (CommittedTerms& told : batch.told) Learn(std::move(told));
+}
+
+void SiblingFates::Learn(CommittedTerms told) {
+  const MutexLock lock(mutex_);
   if (told_terms_.size() > kToldMax) told_terms_.clear();
-  for (CommittedTerms& told : batch.told) {
-    CommittedTerms& known = told_terms_[told.range];
-    if (told.last.index > known.last.index) known = std::move(told);
-  }
+  CommittedTerms& known = told_terms_[told.range];
+  if (told.last.index > known.last.index) known = std::move(told);
 }
 
 // A task of its own: who waits for a sibling may be what a queue waits for.
-void StoreImpl::RunSiblingQuestions(const runtime::Context& context) {
-  while (runtime_->scheduler().SleepFor(context, options_.queue_interval).ok()) {
+void SiblingFates::Run(const runtime::Context& context) {
+  while (context.runtime().scheduler().SleepFor(context, options_.queue_interval).ok()) {
     std::map<RangeId, Sibling> siblings;
     {
       MutexLock lock(mutex_);
@@ -80,9 +80,9 @@ void StoreImpl::RunSiblingQuestions(const runtime::Context& context) {
 }
 
 // The range keeps its first key when it is split, and meta says who has it now.
-Status StoreImpl::AskOtherStores(const runtime::Context& context, const Sibling& sibling) {
+Status SiblingFates::AskOtherStores(const runtime::Context& context, const Sibling& sibling) {
   ASSIGN_OR_RETURN(const auto now,
-                   FindRangeOf(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), sibling.start));
+                   peers_.find_range(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), sibling.start));
   if (!now || now->range != sibling.range) {  // it was merged, and left a summary of its log
     BatchRequest read;
     read.header.now = deps_.clock.Peek();
@@ -91,17 +91,17 @@ Status StoreImpl::AskOtherStores(const runtime::Context& context, const Sibling&
         deps_.sender.Send(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), read);
     const auto* record = response.responses.empty() ? nullptr : std::get_if<GetResponse>(&response.responses[0]);
     if (!record || !record->value) return UnavailableError("the sibling's range is not known");
-    ORRERY_PROBE(*runtime_, "store: a part's sibling is in a merged range");
-    RaftMessageBatch news;
-    RETURN_IF_ERROR(wire::Decode(*record->value, news.told.emplace_back()));
-    HearOfLogs(options_.node, news);
+    ORRERY_PROBE(context.runtime(), "store: a part's sibling is in a merged range");
+    CommittedTerms told;
+    RETURN_IF_ERROR(wire::Decode(*record->value, told));
+    Learn(std::move(told));
     return OkStatus();
   }
   for (const ReplicaDescriptor& replica : now->replicas) {
     if (replica.node == options_.node) continue;
     RaftMessageBatch question;
     question.asked.push_back(sibling.range);
-    SendMessages(replica.node, std::move(question));
+    peers_.send(replica.node, std::move(question));
   }
   return OkStatus();
 }

@@ -135,7 +135,7 @@ Status StoreImpl::Start(const runtime::Context& context) {
   spawn("merge recovery", this, &StoreImpl::RunMergeRecovery);
   if (deps_.liveness) spawn("closed timestamps", &closed_, &ClosedTimestamps::Run);
   spawn("removals", &replica_gc_, &ReplicaGcQueue::Run);
-  spawn("sibling questions", this, &StoreImpl::RunSiblingQuestions);
+  spawn("sibling questions", &siblings_, &SiblingFates::Run);
   spawn("garbage collection", &mvcc_gc_, &MvccGcQueue::Run);
   spawn("range memory", &memory_, &RangeMemory::Run);
   spawn("verification", this, &StoreImpl::RunVerification);

@@ -3,7 +3,7 @@
 // damage.cc). Background work is done by the StoreParts that it owns.
 #pragma once
 
-#include <map>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -20,6 +20,7 @@
 #include "kv/store/range_memory.h"
 #include "kv/store/replica_map.h"
 #include "kv/store/rest_survey.h"
+#include "kv/store/siblings.h"
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
 #include "kv/store/store_health.h"
@@ -77,8 +78,10 @@ class StoreImpl final : public Store, public ReplicaHost {
   bool HasFeature(Feature feature) const override { return !deps_.version || deps_.version->IsActive(feature); }
   storage::SpaceLevel disk_space() const override { return health_.disk_space(); }
   ReplicaHealth store_health() const override { return health_.of_disk(); }
-  Fate FateOf(const Sibling& sibling, const std::shared_ptr<Replica>& asker) override;
-  void AskAbout(const std::vector<Sibling>& siblings) override;
+  Fate FateOf(const Sibling& sibling, const std::shared_ptr<Replica>& asker) override {
+    return siblings_.FateOf(*runtime_, sibling, asker);
+  }
+  void AskAbout(const std::vector<Sibling>& siblings) override { siblings_.AskAbout(*driver_, siblings); }
   void OnFitnessChanged(const Replica& replica, const Status& why) override;
   void MakeDigest(AuditJob job) override;
   NodeLife LifeOf(NodeId node) const override;
@@ -143,11 +146,6 @@ class StoreImpl final : public Store, public ReplicaHost {
   BatchResponse ProposeTogether(const runtime::Context& context, const BatchRequest& request,
                                 std::vector<CommitPart>& parts);
 
-  // siblings.cc
-  void HearOfLogs(NodeId from, RaftMessageBatch& batch);
-  void RunSiblingQuestions(const runtime::Context& context);
-  Status AskOtherStores(const runtime::Context& context, const Sibling& sibling);
-
   // damage.cc
   void RunVerification(const runtime::Context& context);
 
@@ -188,13 +186,11 @@ class StoreImpl final : public Store, public ReplicaHost {
   ReplicaMap replicas_;
   QuietWaker waker_{replicas_, deps_.liveness};
   StoreHealth health_{deps_, options_.slow_sync};
+  SiblingFates siblings_{options_, deps_, replicas_,
+                         {.send = std::bind_front(&StoreImpl::SendMessages, this),
+                          .find_range = std::bind_front(&StoreImpl::FindRangeOf, this)}};
   Timestamp initial_read_promise_;
   std::atomic<bool> draining_{false};  // no range is changed any more
-
-  mutable runtime::Mutex mutex_{"store.rest"};
-  std::map<RangeId, Sibling> to_ask_about_ ABSL_GUARDED_BY(mutex_);        // of joint entries, and open for long
-  std::map<RangeId, CommittedTerms> told_terms_ ABSL_GUARDED_BY(mutex_);  // by other stores, of such ranges
-
 
   RangeId unheard_;  // LoseOneRange, which only a simulation calls
   MonoTime unheard_until_;
