@@ -33,8 +33,8 @@ void AddDescriptorOf(const ReplicaMap& replicas, std::string_view key, std::vect
   const ReplicaPtr replica = replicas.FindByStart(key);
   const auto descriptor = replica ? replica->descriptor() : nullptr;
   if (!descriptor || !descriptor->ContainsKey(key)) return;
-  const bool known = std::any_of(descriptors.begin(), descriptors.end(),
-                                 [&](const auto& d) { return d.range == descriptor->range; });
+  const bool known =
+      std::any_of(descriptors.begin(), descriptors.end(), [&](const auto& d) { return d.range == descriptor->range; });
   if (!known) descriptors.push_back(*descriptor);
 }
 
@@ -82,7 +82,8 @@ class StoreImpl::Agent final : public DrivenRange {
 };
 
 StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
-    : options_(options), deps_(std::move(deps)),
+    : options_(options),
+      deps_(std::move(deps)),
       spare_appends_(options.spare_wait,
                      [this](NodeId to, RaftMessageBatch batch) { Transmit(to, std::move(batch)); }) {
   limits_.election_timeout = options.election_timeout;
@@ -266,6 +267,14 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
     (void)ReplicaMerge(replica).SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
   }
   return response;
+}
+
+BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
+  return joint_commits_.Commit(context, request);
+}
+
+void StoreImpl::NoteCommit(const BatchRequest& request) {
+  if (eval::IsOnePhase(request)) commands_.RecordCommit(request);
 }
 
 bool StoreImpl::ReadLent(const BatchRequest& request, BatchResponse& response) {

@@ -1,6 +1,5 @@
-// StoreImpl holds the replicas of a store and serves their requests (store.cc), exchanges Raft messages (messages.cc),
-// commits over several ranges (together.cc, siblings.cc), and tracks quiesced and corrupt replicas (quiet.cc,
-// damage.cc). Background work is done by the StoreParts that it owns.
+// StoreImpl passes requests (store.cc) and Raft messages (messages.cc) to the replicas of a store, and runs their ticks
+// and queues (queues.cc). It has no mutex: its members guard their own state.
 #pragma once
 
 #include <functional>
@@ -24,6 +23,7 @@
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/spare_appends.h"
 #include "kv/store/store_health.h"
+#include "kv/store/together.h"
 #include "kv/store/write_admission.h"
 #include "orrery/kv/store/store.h"
 #include "orrery/runtime/runtime.h"
@@ -140,12 +140,6 @@ class StoreImpl final : public Store, public ReplicaHost {
 
   BatchResponse SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request);
 
-  // together.cc
-  bool MayBeJoint(const RangeDescriptor& range) const;
-  std::vector<CommitPart> CutByRange(const BatchRequest& request) const;
-  BatchResponse ProposeTogether(const runtime::Context& context, const BatchRequest& request,
-                                std::vector<CommitPart>& parts);
-
   // damage.cc
   void RunVerification(const runtime::Context& context);
 
@@ -186,9 +180,12 @@ class StoreImpl final : public Store, public ReplicaHost {
   ReplicaMap replicas_;
   QuietWaker waker_{replicas_, deps_.liveness};
   StoreHealth health_{deps_, options_.slow_sync};
-  SiblingFates siblings_{options_, deps_, replicas_,
+  SiblingFates siblings_{options_,
+                         deps_,
+                         replicas_,
                          {.send = std::bind_front(&StoreImpl::SendMessages, this),
                           .find_range = std::bind_front(&StoreImpl::FindRangeOf, this)}};
+  JointCommits joint_commits_{options_, *this, replicas_, admission_};
   Timestamp initial_read_promise_;
   std::atomic<bool> draining_{false};  // no range is changed any more
 

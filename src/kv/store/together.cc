@@ -1,11 +1,11 @@
-// A transaction whose keys several ranges of this store hold, committed in one phase: all its parts are evaluated at one
-// timestamp under the latches of all their ranges, and their commands enter the logs in one synced batch.
+#include "kv/store/together.h"
+
 #include <algorithm>
 #include <span>
 
 #include "kv/replica/commit_part.h"
 #include "kv/replica/joint.h"
-#include "kv/store/store_impl.h"
+#include "kv/store/range_changer.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 
@@ -71,16 +71,16 @@ Status ErrorOfWhole(const Status& status, std::span<const CommitPart> rest) {
 }  // namespace
 
 // With several voters not the first range: where to ask for a sibling stands there.
-bool StoreImpl::MayBeJoint(const RangeDescriptor& range) const {
+bool JointCommits::MayBeJoint(const RangeDescriptor& range) const {
   if (range.replicas.size() == 1) return range.replicas.front().type == ReplicaType::kVoter;
-  if (!options_.joint_entries || !HasFeature(Feature::kJointEntries)) return false;
+  if (!options_.joint_entries || !host_.HasFeature(Feature::kJointEntries)) return false;
   if (std::string_view(range.start) < kTableDataStart) return false;
   return range.IsSettled();
 }
 
 // Nothing if the batch is not such a transaction, or not all of it is led from here with the same voters' stores. In the
 // order of keys, in which everybody takes the latches of several ranges, so that nobody waits in a circle.
-std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const {
+std::vector<CommitPart> JointCommits::CutByRange(const BatchRequest& request) const {
   std::vector<CommitPart> parts;
   if (!eval::IsOnePhase(request)) return {};
   parts.reserve(std::min(request.requests.size(), kUsualParts));
@@ -132,16 +132,16 @@ std::vector<CommitPart> StoreImpl::CutByRange(const BatchRequest& request) const
   return parts;
 }
 
-BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
+BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchRequest& request) {
   std::vector<CommitPart> parts = CutByRange(request);
   if (parts.empty()) return Refused(NotTogether());
   const WriteAdmission::Ticket ticket(admission_, context, request);
   if (!ticket.status().ok())
     return Refused(ticket.status().sqlstate() == kStillQueuedState ? NotTogether() : ticket.status());
-  eval::ExpectRows(deps_.engine, request);
+  eval::ExpectRows(host_.engine(), request);
   const TxnMeta& txn = request.header.txn->meta;
   Timestamp write_ts = txn.write_ts;
-  if (IsolationLevel(txn.isolation) != IsolationLevel::kSerializable) write_ts.Forward(deps_.clock.Now());
+  if (IsolationLevel(txn.isolation) != IsolationLevel::kSerializable) write_ts.Forward(host_.clock().Now());
   for (int attempt = 0; attempt < Knob<int>("store.joint_commit_attempts_max"); ++attempt) {
     Timestamp reached = write_ts;
     Status status;
@@ -172,20 +172,16 @@ BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const B
   return Refused(NotTogether());
 }
 
-void StoreImpl::NoteCommit(const BatchRequest& request) {
-  if (eval::IsOnePhase(request)) commands_.RecordCommit(request);
-}
-
-BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const BatchRequest& request,
-                                         std::vector<CommitPart>& parts) {
+BatchResponse JointCommits::ProposeTogether(const runtime::Context& context, const BatchRequest& request,
+                                            std::vector<CommitPart>& parts) {
   if (options_.planted == PlantedBug::kCommitsApart) {
     for (CommitPart& part : parts) {
       if (!part.writes) continue;
       const Status status = part.replica->ProposeAndWait(context, part.proposal);
       if (!status.ok()) return Refused(AmbiguousError(std::string(status.message())));
-      (void)runtime_->scheduler().SleepFor(context, 100ms).ok();  // a crash has time to come between
+      (void)context.runtime().scheduler().SleepFor(context, 100ms).ok();  // a crash has time to come between
     }
-    counters_.commits_together.fetch_add(1, std::memory_order_relaxed);
+    host_.counters().commits_together.fetch_add(1, std::memory_order_relaxed);
     return Merge(request, parts);
   }
   parts.front().replica->MaybeStall(context);
@@ -196,14 +192,14 @@ BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const 
     together.push_back({part.replica, part.proposal});
   }
   const size_t written = together.size();
-  driver_->SubmitTogether(std::move(together));
-  const runtime::Context limited = context.WithTimeout(limits_.proposal_timeout);
+  host_.driver().SubmitTogether(std::move(together));
+  const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
   size_t done = 0;
   size_t refused = 0;
   Status failure;
   for (CommitPart& part : parts) {
     if (!part.writes) continue;
-    Status status = driver_->Wait(limited, part.proposal->waiter);
+    Status status = host_.driver().Wait(limited, part.proposal->waiter);
     // T18: it may still be decided; the driver ends its latches then.
     if (!status.ok()) status = AmbiguousError("the outcome of a commit is not known: " + std::string(status.message()));
     if (status.ok()) status = part.proposal->status;
@@ -215,13 +211,13 @@ BatchResponse StoreImpl::ProposeTogether(const runtime::Context& context, const 
   ORRERY_ASSERT(all_or_none, "T31: the parts of a commit take effect together");
   if (refused == written) return Refused(NotTogether());
   if (done < written) {
-    counters_.ambiguous_results.fetch_add(1, std::memory_order_relaxed);
+    host_.counters().ambiguous_results.fetch_add(1, std::memory_order_relaxed);
     return Refused(failure.code() == Code::kAmbiguous ? failure : AmbiguousError(std::string(failure.message())));
   }
   for (CommitPart& part : parts) {
     if (!part.writes) Replica::Joint(*part.replica).DropLocks(*request.header.txn, part.lock_spans);
   }
-  counters_.commits_together.fetch_add(1, std::memory_order_relaxed);
+  host_.counters().commits_together.fetch_add(1, std::memory_order_relaxed);
   return Merge(request, parts);
 }
 
