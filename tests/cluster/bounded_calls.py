@@ -142,6 +142,9 @@ def statements(bench: Bench) -> None:
 
 
 def retained(bench: Bench) -> None:
+    bench.session.query("SET statement_timeout = 0")
+    nested = "BEGIN;" + "".join(f"SAVEPOINT s; SET LOCAL a.c{i} = 1;" for i in range(2500)) + "ROLLBACK"
+    check(bench.sql("savepoints", nested) == "00000", "savepoints multiply the memory of settings")
     for text in extreme_values.RETAINED:
         if not bench.wants(f"retained {text}"):
             continue

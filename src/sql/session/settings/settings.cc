@@ -298,18 +298,6 @@ StatusOr<std::string> Settings::Validate(const SettingDefinition& d, std::string
   return InternalError("a setting without a kind");
 }
 
-// With the copy that a transaction takes.
-static uint64_t BytesOfSetting(std::string_view name, std::string_view value) {
-  return 2 * (name.size() + value.size() + 128);
-}
-
-uint64_t Settings::Bytes() const {
-  uint64_t bytes = 0;
-  for (const Values* const layer : {&defaults_, &session_, &local_})
-    for (const auto& [name, value] : *layer) bytes += BytesOfSetting(name, value);
-  return bytes;
-}
-
 Status Settings::Set(std::string_view name, std::string_view value, SettingScope scope) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
@@ -319,21 +307,22 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
     if (const SettingDefinition* const known = FindExtensionSetting(key); known != nullptr && !value.empty()) {
       ASSIGN_OR_RETURN(canonical, Validate(*known, value));
     }
-    defaults_.try_emplace(key);  // as in PostgreSQL it exists from now on, and is reset to the empty string
+    // As in PostgreSQL it exists from now on, and is reset to the empty string.
+    if (!defaults_.values().contains(key)) defaults_.Put(key, "");
   } else {
     if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
     ASSIGN_OR_RETURN(canonical, Validate(*definition, value));
   }
   if (memory_ != nullptr) {
-    RETURN_IF_ERROR(memory_->Add(BytesOfSetting(key, canonical)));
-    charged_bytes_ += BytesOfSetting(key, canonical);
+    RETURN_IF_ERROR(memory_->Add(SettingLayer::BytesOf(key, canonical.size())));
+    charged_bytes_ += SettingLayer::BytesOf(key, canonical.size());
   }
   if (scope == SettingScope::kLocal) {
     if (!in_transaction_) return OkStatus();
-    local_[key] = canonical;
+    local_.Put(key, canonical);
   } else {
-    session_[key] = canonical;
-    local_.erase(key);
+    session_.Put(key, canonical);
+    local_.Put(key, std::nullopt);
   }
   Changed();
   return OkStatus();
@@ -364,13 +353,12 @@ Status Settings::CheckStored(std::string_view name, std::string_view value) cons
 
 void Settings::SetIdentity(std::string_view setting, const Identity& identity, SettingScope scope) {
   if (scope == SettingScope::kLocal && !in_transaction_) return;
-  Values& layer = scope == SettingScope::kLocal ? local_ : scope == SettingScope::kDefault ? defaults_ : session_;
+  SettingLayer& layer = scope == SettingScope::kLocal ? local_ : scope == SettingScope::kDefault ? defaults_ : session_;
   const auto set = [&](std::string_view name, std::string_view key, const Identity& value) {
-    layer.insert_or_assign(std::string(name), value.name);
-    layer.insert_or_assign(std::string(key), std::to_string(value.role) + (value.is_superuser ? "+" : ""));
+    layer.Put(name, value.name);
+    layer.Put(key, std::to_string(value.role) + (value.is_superuser ? "+" : ""));
     if (scope != SettingScope::kSession) return;
-    for (const std::string_view gone : {name, key})
-      if (const auto at = local_.find(gone); at != local_.end()) local_.erase(at);
+    for (const std::string_view gone : {name, key}) local_.Put(gone, std::nullopt);
   };
   if (setting == "role") {
     set("role", kRoleKey, identity);
@@ -383,12 +371,12 @@ void Settings::SetIdentity(std::string_view setting, const Identity& identity, S
 
 void Settings::Restrict(const Identity& owner) {
   // The number distinguishes nested operations of one owner (Definer::restricted).
-  local_[std::string(kRestrictedRoleKey)] =
-      std::to_string(owner.role) + " " + std::to_string(hot_.changes) + (owner.is_superuser ? "+" : "");
+  local_.Put(kRestrictedRoleKey,
+             std::to_string(owner.role) + " " + std::to_string(hot_.changes) + (owner.is_superuser ? "+" : ""));
   Changed();
 }
 
-bool Settings::IsRestricted() const { return local_.contains(kRestrictedRoleKey); }
+bool Settings::IsRestricted() const { return local_.values().contains(kRestrictedRoleKey); }
 
 Status Settings::SetDefault(std::string_view name, std::string_view value) {
   std::string key = ToLower(name);
@@ -398,7 +386,7 @@ Status Settings::SetDefault(std::string_view name, std::string_view value) {
   if (definition != nullptr) {
     ASSIGN_OR_RETURN(canonical, Validate(*definition, value));
   }
-  defaults_[key] = canonical;
+  defaults_.Put(key, canonical);
   Changed();
   return OkStatus();
 }
@@ -407,16 +395,16 @@ Status Settings::Reset(std::string_view name) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
   if (definition == nullptr && key.find('.') == std::string::npos) return Unrecognized(name);
-  if (definition == nullptr) defaults_.try_emplace(key);
+  if (definition == nullptr && !defaults_.values().contains(key)) defaults_.Put(key, "");
   if (definition != nullptr && definition->access == SettingDefinition::Access::kReadOnly) {
     return CannotChange(*definition);
   }
-  session_.erase(key);
-  local_.erase(key);
+  session_.Put(key, std::nullopt);
+  local_.Put(key, std::nullopt);
   const bool ends_session_role = key == "session_authorization";
-  for (Values* const layer : {&session_, &local_}) {
-    if (ends_session_role) layer->erase(std::string(kSessionRoleKey));
-    if (key == "role") layer->erase(std::string(kRoleKey));
+  for (SettingLayer* const layer : {&session_, &local_}) {
+    if (ends_session_role) layer->Put(kSessionRoleKey, std::nullopt);
+    if (key == "role") layer->Put(kRoleKey, std::nullopt);
   }
   if (ends_session_role) SetIdentity("role", {.role = 0, .name = "none"}, SettingScope::kSession);
   Changed();
@@ -424,20 +412,21 @@ Status Settings::Reset(std::string_view name) {
 }
 
 Status Settings::ResetLocally(std::string_view name) {
-  Values before = session_;
+  const Values before = session_.values();
   RETURN_IF_ERROR(Reset(name));
   // An identity is stored under several keys, some of which only a layer defines.
   Values hiding;
   for (const auto& [key, value] : before) {
-    const auto now = session_.find(key);
-    if (now != session_.end() && now->second == value) continue;
+    const auto now = session_.values().find(key);
+    if (now != session_.values().end() && now->second == value) continue;
     const std::string* const reset = Find(key);
     hiding[key] = reset != nullptr ? *reset : key == kRoleKey ? "0" : Get(key).value_or("");
   }
-  for (const auto& [key, value] : session_)
+  for (const auto& [key, value] : session_.values())
     if (!before.contains(key)) hiding[key] = value;
-  session_ = std::move(before);
-  if (in_transaction_) local_.merge(hiding);
+  session_.Assign(before);
+  for (const auto& [key, value] : hiding)
+    if (in_transaction_) local_.Put(key, value);
   Changed();
   return OkStatus();
 }
@@ -448,12 +437,15 @@ void Settings::ResetAll() {
     return entry.first == "role" || entry.first == "session_authorization" || entry.first == kRoleKey ||
            entry.first == kSessionRoleKey || entry.first == kRestrictedRoleKey;
   };
-  for (Values* const layer : {&session_, &local_}) std::erase_if(*layer, std::not_fn(is_identity));
+  for (SettingLayer* const layer : {&session_, &local_}) {
+    for (const auto& entry : Values(layer->values()))
+      if (!is_identity(entry)) layer->Put(entry.first, std::nullopt);
+  }
   Changed();
 }
 
 const std::string* Settings::Find(std::string_view key) const {
-  for (const Values* layer : {&local_, &session_, &defaults_}) {
+  for (const Values* layer : {&local_.values(), &session_.values(), &defaults_.values()}) {
     if (auto it = layer->find(key); it != layer->end()) return &it->second;
   }
   return nullptr;
@@ -477,11 +469,11 @@ std::vector<Settings::Row> Settings::All() const {
   std::vector<Row> rows;
   for (const SettingDefinition& d : SettingDefinitions()) {
     const std::string key = ToLower(d.name);
-    const auto start = defaults_.find(key);
-    const std::string reset(start == defaults_.end() ? d.default_value : std::string_view(start->second));
-    const std::string_view source = local_.contains(key) || session_.contains(key) ? "session"
-                                    : start != defaults_.end()                     ? "client"
-                                                                                   : "default";
+    const auto start = defaults_.values().find(key);
+    const std::string reset(start == defaults_.values().end() ? d.default_value : std::string_view(start->second));
+    const std::string_view source = local_.values().contains(key) || session_.values().contains(key) ? "session"
+                                    : start != defaults_.values().end()                              ? "client"
+                                                                                                     : "default";
     rows.push_back({&d, Get(d.name).value_or(""), reset, source});
   }
   return rows;
@@ -489,24 +481,23 @@ std::vector<Settings::Row> Settings::All() const {
 
 void Settings::BeginTransaction() {
   in_transaction_ = true;
-  session_at_begin_ = session_;
+  session_at_begin_ = session_.values();
 }
 void Settings::EndTransaction(bool committed) {
   if (!in_transaction_) return;
   in_transaction_ = false;
-  bool changed = !local_.empty() || (!committed && session_ != session_at_begin_);
-  local_.clear();
-  if (!committed) session_ = session_at_begin_;
-  if (changed) Changed();
+  const bool is_undone = !committed && session_.values() != session_at_begin_;
+  if (!is_undone && local_.values().empty()) return ReleaseMemory();
+  local_.Assign({});
+  if (is_undone) session_.Assign(session_at_begin_);
+  Changed();
 }
 std::shared_ptr<const Settings::Savepoint> Settings::CreateSavepoint() const {
-  return std::make_shared<Savepoint>(Savepoint{session_, local_});
+  return std::make_shared<Savepoint>(*this);
 }
 void Settings::RollbackTo(const Savepoint& savepoint) {
-  if (session_ == savepoint.session && local_ == savepoint.local) return;
-  session_ = savepoint.session;
-  local_ = savepoint.local;
-  Changed();
+  const bool has_changed = savepoint.session.Restore(session_);
+  if (savepoint.local.Restore(local_) || has_changed) Changed();
 }
 
 std::vector<std::pair<std::string, std::string>> Settings::TakeReported() {
@@ -543,9 +534,14 @@ void Settings::RefreshIdentity() {
   hot_.is_superuser = definer_.owner.is_superuser;
 }
 
+void Settings::ReleaseMemory() {
+  uint64_t bytes = defaults_.bytes() + session_.bytes() + local_.bytes();
+  if (in_transaction_) bytes += session_.replaced_bytes() + local_.replaced_bytes();  // savepoints end with it
+  if (bytes < charged_bytes_) memory_->Release(std::exchange(charged_bytes_, bytes) - bytes);
+}
+
 void Settings::Changed() {
-  if (const uint64_t bytes = Bytes(); bytes < charged_bytes_)
-    memory_->Release(std::exchange(charged_bytes_, bytes) - bytes);
+  ReleaseMemory();
   report_pending_ = true;
   RefreshIdentity();
   auto duration = [this](std::string_view name) {
@@ -675,9 +671,9 @@ Settings::Definer Settings::ExchangeDefiner(Definer definer) {
 
 StatusOr<std::optional<std::string>> Settings::EnterClause(const std::string& key, std::string_view value) {
   std::optional<std::string> before;
-  if (const auto at = local_.find(key); at != local_.end()) before = at->second;
+  if (const auto at = local_.values().find(key); at != local_.values().end()) before = at->second;
   if (key == "search_path") {  // by far the most common one; it was validated when the routine was created
-    local_[key] = value;
+    local_.Put(key, std::string(value));
     RefreshSearchPath();
   } else {
     RETURN_IF_ERROR(Set(key, value, SettingScope::kLocal));
@@ -686,7 +682,7 @@ StatusOr<std::optional<std::string>> Settings::EnterClause(const std::string& ke
 }
 
 void Settings::LeaveClause(const std::string& key, const std::optional<std::string>& before) {
-  if (local_.erase(key) > 0 && before) local_[key] = *before;
+  if (local_.values().contains(key)) local_.Put(key, before);
   if (key == "search_path") RefreshSearchPath();
   else Changed();
 }

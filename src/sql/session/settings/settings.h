@@ -21,6 +21,7 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
+#include "sql/session/settings/setting_layer.h"
 #include "sql/session/settings/staleness.h"
 
 namespace orrery::sql {
@@ -170,7 +171,7 @@ class Settings {
   using Values = std::map<std::string, std::string, std::less<>>;  // keys in lower case
   StatusOr<std::string> Validate(const SettingDefinition& definition, std::string_view value) const;
   StatusOr<std::string> ValidateString(const SettingDefinition& definition, std::string_view value) const;
-  uint64_t Bytes() const;
+  void ReleaseMemory();
   void Changed();
   void RefreshIdentity();
   void RefreshSearchPath();
@@ -183,9 +184,9 @@ class Settings {
   const TimeZoneDatabase* time_zones_;
   RetainedMemory* memory_ = nullptr;
   uint64_t charged_bytes_ = 0;
-  Values defaults_;
-  Values session_;
-  Values local_;
+  SettingLayer defaults_;
+  SettingLayer session_;
+  SettingLayer local_;
   Values session_at_begin_;
   bool in_transaction_ = false;
   bool report_pending_ = true;
@@ -196,8 +197,9 @@ class Settings {
 };
 
 struct Settings::Savepoint {
-  Values session;
-  Values local;
+  explicit Savepoint(const Settings& settings) : session(settings.session_), local(settings.local_) {}
+  SettingLayer::Mark session;
+  SettingLayer::Mark local;
 };
 
 // PostgreSQL's words for levels and booleans.

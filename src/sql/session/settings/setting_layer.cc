@@ -1,0 +1,52 @@
+#include "sql/session/settings/setting_layer.h"
+
+#include <iterator>
+#include <utility>
+
+namespace orrery::sql {
+
+SettingLayer::Mark::~Mark() {
+  if (place_ != history_->marks.begin()) std::prev(place_)->merge(*place_);  // the older value stays
+  for (const auto& [name, value] : *place_) history_->bytes -= BytesOf(name, value ? value->size() : 0);
+  history_->marks.erase(place_);
+}
+
+bool SettingLayer::Mark::Restore(SettingLayer& layer) const {
+  bool has_changed = false;
+  for (auto later = history_->marks.end(); later != place_;) {
+    for (const auto& [name, value] : std::exchange(*--later, {})) {
+      history_->bytes -= BytesOf(name, value ? value->size() : 0);
+      has_changed |= layer.Exchange(name, value) != value;
+    }
+  }
+  return has_changed;
+}
+
+void SettingLayer::Put(std::string_view name, std::optional<std::string> value) {
+  if (!value && !values_.contains(name)) return;
+  const std::string key(name);
+  std::optional<std::string> before = Exchange(key, std::move(value));
+  if (history_->marks.empty() || history_->marks.back().contains(key)) return;
+  history_->bytes += BytesOf(key, before ? before->size() : 0);
+  history_->marks.back().emplace(key, std::move(before));
+}
+
+void SettingLayer::Assign(const Values& values) {
+  while (!values_.empty()) Put(values_.begin()->first, std::nullopt);
+  for (const auto& [name, value] : values) Put(name, value);
+}
+
+std::optional<std::string> SettingLayer::Exchange(const std::string& name, std::optional<std::string> value) {
+  std::optional<std::string> before;
+  if (auto node = values_.extract(name)) {
+    before = std::move(node.mapped());
+    bytes_ -= BytesOf(name, before->size());
+  }
+  if (value) {
+    bytes_ += BytesOf(name, value->size());
+    values_.emplace(name, *std::move(value));
+  }
+  return before;
+}
+
+}  // namespace orrery::sql
