@@ -145,6 +145,9 @@ def retained(bench: Bench) -> None:
     bench.session.query("SET statement_timeout = 0")
     nested = "BEGIN;" + "".join(f"SAVEPOINT s; SET LOCAL a.c{i} = 1;" for i in range(2500)) + "ROLLBACK"
     check(bench.sql("savepoints", nested) == "00000", "savepoints multiply the memory of settings")
+    for i in range(60 if LONG else 0):
+        pattern = f"SELECT 'a' ~ ('(?#{i}' || repeat(repeat('x', 1000), 9000 + i) || ')') FROM generate_series(1, 1) i"
+        check(bench.sql("patterns", pattern) == "00000", "cached patterns fill the heap")
     for text in extreme_values.RETAINED:
         if not bench.wants(f"retained {text}"):
             continue

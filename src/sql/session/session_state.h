@@ -70,6 +70,7 @@ struct SessionState {
   Settings settings;
   Workspace workspace;
   EvalCache eval_cache;
+  uint64_t growth_since_clear = 0;  // of the heap in the session's requests, which bounds the size of that cache
   EvalContext eval;
   uint64_t commits = 0;
   RowHandles row_handles;

@@ -7,6 +7,8 @@ namespace orrery::sql {
 EvalCache::EvalCache() = default;
 EvalCache::~EvalCache() = default;
 
+void EvalCache::Clear() { rep_.reset(); }
+
 EvalCache::Rep& EvalCache::rep() {
   if (!rep_) rep_ = std::make_unique<Rep>();
   return *rep_;

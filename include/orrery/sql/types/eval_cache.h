@@ -20,6 +20,7 @@ class EvalCache {
 
   struct Rep;
   Rep& rep();  // made when it is first asked for
+  void Clear();  // not while an expression is being evaluated
 
   // The longest text that functions make: PostgreSQL's limit of one value, or less where memory is short.
   static constexpr size_t kTextBytesMax = 0x3FFFFFFF;

@@ -12,6 +12,15 @@ namespace orrery::sql {
 class RequestGuard final : public WorkGuard {
  public:
   explicit RequestGuard(SessionState& state) : state_(state), charged_before_(state.memory.used_bytes()) {}
+  // Compiled patterns are charged to no account, so an idle session must not keep large ones.
+  ~RequestGuard() {
+    constexpr uint64_t kCachedBytesMax = uint64_t{1} << 20;
+    if ((state_.growth_since_clear += WorkGuard::UnchargedBytes()) < kCachedBytesMax) return;
+    state_.growth_since_clear = 0;
+    state_.eval_cache.Clear();
+  }
+  RequestGuard(const RequestGuard&) = delete;
+  RequestGuard& operator=(const RequestGuard&) = delete;
 
   Status Check(uint64_t bytes) override {
     RETURN_IF_ERROR(state_.context.Check());
