@@ -143,7 +143,9 @@ std::vector<Notification> Session::TakeNotifications() {
 void Session::OnAnswered() {
   const auto& portals = portal_set_.portals();
   const bool may_read = portals.size() > 1 || (!portals.empty() && portals.begin()->second.running);
-  if (!may_read && !transaction_.KeepsSnapshot()) state_.slot->activity().SetSnapshotTime(0);
+  SessionActivity& activity = state_.slot->activity();
+  if (transaction_.has_explicit_time) activity.SetSnapshotTime(FromUnixUs(transaction_.read_at.wall_ns / 1000));
+  else if (!may_read && !transaction_.KeepsSnapshot()) activity.SetSnapshotTime(0);
   if (state_.settings.hot().tracks_activity) state_.slot->activity().Rest(transaction_.status(), state_.WallNow());
   else state_.slot->activity().Disable();
 }

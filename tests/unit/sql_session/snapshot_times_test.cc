@@ -44,6 +44,7 @@ TEST(SnapshotTimes, ReadCommittedKeepsNoneBetweenReads) {
 
 TEST(SnapshotTimes, RepeatableReadKeepsItsSnapshotUntilItEnds) {
   EXPECT_TRUE(HasSnapshotAfter("BEGIN ISOLATION LEVEL REPEATABLE READ; SET track_activities = off; TABLE t"));
+  EXPECT_TRUE(HasSnapshotAfter("BEGIN; SET TRANSACTION AS OF SYSTEM TIME '-1s'"));
   EXPECT_FALSE(HasSnapshotAfter("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t; COMMIT"));
 }
 
