@@ -214,8 +214,10 @@ void IncarnationKeeper::AskAll(const Context& context, std::vector<Peer>& peers,
   runtime::TaskGroup group(context, "introductions");
   for (Peer& peer : peers) {
     group.Spawn({.name = "introduction"}, [this, &peer, &request, timeout](const Context& c) {
-      const auto bytes =
-          runtime_.transport().CallAddress(c.WithTimeout(timeout), peer.address, kIntroductionMethod, request);
+      const Context limited = c.WithTimeout(timeout);
+      const auto bytes = peer.node
+                             ? runtime_.transport().Call(limited, peer.node, kIntroductionMethod, request)
+                             : runtime_.transport().CallAddress(limited, peer.address, kIntroductionMethod, request);
       peer.response = {};
       peer.answered = bytes.ok() && wire::Decode(*bytes, peer.response).ok();
       // An older release, or a node of another cluster by now: it will never say more.
@@ -289,7 +291,7 @@ PeersWord IncarnationKeeper::KeepIntroducing(const Context& context, const kv::M
     for (const kv::NodeState& node : membership.Nodes()) {
       const Told now{node.descriptor.started_at_ns, synced};
       if (!node.live || node.descriptor.node == membership.self() || told[node.descriptor.node] == now) continue;
-      peers.push_back({.address = node.descriptor.rpc_address});
+      peers.push_back({.address = node.descriptor.rpc_address, .node = node.descriptor.node});
       telling.emplace_back(node.descriptor.node, now);
     }
     if (!peers.empty()) AskAll(context, peers, Purpose::kRemember);

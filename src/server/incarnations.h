@@ -131,6 +131,7 @@ class IncarnationKeeper {
  private:
   struct Peer {
     std::string address;
+    NodeId node;  // if it is known, the call can go around a broken link
     bool awaited = true;
     bool answered = false;
     IntroductionResponse response;
