@@ -143,10 +143,12 @@ void Background::Beat(const runtime::Context& context, Heartbeat& heartbeat) {
     heartbeat.next = context.runtime().clock().MonoNow() + options_.heartbeat_interval;
   }
   request.requests.emplace_back(HeartbeatTxnRequest{});
+  const Timestamp sent{context.runtime().clock().WallNowNs(), 0};
   const BatchResponse response = sender_.Route(context, request, DistSender::Pieces::kOne);
   const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
   runtime::MutexLock lock(heartbeat.mutex);
   heartbeat.is_in_flight = false;
+  if (!response.error) heartbeat.confirmed_at = sent;
   if (!retry || !retry->aborted()) return;
   if (heartbeat.txn.meta.id == request.header.txn->meta.id) heartbeat.aborted = true;
 }

@@ -22,6 +22,7 @@ struct Heartbeat {
   Transaction txn ABSL_GUARDED_BY(mutex);
   MonoTime next ABSL_GUARDED_BY(mutex);
   bool aborted ABSL_GUARDED_BY(mutex) = false;
+  Timestamp confirmed_at ABSL_GUARDED_BY(mutex);  // at most the time at which the last successful one was sent
   bool is_in_flight ABSL_GUARDED_BY(mutex) = false;
   LockLedger ledger ABSL_GUARDED_BY(mutex);
   Timestamp commit_from ABSL_GUARDED_BY(mutex);  // as in TxnClaims

@@ -324,6 +324,12 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   return Send(context, batch);
 }
 
+// Whether another transaction may have found it abandoned by now.
+static bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now) {
+  const runtime::MutexLock lock(heartbeat.mutex);
+  return Duration(now.wall_ns - std::max(heartbeat.confirmed_at, heartbeat.txn.meta.min_ts).wall_ns) >= kAbandonedAfter;
+}
+
 Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   const bool nothing_left = !left_locks_;
   const bool locks_what_it_finds = LocksWhatItFinds(batch);
@@ -354,6 +360,11 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   if (locks_what_it_finds) NoteLocked(batch, first_sequence);
   // Who has found nothing has a record all the same, if the batch has made one: the end of the transaction sees to it.
   if (makes_record && locks_.empty()) locks_.Add(txn().meta.anchor_key, "");
+  // An aborted transaction would have read without its own writes.
+  if (status.ok() && !nothing_left && heartbeat_ && HasMissedHeartbeats(*heartbeat_, env_.clock.Peek())) {
+    ORRERY_PROBE(context.runtime(), "client: a result waits for a heartbeat");
+    if (!ConfirmLocks(context).ok()) return CheckUsable();
+  }
   return status;
 }
 
