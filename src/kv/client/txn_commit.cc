@@ -322,6 +322,11 @@ Status TxnCoordinator::FinishCommit(const runtime::Context& context, const Batch
 // T18: a commit was sent and its answer is lost, or that of a part of it. 40003 if its outcome cannot be found out.
 Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const Status& error, Patience patience) {
   if (is_prepared_) {  // it is not to be called off: who asks for it again learns what became of it
+    if (IsRecordGone(error)) {  // then a rollback only reports what the range remembers
+      const Status ended = RollBackPrepared(context);
+      if (!commit_ts_.IsZero()) return OkStatus();
+      if (ended.ok()) return RetryError(RetryReason::kAbortedByPusher, txn().meta, txn().meta.write_ts);
+    }
     state_ = State::kFinished;
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));
   }

@@ -126,6 +126,7 @@ Status TxnCoordinator::RollBackPrepared(const runtime::Context& context) {
   work.is_ended = true;
   locks_.Clear();
   state_ = State::kFinished;
+  commit_ts_ = ended->commit_ts;
   // T13: any session may end it, and the intents of one that another session has committed must stay.
   if (!ended->commit_ts.IsZero() && !Planted(PlantedBug::kUnknownAsAborted))
     return NotFoundError("the prepared transaction has been committed");
