@@ -15,7 +15,7 @@ std::string_view ReasonText(RetryReason reason) {
     case RetryReason::kAbortedByPusher: return "transaction was aborted by a conflicting transaction";
     case RetryReason::kAbortedRecordGone: return "transaction was aborted: its record is gone";
     case RetryReason::kDeadlineExceeded:
-      return "transaction ran past the end of its table definitions' leases, or the time limit of NOTIFY";
+      return "transaction ran past the end of its table definitions' leases, its advisory locks or the limit of NOTIFY";
     case RetryReason::kDeadlock: return "deadlock detected";
   }
   return "restart transaction";
