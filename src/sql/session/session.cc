@@ -141,11 +141,14 @@ std::vector<Notification> Session::TakeNotifications() {
 }
 
 void Session::OnAnswered() {
-  const auto& portals = portal_set_.portals();
-  const bool may_read = portals.size() > 1 || (!portals.empty() && portals.begin()->second.running);
+  const auto may_read = [&] {
+    const auto is_running = [](const auto& named) { return named.second.running != nullptr; };
+    return copy_.is_receiving() || transaction_.KeepsSnapshot() ||
+           (transaction_.txn && std::ranges::any_of(portal_set_.portals(), is_running));
+  };
   SessionActivity& activity = state_.slot->activity();
   if (transaction_.has_explicit_time) activity.SetSnapshotTime(FromUnixUs(transaction_.read_at.wall_ns / 1000));
-  else if (!may_read && !transaction_.KeepsSnapshot()) activity.SetSnapshotTime(0);
+  else if (!may_read()) activity.SetSnapshotTime(0);
   if (state_.settings.hot().tracks_activity) state_.slot->activity().Rest(transaction_.status(), state_.WallNow());
   else state_.slot->activity().Disable();
 }

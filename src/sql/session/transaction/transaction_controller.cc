@@ -351,6 +351,9 @@ void TransactionController::EndTransaction(bool committed) {
   state_.settings.EndTransaction(committed);
   portal_set_.EndPortals(committed);  // their executions use the transaction
   transaction_.Clear();
+  // The same request may begin the next one.
+  if (SessionActivity& activity = state_.slot->activity(); activity.snapshot_time() != 0)
+    activity.SetSnapshotTime(state_.eval.statement_time);
   names_.NextEpoch();
   locks_.RollBackTo(0);
   notifications_.End(committed_at);
