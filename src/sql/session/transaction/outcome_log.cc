@@ -39,7 +39,7 @@ constexpr std::string_view kCommittedRecord = "c";
 constexpr std::string_view kAbortedRecord = "a";
 constexpr Duration kOutcomeRetention = 24h;
 constexpr Duration kOutcomeSweepInterval = 1h;
-constexpr Duration kGatewayTimeout = 2s;
+constexpr Duration kGatewayTimeout = 4s;  // a call on a link that has gone silent fails after 2.5 s
 constexpr Duration kSnapshotLockTimeout = 200ms;
 constexpr Duration kFutureMargin = 10s;  // the gateway's clock may be ahead
 
