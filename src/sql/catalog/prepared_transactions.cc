@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kRecordIndex = 3;  // the first two are of advisory locks and of notifications
 constexpr uint64_t kLockIndex = 4;
-constexpr Duration kPreparedWithin = 1min;  // much longer than it takes from a record to the transaction that it names
+constexpr Duration kPreparedWithin = 3min;  // PREPARE gives up a minute after it has written the record
 
 std::string KeyIn(uint64_t index, std::string_view identifier) {
   std::string key(kv::kTableDataStart);
