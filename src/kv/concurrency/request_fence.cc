@@ -24,7 +24,13 @@ void RequestFence::ForgetUpTo(Timestamp ts) {
   for (size_t i = 0; i < pages_.size() && pages_[1].last_set <= ts; ++i) DropOlderPage();
 }
 
+void RequestFence::EndWait(Ticket ticket, Timestamp now) {
+  if (ticket->is_refused) Set(ticket->txn->id, ticket->txn->sequence, now);
+  waiters_.erase(ticket);
+}
+
 void RequestFence::DropOlderPage() {
+  for (Waiter& waiter : waiters_) waiter.is_refused |= Refuses(*waiter.txn);
   horizon_.Forward(pages_[1].last_set);
   pages_[1] = std::exchange(pages_[0], {});
 }

@@ -364,7 +364,9 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
   attempt.request->waits_for_latches_only = attempt.part != nullptr;
   // T47. A request that queues is judged by the horizon at its arrival, or a long wait would cost it its turn.
   Timestamp first_horizon;
+  const bool is_planted = Planted(PlantedBug::kAcceptsLateWrites) || Planted(PlantedBug::kCommitsLateWrites);
   if (batch.header.gateway != host_.node()) {
+    if (batch.header.txn && !is_planted) attempt.request->maybe_late = &batch;
     MutexLock lock(mutex_);
     first_horizon = concurrency_.fence().horizon();
   }
@@ -378,7 +380,6 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       if (descriptor_ != before && descriptor_->end > before->end) {
         status = ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
       }
-      const bool is_planted = Planted(PlantedBug::kAcceptsLateWrites) || Planted(PlantedBug::kCommitsLateWrites);
       if (status.ok() && !attempt.part && !is_planted) {
         const RequestFence& fence = concurrency_.fence();
         const bool has_queued = attempt.request->waited == PendingRequest::Waited::kForLocks;

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "kv/replica/eval/late_requests.h"
 #include "kv/replica/replica.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
@@ -189,11 +190,23 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
         RETURN_IF_ERROR(WaitWoken(context, request, MonoTime::Infinite()));
         break;
       }
-      case Outcome::Kind::kWaitLock:
+      case Outcome::Kind::kWaitLock: {
         if (!SeesWhatItLocks(context, *this, request)) return CancelledError("there is nothing to lock");
         host_.counters().lock_waits.fetch_add(1, std::memory_order_relaxed);
-        RETURN_IF_ERROR(WaitForLock(context, request, outcome.lock));
+        std::optional<RequestFence::Ticket> ticket;
+        if (request.maybe_late != nullptr) {  // T47: a late request would cause deadlocks
+          MutexLock lock(mutex_);
+          RETURN_IF_ERROR(CheckNotLate(concurrency_.fence(), {}, lease_, *request.maybe_late));
+          ticket = concurrency_.fence().BeginWait(request.maybe_late->header.txn->meta);
+        }
+        const Status waited = WaitForLock(context, request, outcome.lock);
+        if (ticket) {
+          MutexLock lock(mutex_);
+          concurrency_.fence().EndWait(*ticket, host_.clock().Now());
+        }
+        RETURN_IF_ERROR(waited);
         break;
+      }
       case Outcome::Kind::kResolve:
         for (const auto& resolve : outcome.resolve) {
           if (resolve.status == TxnStatus::kCommitted) request.committed_in_the_way.Forward(resolve.txn.write_ts);

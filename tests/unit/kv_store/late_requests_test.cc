@@ -1,6 +1,7 @@
 // Requests that arrive after their transaction has ended or rolled them back (T47).
 #include <gtest/gtest.h>
 
+#include "orrery/kv/concurrency/request_fence.h"
 #include "unit/kv_store/cluster.h"
 
 namespace orrery::kv {
@@ -63,6 +64,31 @@ TEST_F(LateRequestsTest, AreRefusedAfterTheEnd) {
   };
   EXPECT_EQ(Run(PlantedBug::kNone, body).ToString(), OkStatus().ToString());
   EXPECT_FALSE(Run(PlantedBug::kAcceptsLateWrites, body).ok());
+}
+
+TEST_F(LateRequestsTest, QueueForNoLock) {
+  const auto body = [&]() -> Status {
+    RETURN_IF_ERROR(Commit());
+    const Transaction ended = std::exchange(txn_, cluster_->NewTxn(kOther));
+    RETURN_IF_ERROR(Send(1, PutRequest{kOther, "held"}));
+    txn_ = ended;
+    CLUSTER_CHECK(GetError<TxnRetryError>(SendFrom(Now(), PutRequest{kOther, "late"})));
+    CLUSTER_CHECK(cluster_->store(NodeId(1))->GetMetrics().lock_waits == 0);
+    return OkStatus();
+  };
+  EXPECT_EQ(Run(PlantedBug::kNone, body).ToString(), OkStatus().ToString());
+}
+
+TEST(RequestFence, OutlastsTheWaitOfItsRequest) {
+  RequestFence fence;
+  const TxnMeta late{.id = std::string(16, 'l')}, timely{.id = std::string(16, 't')};
+  const RequestFence::Ticket tickets[] = {fence.BeginWait(late), fence.BeginWait(timely)};
+  fence.Set(late.id, 1, {1, 0});
+  fence.ForgetUpTo(Timestamp::Max());
+  EXPECT_FALSE(fence.Refuses(late));
+  for (const auto& ticket : tickets) fence.EndWait(ticket, {2, 0});
+  EXPECT_TRUE(fence.Refuses(late));
+  EXPECT_FALSE(fence.Refuses(timely));
 }
 
 TEST_F(LateRequestsTest, TakeNoLockThatWasGivenBack) {

@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <list>
 #include <string_view>
 
 #include "orrery/base/time.h"
@@ -26,6 +27,16 @@ class RequestFence {
   // Frees memory. Fences that were set after `ts` stay.
   void ForgetUpTo(Timestamp ts);
 
+  // A request that waits for a lock is judged by the horizon at its arrival, so its fence must outlast the wait.
+  struct Waiter {
+    const storage::TxnMeta* txn = nullptr;
+    bool is_refused = false;
+  };
+  using Ticket = std::list<Waiter>::iterator;
+  Ticket BeginWait(const storage::TxnMeta& txn) { return waiters_.insert(waiters_.end(), {&txn}); }
+  // Sets the request's fence again if it has been forgotten meanwhile.
+  void EndWait(Ticket ticket, Timestamp now);
+
   bool Refuses(const storage::TxnMeta& txn) const { return Covers(txn.id, txn.sequence); }
   bool HasEnded(std::string_view txn_id) const { return Covers(txn_id, kAllSequences); }
   Timestamp horizon() const { return horizon_; }
@@ -41,6 +52,7 @@ class RequestFence {
 
   std::array<Page, 2> pages_;  // the first is being filled
   Timestamp horizon_;
+  std::list<Waiter> waiters_;
 };
 
 }  // namespace orrery::kv

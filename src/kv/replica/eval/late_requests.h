@@ -1,5 +1,5 @@
-// How a leaseholder uses its RequestFence (T47). Both functions require the request's latches, which order a late
-// request with the resolution that fences it.
+// How a leaseholder uses its RequestFence (T47). The request's latches order a late request with the resolution that
+// fences it, so only a check under them is final.
 #pragma once
 
 #include <span>
