@@ -110,6 +110,15 @@ def past_types(server):
         check(session.value("SELECT s FROM mail") == "binned", "the label of the present")
 
 
+def transaction_times(server):
+    with server.session(1) as session:
+        session.query("BEGIN")
+        for end in "COMMIT", "ROLLBACK":
+            before = session.value("SELECT now()")
+            session.query(f"{end}; BEGIN")
+            check(session.value("SELECT now()") != before, f"now() stays after {end}; BEGIN")
+
+
 def test(run):
     server = servers.make(run, 1)
     server.up()
@@ -118,6 +127,7 @@ def test(run):
     long_identifiers(server)
     discard_all(server)
     past_types(server)
+    transaction_times(server)
     server.down()
 
 

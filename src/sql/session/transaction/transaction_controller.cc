@@ -86,8 +86,8 @@ Status TransactionController::RunTransaction(const ParsedTransaction& node, Resu
       } else {
         Rollback();
       }
+      state_.eval.format.transaction_time = state_.eval.statement_time;  // the same message may begin the next one
       if (node.chain) {
-        state_.eval.format.transaction_time = state_.eval.statement_time;
         transaction_.BeginTransaction(SessionTransaction::State::kBlock);
         transaction_.Begin(modes, state_.eval.statement_time, SessionTransaction::State::kBlock);
       }
