@@ -108,6 +108,7 @@ Status CatalogImpl::Start(const runtime::Context& context) {
     renewal.Spawn({}, [this](const runtime::Context& own) {
       while (runtime_.scheduler().SleepFor(own, leases_.look_interval() / 2).ok()) {
         if (leases_.is_live()) IgnoreError(leases_.Renew(own), "the next round retries");
+        IgnoreError(temporaries_.Renew(own), "the next round retries");
       }
       return OkStatus();
     });

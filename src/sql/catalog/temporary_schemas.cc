@@ -49,18 +49,22 @@ void TemporarySchemas::Forget(DescriptorId schema) {
   schemas_.erase(schema);
 }
 
+Status TemporarySchemas::Renew(const runtime::Context& context) {
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (schemas_.empty() || runtime_.clock().MonoNow() + kHoldDuration / 2 <= held_until_) return OkStatus();
+  }
+  return Hold(context);
+}
+
 Status TemporarySchemas::Tend(const runtime::Context& context) {
   const MonoTime now = runtime_.clock().MonoNow();
-  bool renews = false;
-  bool sweeps = false;
   {
-    runtime::MutexLock lock(mutex_);
-    renews = !schemas_.empty() && held_until_ < now + kHoldDuration / 2;
-    sweeps = next_sweep_ <= now;
-    if (sweeps) next_sweep_ = now + kSweepPause;
+    const runtime::MutexLock lock(mutex_);
+    if (now < next_sweep_) return OkStatus();
+    next_sweep_ = now + kSweepPause;
   }
-  if (renews) RETURN_IF_ERROR(Hold(context));
-  return sweeps ? Sweep(context.WithTimeout(kSweepTimeout)) : OkStatus();
+  return Sweep(context.WithTimeout(kSweepTimeout));
 }
 
 Status TemporarySchemas::Sweep(const runtime::Context& context) {

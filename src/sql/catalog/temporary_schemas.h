@@ -27,8 +27,9 @@ class TemporarySchemas {
   Status Note(const runtime::Context& context, kv::Txn& txn, DescriptorId schema);
   // The session has ended, or wants to be rid of what it has made.
   void Forget(DescriptorId schema);
-  // Every few seconds: renews the node's record where there is something to keep, and looks now and then for what
-  // others have left.
+  // Renews the node's record if that is due. The caller must never wait for a user's lock.
+  Status Renew(const runtime::Context& context);
+  // Now and then drops what other nodes and ended sessions have left.
   Status Tend(const runtime::Context& context);
   // The record of a schema that has been dropped.
   static std::string RecordKey(DescriptorId schema);
