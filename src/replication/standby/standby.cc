@@ -89,6 +89,7 @@ class StandbyCommand {
     else if (command == "fence") RETURN_IF_ERROR(AcceptFence(argument));
     else if (command == "fence_first") RETURN_IF_ERROR(FenceFirst());
     else if (command == "forget") RETURN_IF_ERROR(Forget(argument));
+    else if (command == "check_commit") RETURN_IF_ERROR(CheckCommit());
     else if (command == "probe") return Probe(argument);
     else if (command != "status") return Status(Code::kInvalidArgument, "22023", "unknown command of orrery.standby()");
     return Describe();
@@ -242,6 +243,11 @@ class StandbyCommand {
     return Committed(database_.RunTxn(context_, "standby", [&](kv::Txn& txn) { return Edit(txn, edit); }));
   }
 
+  Status CheckCommit() const {
+    if (record_.role == StandbyRole::kPrimary || record_.role == StandbyRole::kFrozen) return OkStatus();
+    return {Code::kFailedPrecondition, "25006", "cannot commit, because another cluster accepts the writes"};
+  }
+
   Status CheckIsNew() const {
     ASSIGN_OR_RETURN(const uint64_t last_id, LastDescriptorId(context_, database_));
     if (last_id == 0) return OkStatus();
@@ -324,7 +330,8 @@ class StandbyCommand {
       RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(limited, 50ms));
     }
     ASSIGN_OR_RETURN(const std::string prepared, server->Value(limited, "SELECT 1 FROM pg_prepared_xacts"));
-    if (!prepared.empty()) return StandbyRefusal("the former primary has prepared transactions");
+    if (!prepared.empty() && !peer.contains("duties"))  // an earlier release would commit them
+      return StandbyRefusal("the former primary has prepared transactions");
     sources_.log.Event("the former primary was fenced", {{"former_primary", request.former}});
     return OkStatus();
   }

@@ -40,6 +40,7 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   state_.shared.teams->Adopt(*known_);
   if (!state_.is_node) state_.team.Join(descriptor, state_.slot->database());
   state_.settings.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
+  transaction_.AdoptFence(*known_);
   const AccessPtr held = known_;  // a setting may look at newer ones
   AdoptSettings(held->cluster().settings);
   const DescriptorId database = state_.slot->database();
@@ -71,6 +72,7 @@ StatusOr<const Access*> SessionRoles::Find() {
   const auto& own = transaction_.catalog;
   if (own && own->has_changes()) {
     ASSIGN_OR_RETURN(known_, own->FindAccess(state_.context));
+    transaction_.AdoptFence(*known_);
   } else if (transaction_.is_cut_off()) {
     // If this fails, so does every lookup of a table, but SET must still work.
     const auto last = ReadLastKnownAccess(state_.context, state_.shared.services.database, transaction_.last_known,
@@ -79,6 +81,7 @@ StatusOr<const Access*> SessionRoles::Find() {
   } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
     ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database()));
     state_.shared.teams->Adopt(*known_);
+    transaction_.AdoptFence(*known_);
   }
   return known_.get();
 }

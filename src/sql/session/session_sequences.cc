@@ -21,8 +21,11 @@
 namespace orrery::sql {
 
 Status SessionSequences::CheckWritable(std::string_view function, Oid sequence) const {
-  if (!transaction_.IsReadOnly()) return OkStatus();
+  using enum CurrentTransaction::Change;
+  Status fenced = transaction_.CheckFence(function == "setval" ? kDefinition : kData);  // like ALTER SEQUENCE
+  if (!transaction_.IsReadOnly() && fenced.ok()) return OkStatus();
   if (const auto found = Find(sequence); found.ok() && (*found)->descriptor.temporary) return OkStatus();
+  if (!transaction_.IsReadOnly()) return fenced;
   return {Code::kFailedPrecondition, "25006",
           "cannot execute " + std::string(function) + "() in a read-only transaction"};
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/superuser_settings.h"
@@ -222,6 +223,9 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
     return {Code::kNotFound, "3D000", "database \"" + command.database + "\" does not exist"};
   if (!command.role && in_database && !IsOwner(*access_, actor_.current, database->owner))
     return Denied("must be owner of database " + command.database);
+  const bool may_lift_fence = command.name.empty() || command.name == "default_transaction_read_only";
+  if (!command.role && in_database && may_lift_fence && IsFenced(*database) && !IsSuperuser())
+    return Denied("must be superuser to lift the fence of database " + command.database);
   if (!command.role && !in_database && !IsSuperuser()) return Denied("must be superuser to alter settings globally");
   const auto change = [&](std::vector<std::string>& settings) {
     if (command.name.empty()) {

@@ -43,6 +43,7 @@ Status ExtensionCommands::Run(const SessionStatement& statement, ResultSink& sin
     return {Code::kFailedPrecondition, "25006",
             "cannot execute " + std::string(statement.command) + " in a read-only transaction"};
   }
+  RETURN_IF_ERROR(transaction_.CheckFence(CurrentTransaction::Change::kDefinition));
   if (const auto* create = std::get_if<CreateExtension>(&statement.action)) return Create(*create, sink);
   if (const auto* alter = std::get_if<AlterExtension>(&statement.action)) return Alter(*alter, sink);
   return UnsupportedError(statement.command);

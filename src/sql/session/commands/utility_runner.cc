@@ -263,6 +263,7 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
     return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) {
       if (transaction_.IsReadOnly())
         return Status(Code::kFailedPrecondition, "25006", "cannot execute ALTER TABLE in a read-only transaction");
+      RETURN_IF_ERROR(transaction_.CheckFence(CurrentTransaction::Change::kDefinition));
       const ScopedLocking locking(catalog_.Get(), {.mode = TableLockMode::kShareRowExclusive});
       return triggers_.Run(*triggers, sink);
     });

@@ -169,6 +169,13 @@ bool EvaluatesExpressions(const IndexDescriptor& index) {
   return !index.predicate_sql.empty() || std::ranges::any_of(index.parts, is_computed);
 }
 
+// Databases and roles belong to the cluster.
+Status CheckFenceFor(const CurrentTransaction& transaction, std::string_view command) {
+  using enum CurrentTransaction::Change;
+  if (command.ends_with("DATABASE") || command.ends_with("ROLE")) return OkStatus();
+  return transaction.CheckFence(command.starts_with("TRUNCATE") ? kData : kDefinition);
+}
+
 }  // namespace
 
 OnlineParts SchemaChangeRunner::online_parts() const {
@@ -182,6 +189,7 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
     return Status(Code::kFailedPrecondition, "25006",
                   "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
   }
+  RETURN_IF_ERROR(CheckFenceFor(transaction_, compiled.command));
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
   const ParsedNode& node = compiled.parsed->node;
   if (CreatedDatabaseOf(node) != nullptr) RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));

@@ -6,6 +6,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "sql/session/session_state.h"
@@ -83,8 +84,30 @@ Status CurrentTransaction::CheckNotFailed(const ParsedNode& node) const {
   return TransactionFailed();
 }
 
+void CurrentTransaction::AdoptFence(const Access& access) {
+  fence_ = Fence::kNone;
+  const DatabaseDescriptor* const database = access.FindDatabase(session_state_.slot->database());
+  if (database == nullptr || session_state_.is_node || !IsFenced(*database)) return;
+  is_of_superuser_ = access.IsSuperuser(session_state_.settings.hot().session_role);
+  const auto is_here = [&](const auto& subscription) { return subscription.database == database->id; };
+  fence_ = std::ranges::any_of(access.descriptor().subscriptions, is_here) ? Fence::kOfFollower : Fence::kComplete;
+}
+
+Status CurrentTransaction::CheckFence(Change change) const {
+  if (fence_ == Fence::kNone) return OkStatus();
+  const Settings::Hot& hot = session_state_.settings.hot();
+  const bool is_open = change == Change::kDefinition && fence_ == Fence::kOfFollower;
+  if (hot.is_replica || (is_open && !hot.default_read_only)) return OkStatus();
+  if (is_of_superuser_ && session_state_.settings.Get("dbctl_fence.passes") == "on") return OkStatus();
+  return Status(Code::kFailedPrecondition, "25006",
+                "this database is read-only, because another one accepts its writes")
+      .WithHint(is_open ? "To change the schema here, set default_transaction_read_only to off."
+                        : "To repair it, set session_replication_role to replica.");
+}
+
 Status CurrentTransaction::CheckWritable(const PhysicalPlan& plan) const {
-  if (!IsReadOnly() || plan.read_only || WritesOnlyTemporaryTables(plan)) return OkStatus();
+  if (plan.read_only || (!IsReadOnly() && fence_ == Fence::kNone) || WritesOnlyTemporaryTables(plan)) return OkStatus();
+  if (!IsReadOnly()) return CheckFence(Change::kData);
   std::string command(plan.command);
   if (command == "SELECT" && plan.locks != RowLock::kNone) command.append(" ").append(NameOf(plan.locks));
   return {Code::kFailedPrecondition, "25006", "cannot execute " + command + " in a read-only transaction"};

@@ -10,6 +10,7 @@
 
 namespace orrery::sql {
 
+class Access;
 struct SessionState;
 
 // 25P02.
@@ -33,13 +34,23 @@ class CurrentTransaction : public SessionTransaction {
   Status CheckNotFailed(const ParsedNode& node) const;
   // 25006 if the transaction is read-only and the plan writes a permanent table.
   Status CheckWritable(const PhysicalPlan& plan) const;
+  // 25006 if the database is fenced, whatever the transaction's mode. One that follows another database must accept
+  // deliberate changes of its definitions.
+  enum class Change : uint8_t { kData, kDefinition };
+  Status CheckFence(Change change) const;
+  // Called with each version of the catalog that the session adopts.
+  void AdoptFence(const Access& access);
   // Records the tables that the plan is about to write, for MayCopyBeside.
   void NoteWrites(const PhysicalPlan& plan);
   // Whether rows may be loaded into the table by separate one-phase transactions, without intents.
   bool MayCopyBeside(const Table& table) const;
 
  private:
+  enum class Fence : uint8_t { kNone, kOfFollower, kComplete };
+
   SessionState& session_state_;
+  Fence fence_ = Fence::kNone;
+  bool is_of_superuser_ = false;  // by the session's role, because a statement may run as the owner of its table
 };
 
 }  // namespace orrery::sql

@@ -165,6 +165,10 @@ Status TwoPhaseCommit::End(const ParsedTransaction& node, ResultSink& sink) {
     return Status(Code::kUnimplemented, "0A000", "prepared transaction belongs to another database")
         .WithHint("Connect to the database where the transaction was prepared to finish it.");
   }
+  if (commits) RETURN_IF_ERROR(transaction_.CheckFence(CurrentTransaction::Change::kData));
+  // A switchover waits for this commit, whereas it would be lost after a promotion.
+  if (commits && access->cluster().is_standby && state_.shared.services.administer)
+    RETURN_IF_ERROR(state_.shared.services.administer(state_.context, "standby", "check_commit ").status());
   std::unique_ptr<CatalogTxn> catalog;
   if (!found.record.changes.empty()) {
     catalog = state_.shared.services.catalog.BeginTxn();
