@@ -93,7 +93,7 @@ Status AdoptDescriptor(const DdlContext& ddl, const std::string& key, std::optio
   uint64_t id = 0;
   if (!ordered::ReadUint(rest, id)) return DataLossError("malformed key of a descriptor");
   ASSIGN_OR_RETURN(const TablePtr before, ddl.lookup.LoadById(ddl.context, DescriptorId(id)));
-  if (before) RETURN_IF_ERROR(ddl.changes.LockOut(ddl.context, *before));
+  if (before) RETURN_IF_ERROR(ddl.changes.LockOut(ddl.context, *before).Annotate("relation " + before->name()));
   TablePtr after;
   if (value) {
     ASSIGN_OR_RETURN(
