@@ -43,7 +43,8 @@ class DatabaseFence {
   StatusOr<std::string> Owner() const;
   // Lets new sessions write. The triggers have no effect from then on.
   Status Open() const;
-  // The triggers refuse writes whatever a session has set, as long as the database is read-only by default.
+  // The triggers refuse writes whatever a session has set, as long as the database is read-only by default. An
+  // OrreryDB of this release then also enforces the fence itself.
   Status AddTriggers() const;
   // Fails rather than wait long for a table, because the application would queue behind it.
   Status RemoveTriggers() const;
@@ -53,6 +54,7 @@ class DatabaseFence {
   Status MakeReadOnly(const std::string& owner) const;
   Status RunGenerated(const std::string& query) const;
   Status SetReadOnlyDefault(const std::string& value) const;
+  Status SetNativeFence(const std::string& value) const;
   Status EndSessions() const;
   Status CheckNothingPrepared() const;
 

@@ -202,8 +202,8 @@ std::string WithoutNotNullConstraints(const std::string& statement) {
 
 bool IsPartOfFence(const std::string& statement) {
   return statement.starts_with("CREATE TRIGGER dbctl_fence ") ||
-         statement.starts_with("CREATE EVENT TRIGGER dbctl_fence ") ||
-         statement.starts_with("ALTER EVENT TRIGGER dbctl_fence ");
+         statement.starts_with("CREATE EVENT TRIGGER dbctl_fence") ||
+         statement.starts_with("ALTER EVENT TRIGGER dbctl_fence");
 }
 
 StatusOr<bool> FollowsPublishedTables(Migration& migration) {

@@ -11,18 +11,58 @@ namespace {
 
 // The user's event triggers may log dbctl's own statements in a table. The fence's owner could drop it anyway.
 constexpr char kIsClient[] =
-    "NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'dbctl_fence' AND pg_get_userbyid(nspowner) = session_user "
-    "AND current_setting('dbctl_fence.passes', true) = 'on')";
+    "NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'dbctl_fence' "
+    "AND pg_has_role(session_user, nspowner, 'MEMBER') AND current_setting('dbctl_fence.passes', true) = 'on')";
 
-std::string FenceFunction(const char* signature, const char* condition, const char* hint, const char* ending) {
+std::string IsClosedCondition() {
+  return absl::StrCat("EXISTS (SELECT FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = ", kOwnDatabase,
+                      " AND 'default_transaction_read_only=on' = ANY (setconfig))");
+}
+
+std::string FenceFunction(const char* signature, const std::string& condition, const char* hint, const char* ending) {
   return absl::StrCat(
       "CREATE OR REPLACE FUNCTION dbctl_fence.", signature,
       " LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$BEGIN IF ", condition,
-      " AND EXISTS (SELECT FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = ", kOwnDatabase,
-      " AND 'default_transaction_read_only=on' = ANY (setconfig)) THEN "
+      " AND ", IsClosedCondition(), " THEN "
       "RAISE EXCEPTION 'this database is read-only, because another one accepts its writes' USING ERRCODE = '25006', "
       "HINT = '",
       hint, "'; END IF; ", ending, "END$$;");
+}
+
+constexpr char kIsNative[] = "current_setting('is_superuser')::bool AND version() LIKE '%OrreryDB%'";
+
+// Generates the statements for the tables that lack the trigger.
+std::string MissingTriggersQuery() {
+  return absl::StrCat(
+      "SELECT format('CREATE TRIGGER dbctl_fence BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s "
+      "EXECUTE FUNCTION dbctl_fence.refuse_write()', c.oid::regclass)",
+      kUserRelations,
+      " AND c.relkind IN ('r', 'p') AND (c.relpersistence = 'p' OR pg_has_role(c.relowner, 'USAGE')) "
+      "AND c.oid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgname = 'dbctl_fence') ORDER BY c.oid");
+}
+
+constexpr char kVoidTriggersQuery[] =
+    "SELECT format('DROP TRIGGER dbctl_fence ON %s', tgrelid::regclass) FROM pg_trigger WHERE tgname = 'dbctl_fence' "
+    "AND (tgenabled <> 'O' OR tgfoid <> 'dbctl_fence.refuse_write()'::regprocedure)";
+
+// For PostgreSQL. A database that follows another must accept deliberate schema changes, so the second trigger then
+// fences the tables that are new or have lost their trigger.
+std::string FenceEventTriggers() {
+  const std::string is_refused =
+      absl::StrCat(kIsClient, " AND (current_setting('default_transaction_read_only')::bool OR NOT EXISTS ",
+                   "(SELECT FROM pg_subscription WHERE subdbid = ", kOwnDatabase, "))");
+  return absl::StrCat(
+      FenceFunction("refuse_definition() RETURNS event_trigger", is_refused,
+                    "To change the schema of a subscriber, set default_transaction_read_only to off. "
+                    "Otherwise set session_replication_role to replica.",
+                    ""),
+      "CREATE OR REPLACE FUNCTION dbctl_fence.mend() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER "
+      "SET search_path = pg_catalog, pg_temp SET session_replication_role = replica AS $$DECLARE s text; BEGIN IF ",
+      kIsClient, " AND ", IsClosedCondition(), " THEN FOR s IN ", kVoidTriggersQuery,
+      " LOOP EXECUTE s; END LOOP; FOR s IN ", MissingTriggersQuery(),
+      " LOOP EXECUTE s; END LOOP; END IF; END$$;"
+      "CREATE EVENT TRIGGER dbctl_fence ON ddl_command_start EXECUTE FUNCTION dbctl_fence.refuse_definition();"
+      "CREATE EVENT TRIGGER dbctl_fence_end ON ddl_command_end EXECUTE FUNCTION dbctl_fence.mend()");
 }
 
 }  // namespace
@@ -68,6 +108,11 @@ Status DatabaseFence::SetReadOnlyDefault(const std::string& value) const {
                       "', current_database())");
 }
 
+Status DatabaseFence::SetNativeFence(const std::string& value) const {
+  return RunGenerated("SELECT format('ALTER DATABASE %I SET dbctl.fenced TO " + value + "', current_database()) WHERE " +
+                      kIsNative);
+}
+
 Status DatabaseFence::EndSessions() const {
   ASSIGN_OR_RETURN(const std::string now, server_.Value(context_, "SELECT clock_timestamp()"));
   const std::string terminate =
@@ -97,7 +142,8 @@ StatusOr<std::string> DatabaseFence::Owner() const {
 }
 
 Status DatabaseFence::MakeReadOnly(const std::string& owner) const {
-  RETURN_IF_ERROR(server_.Run(context_, "SET synchronous_commit = local"));
+  RETURN_IF_ERROR(server_.Run(context_, "SET synchronous_commit = local; SET dbctl_fence.passes = on"));
+  RETURN_IF_ERROR(SetNativeFence("on"));
   RETURN_IF_ERROR(
       RunGenerated("SELECT format('CREATE SCHEMA IF NOT EXISTS dbctl_fence; COMMENT ON SCHEMA dbctl_fence IS %L; "
                    "ALTER DATABASE %I SET default_transaction_read_only TO on', " +
@@ -137,20 +183,12 @@ Status DatabaseFence::AddTriggers() const {
   RETURN_IF_ERROR(server_.Run(
       context_, FenceFunction("refuse_write() RETURNS trigger", kIsClient,
                               "To repair rows here, set session_replication_role to replica.", "RETURN NULL; ")));
-  const std::string event_trigger =
-      FenceFunction("refuse_definition() RETURNS event_trigger",
-                    "current_setting('default_transaction_read_only')::bool",
-                    "To change the schema here, set default_transaction_read_only to off.", "") +
-      "CREATE EVENT TRIGGER dbctl_fence ON ddl_command_start EXECUTE FUNCTION dbctl_fence.refuse_definition()";
-  RETURN_IF_ERROR(RunGenerated("SELECT " + QuotedText(event_trigger) +
+  RETURN_IF_ERROR(SetNativeFence("on"));
+  RETURN_IF_ERROR(RunGenerated("SELECT " + QuotedText(FenceEventTriggers()) +
                                " WHERE current_setting('is_superuser')::bool AND version() NOT LIKE '%OrreryDB%' "
                                "AND NOT EXISTS (SELECT FROM pg_event_trigger WHERE evtname = 'dbctl_fence')"));
-  return RunGenerated(
-      absl::StrCat("SELECT format('CREATE TRIGGER dbctl_fence BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s "
-                   "EXECUTE FUNCTION dbctl_fence.refuse_write()', c.oid::regclass)",
-                   kUserRelations,
-                   " AND c.relkind IN ('r', 'p') AND (c.relpersistence = 'p' OR pg_has_role(c.relowner, 'USAGE')) "
-                   "AND c.oid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgname = 'dbctl_fence') ORDER BY c.oid"));
+  RETURN_IF_ERROR(RunGenerated(kVoidTriggersQuery));
+  return RunGenerated(MissingTriggersQuery());
 }
 
 StatusOr<bool> DatabaseFence::HasTriggers() const {
@@ -162,6 +200,7 @@ StatusOr<bool> DatabaseFence::HasTriggers() const {
 Status DatabaseFence::RemoveTriggers() const {
   ASSIGN_OR_RETURN(const bool has_triggers, HasTriggers());
   if (!has_triggers) return OkStatus();
+  RETURN_IF_ERROR(SetNativeFence("DEFAULT"));
   RETURN_IF_ERROR(
       RunGenerated("SELECT format('SET LOCAL lock_timeout = 2000; DROP TRIGGER dbctl_fence ON %s', tgrelid::regclass) "
                    "FROM pg_trigger WHERE tgname = 'dbctl_fence'"));
