@@ -1,7 +1,5 @@
 #include "orrery/replication/database_fence.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "orrery/base/hash.h"
 #include "orrery/runtime/runtime.h"
@@ -22,8 +20,8 @@ std::string IsClosedCondition() {
 std::string FenceFunction(const char* signature, const std::string& condition, const char* hint, const char* ending) {
   return absl::StrCat(
       "CREATE OR REPLACE FUNCTION dbctl_fence.", signature,
-      " LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$BEGIN IF ", condition,
-      " AND ", IsClosedCondition(), " THEN "
+      " LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$BEGIN IF ", condition, " AND ", IsClosedCondition(),
+      " THEN "
       "RAISE EXCEPTION 'this database is read-only, because another one accepts its writes' USING ERRCODE = '25006', "
       "HINT = '",
       hint, "'; END IF; ", ending, "END$$;");
@@ -67,15 +65,6 @@ std::string FenceEventTriggers() {
 
 }  // namespace
 
-bool IsSilence(std::string_view error) {
-  // A proxy without a server behind it closes the connection.
-  constexpr std::string_view kCauses[] = {"Connection refused",     "Connection timed out",
-                                          "timeout expired",        "No route to host",
-                                          "Network is unreachable", "could not translate host name",
-                                          "failed: No such file",   "server closed the connection"};
-  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
-}
-
 std::string ClaimMigrationQuery(std::string_view name) {
   return absl::StrCat("SELECT pg_try_advisory_lock(", Hash64("dbctl migrate " + std::string(name)) >> 1, ")");
 }
@@ -109,8 +98,8 @@ Status DatabaseFence::SetReadOnlyDefault(const std::string& value) const {
 }
 
 Status DatabaseFence::SetNativeFence(const std::string& value) const {
-  return RunGenerated("SELECT format('ALTER DATABASE %I SET dbctl.fenced TO " + value + "', current_database()) WHERE " +
-                      kIsNative);
+  return RunGenerated("SELECT format('ALTER DATABASE %I SET dbctl.fenced TO " + value +
+                      "', current_database()) WHERE " + kIsNative);
 }
 
 Status DatabaseFence::EndSessions() const {
