@@ -583,7 +583,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.audit = audit_.get();
   StartSessions(group, services);
   RETURN_IF_ERROR(BuildGate(context, group));
-  sql_ = std::make_unique<SqlServer>(*sessions_, *gate_, options_.sql_streams_max);
+  sql_ = std::make_unique<SqlServer>(*client_sessions_, *gate_, options_.sql_streams_max);
   if (options_.role != kv::NodeRole::kStorage) RETURN_IF_ERROR(sql_->Start(group, options_.sql_address));
   StartApi();
   RETURN_IF_ERROR(StartResp(group));

@@ -230,6 +230,7 @@ class NodeImpl final : public Node {
   std::shared_ptr<sql::QueryEngine> query_engine_;
   std::unique_ptr<AuditFile> audit_;  // null: nobody wants to know
   std::unique_ptr<sql::SessionFactory> sessions_;
+  std::unique_ptr<sql::SessionFactory> client_sessions_;  // opens those of clients in sessions_
   std::unique_ptr<LoginSetup> login_setup_;
   std::unique_ptr<sql::pgwire::Gatekeeper> gate_;
   std::unique_ptr<SqlServer> sql_;

@@ -5,6 +5,7 @@
 
 #include "server/administration.h"
 #include "server/api/public_status.h"
+#include "server/health/returning_primary.h"
 #include "server/node.h"
 #include "server/security/directory_logins.h"
 
@@ -25,6 +26,14 @@ std::string MakeApiSecret(runtime::Random& random) {
   std::string secret;
   for (int word = 0; word < 4; ++word) secret += std::to_string(random.Next());
   return secret;
+}
+
+// As in a rolling restart: a promoted standby has had time to reach the other nodes.
+bool HasLastingMajority(const std::vector<kv::NodeState>& nodes, NodeId self, int64_t wall_ns) {
+  const auto lasts = [&](const kv::NodeState& node) {
+    return node.live && node.descriptor.node != self && Duration(wall_ns - node.descriptor.started_at_ns) > 1min;
+  };
+  return 2 * size_t(std::ranges::count_if(nodes, lasts)) > nodes.size();
 }
 
 }  // namespace
@@ -52,6 +61,12 @@ Status NodeImpl::BuildGate(const runtime::Context& context, runtime::TaskGroup& 
                                      .directory = NewDirectoryCheck(*sessions_, find_access)},
       find_access, [this](const sql::pgwire::LoginReport& report) { TellLogin(report); });
   CheckLoginSettings(context);
+  auto returning = std::make_unique<ReturningPrimary>(client_->database(), *catalog_, *sessions_);
+  if (hooks_.connect && !HasLastingMajority(membership_->Nodes(), self_.node, runtime_.clock().WallNowNs())) {
+    const Status begun = returning->Begin(context.WithTimeout(ReturningPrimary::kPatience));
+    if (!begun.ok()) log_.Warning("clients do not wait for the standbys", {{"cause", begun}});
+  }
+  client_sessions_ = std::move(returning);
   group.Spawn({.name = "resets"}, [this](const runtime::Context& c) {
     while (runtime_.scheduler().SleepFor(c, kResetInterval).ok()) login_setup_->LookForResets(c);
     return OkStatus();
@@ -115,7 +130,7 @@ StatusOr<std::string> NodeImpl::HandleStatus(const runtime::Context& context, No
 void NodeImpl::StartApi() {
   using OwnCertificate = CallerLogin::OwnCertificate;
   caller_login_ = std::make_unique<CallerLogin>(
-      runtime_.clock(), *sessions_, *gate_,
+      runtime_.clock(), *client_sessions_, *gate_,
       options_.requires_login ? OwnCertificate::kIsNotEnough : OwnCertificate::kReplacesPassword,
       MakeApiSecret(runtime_.random()));
   if (!options_.rpc) return;

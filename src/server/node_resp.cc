@@ -41,7 +41,7 @@ Status NodeImpl::StartResp(runtime::TaskGroup& group) {
                                used.system_seconds};
   };
   ASSIGN_OR_RETURN(resp_, cache::RespServer::Create({.runtime = runtime_,
-                                                     .sessions = *sessions_,
+                                                     .sessions = *client_sessions_,
                                                      .gate = *gate_,
                                                      .catalog = *catalog_,
                                                      .metrics = metrics_,

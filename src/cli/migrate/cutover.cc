@@ -259,6 +259,7 @@ Status PrepareReverseTarget(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string is_own, migration.source.Value("SELECT version() LIKE '%OrreryDB%'"));
   if (is_own != "t") return OkStatus();
   const std::string name = ReverseName(migration);
+  RETURN_IF_ERROR(RecordFollower(migration.target, {name, migration.report.reverse_slot}));
   ASSIGN_OR_RETURN(const bool is_standby, IsStandby(migration));
   ASSIGN_OR_RETURN(const std::string standby, SettingStatement(migration.source, "dbctl.standby", name));
   ASSIGN_OR_RETURN(const std::string source,

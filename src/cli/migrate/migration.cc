@@ -25,6 +25,7 @@ Status FollowSource(Migration& migration) {
   RETURN_IF_ERROR(StartFollowing(migration));
   RETURN_IF_ERROR(CheckSlotIsRead(migration));
   RETURN_IF_ERROR(RecordSource(migration));
+  RETURN_IF_ERROR(RecordFollower(migration.source, {options.name, options.name}));
   return options.copies_large_objects ? CopyLargeObjects(migration) : OkStatus();
 }
 

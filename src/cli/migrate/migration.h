@@ -127,6 +127,11 @@ Status CheckSourceIdentity(Migration& migration, Operation& operation);
 // That the target reads the slot of this source. A copy of a server's disk has the identity of the original.
 Status CheckSlotIsRead(Migration& migration);
 Status RecordSource(Migration& migration);
+// Lets an OrreryDB publisher know that this subscriber can be promoted in its place.
+struct Follower {
+  std::string subscription, slot;
+};
+Status RecordFollower(MigrationSide& publisher, const Follower& follower);
 // A column of the target's row in pg_subscription; empty if there is none.
 StatusOr<std::string> ReadSubscription(Migration& migration, const std::string& column);
 

@@ -91,6 +91,14 @@ Status CheckSlotIsRead(Migration& migration) {
   }
 }
 
+Status RecordFollower(MigrationSide& publisher, const Follower& follower) {
+  ASSIGN_OR_RETURN(const std::string statement,
+                   SettingStatement(publisher, MigrationSetting("follower", follower.subscription),
+                                    follower.subscription + " " + follower.slot));
+  return publisher.RunUnless("SELECT WHERE version() NOT LIKE '%OrreryDB%' OR current_setting('is_superuser') = 'off'",
+                             statement);
+}
+
 Status RecordSource(Migration& migration) {
   const std::string setting = MigrationSetting("source", migration.options.name);
   ASSIGN_OR_RETURN(const std::string recorded, ReadDatabaseSetting(migration.target, setting));
