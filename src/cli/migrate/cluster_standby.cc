@@ -59,6 +59,7 @@ class StandbyTool {
       status["url_error"] = reached.message();
       ReportStep("warning: the stored URL of the primary does not work: " + std::string(reached.message()));
     }
+    if (status["lag_s"].is_number() && status["lag_s"] > 3) RETURN_IF_ERROR(ShowLongReaders(status));
     const std::string lag = status["lag_s"].is_null() ? "The first copy is not complete."
                                                       : "It is " + Seconds(status["lag_s"]) + " behind.";
     return Print(status, "The state of the standby is " + status["state"].dump() + ". " + lag);
@@ -226,6 +227,20 @@ class StandbyTool {
     }
     RETURN_IF_ERROR(operation_.Run());
     return report();
+  }
+
+  // A schema change waits for the transactions that were using its table when it arrived.
+  Status ShowLongReaders(Json& status) {
+    ASSIGN_OR_RETURN(const auto readers,
+                     standby_.Query("SELECT pid, format('role %I in database %I', usename, datname) "
+                                    "FROM pg_stat_activity WHERE xact_start < now() - interval '2 s' "
+                                    "AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation')",
+                                    2));
+    for (const auto& reader : readers) {
+      status["long_readers"].push_back(std::strtoll(reader[0].c_str(), nullptr, 10));
+      ReportStep(absl::StrCat("warning: the standby may be waiting for session ", reader[0], " of ", reader[1]));
+    }
+    return OkStatus();
   }
 
   // Returns the end of the step's title.

@@ -18,6 +18,7 @@
 #include "orrery/replication/database_fence.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/services/cluster_records.h"
+#include "orrery/sql/catalog/prepared_transactions.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/password.h"
 #include "orrery/sql/types/version_19.h"
@@ -387,6 +388,10 @@ class StandbyCommand {
     FenceRequest request{
         peer["cluster"].get<std::string>(), peer["former"].get<std::string>(), {peer["promoted_at"].get<int64_t>(), 0}};
     RETURN_IF_ERROR(CheckFence(request));
+    ASSIGN_OR_RETURN(const auto prepared, sql::PreparedTransactions(database_).List(context_));
+    std::string names;
+    for (const sql::PreparedTransaction& one : prepared) names += " " + QuotedText(one.identifier);
+    if (!names.empty()) return StandbyRefusal("the cluster has transactions that need ROLLBACK PREPARED:" + names);
     StandbyRewind rewind(context_, sources_, {peer["forked_at"].get<int64_t>(), 0});
     if (arguments.Flag("applies")) {
       ASSIGN_OR_RETURN(request.duties, DutiesOfPeer(request.primary, connection));
@@ -424,9 +429,11 @@ class StandbyCommand {
     if (record_.role == StandbyRole::kFollowing || (record_.role != StandbyRole::kPrimary && record_.peer != standby))
       return StandbyRefusal("the cluster is not a primary");
     if (record_.role == StandbyRole::kHandedOver) return OkStatus();
+    uint32_t pause_s = 120;
+    if (!seconds.empty() && !absl::SimpleAtoi(seconds, &pause_s)) return InvalidArgumentError("malformed pause");
     jobs::Record job{.kind = kTakeoverJobs,
                      .description = "limit the switchover to cluster " + standby,
-                     .payload = seconds.empty() ? "120" : seconds};
+                     .payload = std::to_string(pause_s)};
     RETURN_IF_ERROR(sources_.jobs.Reserve(context_, job));
     const StandbyRecord frozen{
         .role = StandbyRole::kFrozen, .peer = standby, .connection = arguments.Text("url"), .job = job.id};
@@ -436,7 +443,11 @@ class StandbyCommand {
       return Edit(txn, [&](StandbyRecord& record) { record = frozen; });
     })));
     sources_.jobs.Launch(job);
-    RETURN_IF_ERROR(catalog_.AwaitWriters().Annotate("waiting for writers"));
+    const runtime::Context limited = context_.WithTimeout(std::chrono::seconds(pause_s));
+    const Status awaited = sql::StandbyCatalog(limited, sources_.catalog).AwaitWriters();
+    if (context_.Check().ok() && !limited.Check().ok())
+      return StandbyRefusal("the pause has ended while waiting for writers");
+    RETURN_IF_ERROR(awaited.Annotate("waiting for writers"));
     const Timestamp end{database_.Now().wall_ns + sources_.clock_offset_max.count(), 0};
     return Edit([&](StandbyRecord& record) { record.frozen_at = end; });
   }
