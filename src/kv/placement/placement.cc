@@ -135,6 +135,10 @@ std::vector<PlacementViolation> FindViolations(const RuleMap& rules, const std::
   return RangeLayout(rules.Find(descriptor.start), nodes, descriptor).FindViolations(leaseholder);
 }
 
+bool LacksReplica(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, const RangeDescriptor& range) {
+  return RangeLayout(rule, nodes, range).LacksReplica();
+}
+
 bool IsNeededForRepair(const std::vector<PlacementNode>& nodes, NodeId self, const RangeDescriptor& descriptor) {
   const PlacementRule rule;
   const RangeLayout layout(rule, nodes, descriptor);

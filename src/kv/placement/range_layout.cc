@@ -142,6 +142,21 @@ std::string RangeLayout::FindCriticalDomain() const {
   return "";
 }
 
+bool RangeLayout::LacksReplica() const {
+  RangeDescriptor serving = range_;
+  std::erase_if(serving.replicas, [&](const ReplicaDescriptor& replica) {
+    return !NodeOf(replica.node).live || !NodeOf(replica.node).stays();
+  });
+  const RangeLayout rest(rule_, nodes_, serving);
+  const auto is_allowed = [&](const ReplicaDescriptor& voter) { return rule_.Allows(NodeOf(voter.node).locality); };
+  if (size_t(std::ranges::count_if(rest.voters_, is_allowed)) < rule_.voters) return true;
+  // A voter serves stale reads too, and its location may have no other node.
+  return std::ranges::any_of(rest.MatchNonVoters().missing, [&](const std::string& location) {
+    return std::ranges::none_of(rest.voters_,
+                                [&](const auto& voter) { return NodeOf(voter.node).locality.IsIn(location); });
+  });
+}
+
 std::vector<PlacementViolation> RangeLayout::FindViolations(NodeId leaseholder) const {
   std::vector<PlacementViolation> found;
   const auto add = [&](std::string problem, bool is_possible, std::string obstacle = {}) {

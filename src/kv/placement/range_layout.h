@@ -28,6 +28,8 @@ class RangeLayout {
   // none.
   std::string FindCriticalDomain() const;
   std::vector<PlacementViolation> FindViolations(NodeId leaseholder) const;
+  // Counts only the replicas on live nodes that stay.
+  bool LacksReplica() const;
 
  private:
   Misplacement After(NodeId removed, const PlacementNode* added) const;

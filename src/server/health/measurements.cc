@@ -35,21 +35,13 @@ StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Cont
   const std::vector<kv::PlacementNode> nodes = placement.Nodes();
   const auto rules = placement.rules();
   const kv::PlacementRule usual;
+  kv::PlacementRule single;
+  single.voters = 1;
   monitoring::ReplicaCensus census{.stores = uint64_t(std::ranges::count_if(nodes, &kv::PlacementNode::stays))};
   for (const kv::RangeDescriptor& range : ranges) {
-    const kv::PlacementRule& rule = rules ? rules->Find(range.start) : usual;
-    size_t voters = 0;
-    std::vector<std::string> unserved = rule.non_voters;
-    for (const kv::ReplicaDescriptor& replica : range.replicas) {
-      const auto node = std::ranges::find(nodes, replica.node, &kv::PlacementNode::node);
-      if (node == nodes.end() || !node->live || !node->stays()) continue;
-      voters += replica.votes() && rule.Allows(node->locality);
-      // A voter serves stale reads too, and its location may have no other node.
-      if (replica.votes() || replica.type == kv::ReplicaType::kNonVoter)
-        std::erase_if(unserved, [&](const std::string& location) { return node->locality.IsIn(location); });
-    }
-    if (voters >= rule.voters && unserved.empty()) continue;
-    ++(voters == 1 && range.VoterCount() == 1 ? census.unreplicated : census.lacking);
+    if (!kv::LacksReplica(rules ? rules->Find(range.start) : usual, nodes, range)) continue;
+    const bool is_single = range.VoterCount() == 1 && !kv::LacksReplica(single, nodes, range);
+    ++(is_single ? census.unreplicated : census.lacking);
   }
   return census;
 }

@@ -44,6 +44,9 @@ PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const 
 std::vector<PlacementViolation> FindViolations(const RuleMap& rules, const std::vector<PlacementNode>& nodes,
                                                const RangeDescriptor& descriptor, NodeId leaseholder);
 
+// Whether the replicas on live nodes that stay are fewer than the rule demands.
+bool LacksReplica(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, const RangeDescriptor& range);
+
 // Five from five nodes on, unless only three can be placed so that they survive the loss of a zone.
 size_t SystemVoters(const std::vector<PlacementNode>& nodes);
 
