@@ -123,6 +123,7 @@ Diagnosis MeasureHealth(const runtime::Context& context, Monitor& monitor) {
     Alert alert = NewAlert(AlertRuleNamed("ranges_under_replicated"), self.value(), "", double(lacking));
     if (!census.ok()) alert.summary = "The replicas of the ranges could not be counted";
     alert.raised = Duration(context.runtime().clock().WallNowNs()) / 1s;
+    diagnosis.has_single_replicas = census.ok() && census->unreplicated > 0;
     if (lacking > 0) own->alerts.push_back(std::move(alert));
   }
   diagnosis.alerts = MergeAlerts(diagnosis.responses);
@@ -164,6 +165,7 @@ std::string HealthReport(const runtime::Context& context, Monitor& monitor, Dura
   std::string summary = absl::StrCat(live, " of ", nodes.size(), nodes.size() == 1 ? " node" : " nodes", " serving");
   const bool is_healthy = firing == 0 && live == nodes.size();
   if (is_healthy) summary = "The cluster is healthy: " + summary + ", no alerts";
+  if (is_healthy && live > 1 && diagnosis.has_single_replicas) summary += ", but its data has a single replica";
   if (firing > 0) summary = merged[0].summary;
   if (firing > 1) absl::StrAppend(&summary, " (and ", firing - 1, firing == 2 ? " more alert)" : " more alerts)");
   if (!is_healthy &&

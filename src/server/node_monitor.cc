@@ -73,7 +73,11 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
       .probe =
           [this](const Context& c) {
             RETURN_IF_ERROR(ProbeWrites(c, client_->database(), self_.node));
-            return data_->RefreshConditions(c);
+            RETURN_IF_ERROR(data_->RefreshConditions(c));
+            runtime::TaskGroup probe(c, "health probe");  // SQL needs a larger stack than the caller's
+            probe.Spawn({.name = "health probe", .stack_bytes = size_t{8} << 20},
+                        [this](const Context& own) { return ProbeSession(own, *sessions_); });
+            return probe.Join();
           },
       .census = [this](const Context& c) { return CompareReplicasWithRules(c, client_->database(), *placement_); },
       .join_count = options_.join.size(),

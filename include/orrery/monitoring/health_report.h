@@ -18,6 +18,7 @@ struct Diagnosis {
   MonoTime time;  // at which it was complete
   std::vector<MonitorResponse> responses;
   std::vector<Alert> alerts;  // each problem once; the firing ones first, in the order of the rules
+  bool has_single_replicas = false;
 };
 // Measuring writes, so callers without privileges share a result for this long.
 inline constexpr Duration kPublicDiagnosisAge = 2s;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/services/cluster_records.h"
+#include "orrery/sql/session/local_sql.h"
 
 namespace orrery::server {
 namespace {
@@ -26,6 +27,23 @@ Status ProbeWrites(const runtime::Context& context, kv::Database& database, Node
   ASSIGN_OR_RETURN(const auto written, services::EditClusterRecord<ProbeRecord>(context, database, name, count));
   ASSIGN_OR_RETURN(const auto read, services::ReadClusterRecord<ProbeRecord>(context, database, name));
   return read.count >= written.count ? OkStatus() : DataLossError("a read has missed a committed write");
+}
+
+Status ProbeSession(const runtime::Context& context, sql::SessionFactory& sessions) {
+  const auto session = sessions.Open(
+      context, sql::NodeSessionStart({.role = sql::kRoleOid,
+                                      .database = "postgres",
+                                      .purpose = "health probe",
+                                      .settings = {{"statement_timeout", "0"}, {"transaction_timeout", "0"}}}));
+  if (session.status().sqlstate() == "53300") return OkStatus();  // it has its own condition
+  RETURN_IF_ERROR(session.status());
+  // A single database or role may be read-only on purpose.
+  ASSIGN_OR_RETURN(const std::string is_read_only,
+                   sql::LocalSql(context, **session)
+                       .Print("SELECT split_part(s, '=', 2)::bool FROM pg_db_role_setting, unnest(setconfig) s "
+                              "WHERE setdatabase = 0 AND setrole = 0 AND s LIKE 'default_transaction_read_only=%'"));
+  if (!is_read_only.starts_with('t')) return OkStatus();
+  return FailedPreconditionError("default_transaction_read_only is on for all roles");
 }
 
 StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Context& context, kv::Database& database,

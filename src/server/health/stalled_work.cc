@@ -44,14 +44,15 @@ Status AddStuckConsumers(const runtime::Context& context, kv::Database& database
   constexpr Duration kFeedLagMax = 30s, kSlotLagMax = 1min;
   const Timestamp now = database.Now();
   for (const jobs::Record& job : running) {
-    if (job.kind != feeds::kFeedJobs || job.request != jobs::Request::kRun) continue;
+    if (job.kind != feeds::kFeedJobs || job.request == jobs::Request::kCancel) continue;
     feeds::FeedSpec spec;
     feeds::FeedCheckpoint checkpoint;
     RETURN_IF_ERROR(wire::Decode(job.payload, spec));
     RETURN_IF_ERROR(wire::Decode(job.checkpoint, checkpoint));
     const bool is_late = !checkpoint.resolved.IsZero() &&
                          Duration(now.wall_ns - checkpoint.target.wall_ns - spec.every_ns) > kFeedLagMax;
-    if (is_late || job.progress.phase.starts_with("retrying"))
+    const bool has_lapsed = now.wall_ns - checkpoint.needed().wall_ns > spec.lag_ns_max;
+    if (job.request == jobs::Request::kPause ? has_lapsed : is_late || job.progress.phase.starts_with("retrying"))
       stuck.push_back("the change feed of job " + std::to_string(job.id) + " does not keep up");
   }
   ASSIGN_OR_RETURN(const auto slots,
