@@ -48,6 +48,8 @@ void AddOptions(CLI::App& command, Settings& settings, const std::vector<std::st
 CLI::App* AddCommand(CLI::App& parent, const char* name, const char* help, std::function<int(const Settings&)> run);
 // The first line of dbctl doctor.
 void PrintVerdict(const Settings& settings);
+// Adds the same to a JSON object, as "doctor".
+std::string WithVerdict(const Settings& settings, const std::string& object);
 void AddMembershipCommands(CLI::App& node);
 void AddEventsCommand(CLI::App& app);
 void AddPlacementCommands(CLI::App& range);

@@ -129,6 +129,14 @@ void PrintVerdict(const Settings& settings) {
   std::printf("doctor: %s\n", ForTerminal(verdict).c_str());
 }
 
+std::string WithVerdict(const Settings& settings, const std::string& object) {
+  const auto report = RequestHealth(settings);
+  auto json = nlohmann::ordered_json::parse(object);
+  json["doctor"] = {{"status", report.ok() ? report->value("status", "") : "unknown"},
+                    {"summary", report.ok() ? report->value("summary", "") : std::string(report.status().message())}};
+  return json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 void AddMonitoringCommands(CLI::App& app) {
   AddCommand(app, "doctor", "Say what is wrong with the cluster and what to do. Exit status 0: it is healthy",
              RunDoctor);

@@ -92,14 +92,16 @@ std::string MemoryOf(const server::NodeReport& node) {
 int NodeStatus(const Settings& settings) {
   const auto status = GetStatus(settings, 0);
   if (!status.ok()) return Fail(status.status());
-  if (settings.format == "json") return std::fputs(server::StatusToJson(*status).c_str(), stdout), 0;
+  if (settings.format == "json") return std::puts(WithVerdict(settings, server::StatusToJson(*status)).c_str()), 0;
   std::printf("%-5s %-9s %7s %7s %12s %12s  %-22s %-22s %s\n", "node", "state", "ranges", "leases", "connections", "memory",
               "sql", "rpc", "note");
   for (const auto& node : status->nodes) {
     const bool is_replaced = std::ranges::any_of(status->nodes, [&](const server::NodeReport& other) {
       return other.node.node > node.node.node && other.node.rpc_address == node.node.rpc_address;
     });
-    const char* state = !node.live        ? (is_replaced ? "replaced" : "down")
+    const char* state = !node.live        ? (is_replaced    ? "replaced"
+                                             : node.retired ? "leaving"
+                                                            : "down")
                         : node.draining   ? "draining"
                         : node.retired    ? "leaving"
                         : node.ready      ? "ready"
