@@ -33,7 +33,7 @@ using backup_jobs::JobKind;
 
 constexpr const char* kUrlHelp =
     "Backup location: s3://bucket/prefix?endpoint=https://host&region=name, or file:///path";
-constexpr const char* kClusterHelp = "ID of the cluster whose backups to use, if the location has those of several";
+constexpr const char* kOriginHelp = "ID of the cluster whose backups to use, if the location has those of several";
 constexpr const char* kPassphraseVariable = "ORRERY_BACKUP_PASSPHRASE";
 constexpr int64_t kSecondNs = 1'000'000'000;
 
@@ -553,7 +553,7 @@ void AddRestore(CLI::App& app) {
                         "--no-verify skips these checks");
   restore.app->add_option("--passphrase-file", words.passphrase_file,
                           "File that contains the encryption passphrase (default: ORRERY_BACKUP_PASSPHRASE)");
-  restore.app->add_option("--of-cluster", words.cluster, kClusterHelp);
+  restore.app->add_option("--of-cluster", words.cluster, kOriginHelp);
   AddAllowMixed(restore);
 }
 
@@ -600,7 +600,7 @@ void AddBackupCommands(CLI::App& app) {
   const Command rehearse =
       AddWithPlace(*backup, "rehearse", "Restore a database under a temporary name, query it, and drop it", &Rehearse);
   rehearse.words->database = "postgres";
-  rehearse.app->add_option("--of-cluster", rehearse.words->cluster, kClusterHelp);
+  rehearse.app->add_option("--of-cluster", rehearse.words->cluster, kOriginHelp);
   rehearse.app->add_option("--database", rehearse.words->database, "Database to restore")->capture_default_str();
   rehearse.app->add_option("--to", rehearse.words->to,
                            "Time to restore to, as in restore (default: that of the newest backup)");

@@ -135,7 +135,7 @@ int CheckUpgrade(const Settings& settings) {
   return 0;
 }
 
-int ChangeUpgrade(const Settings& settings, UpgradeAction action, bool is_dry_run) {
+int ChangeUpgrade(const Settings& settings, UpgradeAction action, bool is_dry_run, const std::string& cluster) {
   server::StatusResponse status;
   const Status read =
       Ask(settings, runtime::Method::kStoreStatus, server::StatusRequest{server::StatusScope::kNode, 0}, status);
@@ -144,6 +144,7 @@ int ChangeUpgrade(const Settings& settings, UpgradeAction action, bool is_dry_ru
   const bool finalizes = action == UpgradeAction::kFinalize;
   Operation operation;
   operation.Identify("cluster", status.cluster_id);
+  if (const Status expected = operation.Expect(cluster); !expected.ok()) return Fail(expected);
   operation.Add(
       {.title = finalizes ? "Raise the cluster version to that of the nodes' release" : "Hold the cluster version",
        .run = [&] { return Ask(settings, server::kUpgradeMethod, server::UpgradeRequest{action}, response); },
@@ -191,12 +192,15 @@ void AddUpgradeCommands(CLI::App& app) {
   upgrade->require_subcommand(1);
   AddCommand(*upgrade, "check", "Check that a node can be restarted with this release", CheckUpgrade);
   const auto is_dry_run = std::make_shared<bool>(false);
-  AddCommand(*upgrade, "hold", "Keep the cluster version, so that nodes can return to the previous release",
-             [=](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kHold, *is_dry_run); })
-      ->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
-  AddCommand(*upgrade, "finalize", "End the hold and raise the cluster version; this cannot be undone",
-             [=](const Settings& s) { return ChangeUpgrade(s, UpgradeAction::kFinalize, *is_dry_run); })
-      ->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
+  const auto cluster = std::make_shared<std::string>();
+  const auto add = [&](const char* name, const char* help, UpgradeAction action) {
+    CLI::App* const command = AddCommand(
+        *upgrade, name, help, [=](const Settings& s) { return ChangeUpgrade(s, action, *is_dry_run, *cluster); });
+    command->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
+    command->add_option("--cluster", *cluster, kClusterHelp);
+  };
+  add("hold", "Keep the cluster version, so that nodes can return to the previous release", UpgradeAction::kHold);
+  add("finalize", "End the hold and raise the cluster version; this cannot be undone", UpgradeAction::kFinalize);
 }
 
 }  // namespace orrery::cli

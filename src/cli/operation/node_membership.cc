@@ -17,6 +17,7 @@ namespace {
 
 struct MembershipOptions {
   std::vector<uint64_t> nodes;
+  std::string cluster;
   bool recommissions = false;
   bool is_forced = false;
   bool is_dry_run = false;
@@ -30,20 +31,22 @@ class MembershipCommand {
 
   Status Run() {
     RETURN_IF_ERROR(ReadStatus());
+    Operation operation;
+    operation.Identify("cluster", status_.cluster_id);
+    RETURN_IF_ERROR(operation.Expect(options_.cluster));
     const Status checked = Change(/*only_checks=*/true);
     // With TLS, an earlier release denies the methods that it does not know.
     const bool is_older = checked.code() == Code::kUnimplemented || checked.code() == Code::kPermissionDenied;
     RETURN_IF_ERROR(is_older && !options_.recommissions ? CheckForOlderNode() : checked);
-    Operation operation;
-    operation.Identify("cluster", status_.cluster_id);
     std::string names;
     for (const uint64_t node : options_.nodes) {
       const server::NodeReport* const report = Find(node);
       absl::StrAppend(&names, names.empty() ? "" : ", ", "node ", node);
       if (report != nullptr) absl::StrAppend(&names, " (", report->node.rpc_address, report->live ? ")" : ", down)");
     }
-    operation.Add({(options_.recommissions ? "Recommission " : "Decommission ") + names,
-                   [&] { return is_older ? RetireEach() : Change(/*only_checks=*/false); }});
+    operation.Add(
+        {(options_.recommissions ? "Recommission " : "Decommission ") + names + " of cluster " + status_.cluster_id,
+         [&] { return is_older ? RetireEach() : Change(/*only_checks=*/false); }});
     for (const uint64_t node : options_.nodes) {
       if (!options_.recommissions)
         operation.Add({absl::StrCat("Remove the replicas of node ", node), [this, node] { return Drain(node); }});
@@ -131,7 +134,7 @@ class MembershipCommand {
     } else if (now.gone) {
       absl::PrintF("Node %d has left the cluster.\n", node);
     } else if (now.replicas_left == 0) {
-      absl::PrintF("Node %d holds nothing any more: stop it, and it has left the cluster.\n", node);
+      absl::PrintF("Node %d holds nothing any more: stop it, and repeat the command.\n", node);
     }
   }
 
@@ -152,6 +155,7 @@ void AddMembershipCommands(CLI::App& node) {
     });
     command->add_option("node", options->nodes, "Node IDs from node status")->required();
     command->add_flag("--dry-run", options->is_dry_run, kDryRunHelp);
+    command->add_option("--cluster", options->cluster, kClusterHelp);
     return command;
   };
   CLI::App* const remove =

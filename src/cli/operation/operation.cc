@@ -10,6 +10,15 @@ namespace orrery::cli {
 
 void ReportStep(const std::string& line) { std::fprintf(stderr, "%s\n", MessageForTerminal(line).c_str()); }
 
+Status Operation::Expect(const std::string& identity) const {
+  std::string found;
+  for (const auto& [role, actual] : sides_) {
+    if (identity.empty() || actual == identity) return OkStatus();
+    absl::StrAppend(&found, "the ", role, " is ", actual, ", ");
+  }
+  return FailedPreconditionError(found + "not " + identity).WithHint("Check --host.");
+}
+
 void Operation::PrintPlan(const std::string& format) const {
   using Json = nlohmann::ordered_json;
   if (format == "json") {

@@ -14,6 +14,8 @@ namespace orrery::cli {
 
 inline constexpr char kDryRunHelp[] = "Check and show the steps, and change nothing";
 
+inline constexpr char kClusterHelp[] = "Refuse unless the cluster has this ID";
+
 // Prints a line of progress to standard error.
 void ReportStep(const std::string& line);
 
@@ -28,6 +30,8 @@ class Operation {
   };
 
   void Identify(std::string role, std::string identity) { sides_.emplace_back(std::move(role), std::move(identity)); }
+  // Fails unless `identity` is empty or that of a side.
+  Status Expect(const std::string& identity) const;
   void Add(Step step) { steps_.push_back(std::move(step)); }
   // Notes something that the operator must move or set up separately.
   void LeaveBehind(std::string item) { left_behind_.push_back(std::move(item)); }
