@@ -55,16 +55,27 @@ class CertFiles {
     }
     return KeyAndCertificate{*key, *certificate};
   }
-  // NAME.key and NAME.crt. The key first, and readable for its owner alone.
-  Status Write(const std::string& folder, const std::string& name, const KeyAndCertificate& made) {
-    const std::string key = folder + "/" + name + ".key", certificate = folder + "/" + name + ".crt";
-    for (const std::string& path : {key, certificate}) {
+  Status CheckMayWrite(const std::string& stem) {
+    for (const std::string& path : {stem + ".key", stem + ".crt"}) {
       ASSIGN_OR_RETURN(const bool exists, files().Exists(path));
       if (exists && !settings_.force) return AlreadyExistsError(path + " exists").WithHint("--force replaces it.");
     }
+    return OkStatus();
+  }
+  // NAME.key, which only its owner can read, and NAME.crt. Both are on the disk before either replaces a file, because
+  // a node cannot start with half of a pair.
+  Status Write(const std::string& folder, const std::string& name, const KeyAndCertificate& made) {
+    const std::string stem = folder + "/" + name;
+    RETURN_IF_ERROR(CheckMayWrite(stem));
     RETURN_IF_ERROR(files().CreateFolder(folder));
-    RETURN_IF_ERROR(files().WriteFileAtomic(key, made.key));
-    return WritePublic(certificate, made.certificate);
+    RETURN_IF_ERROR(files().WriteFileAtomic(stem + ".key.next", made.key));
+    RETURN_IF_ERROR(WritePublic(stem + ".crt.next", made.certificate));
+    for (const std::string& path : {stem + ".key", stem + ".crt"}) {
+      std::error_code error;
+      std::filesystem::rename(path + ".next", path, error);
+      if (error) return InternalError("replacing " + path + ": " + error.message());
+    }
+    return WritePublic(stem + ".crt", made.certificate);  // this syncs the directory
   }
   Status WritePublic(const std::string& path, const std::string& text) {
     RETURN_IF_ERROR(files().WriteFileAtomic(path, text));
@@ -166,6 +177,7 @@ int Create(const CertSettings& settings, const std::string& name, runtime::Certi
   CertFiles files(settings);
   const auto authority = files.ReadAuthority();
   if (!authority.ok()) return Fail(authority.status());
+  if (const Status free = files.CheckMayWrite(files.OutFolder() + "/" + name); !free.ok()) return Fail(free);
   KeyAndCertificate made;
   const auto issue = [&]() -> Status {
     ASSIGN_OR_RETURN(made.key, runtime::MakePrivateKey());
