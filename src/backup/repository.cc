@@ -90,6 +90,7 @@ class ObjectRepository final : public Repository {
     return out;
   }
   Status Named(std::string_view object, const Status& status) const {
+    if (status.message().find(std::string(object) + "\" in " + store_->name()) != std::string_view::npos) return status;
     return status.Annotate("object " + std::string(object) + " in " + store_->name());
   }
 
