@@ -44,7 +44,8 @@ Status RunStandbyStep(const runtime::Context& context, Catalog& catalog, const S
     Status status = step(changes.MakeDdlContext(context, ignored));
     if (status.ok() && also) status = also(*txn);
     if (status.ok()) status = also ? txn->Commit(context) : txn->Rollback(context);
-    if (!status.ok()) IgnoreError(txn->Rollback(context), "an abandoned transaction expires");
+    if (!status.ok())
+      IgnoreError(txn->Rollback(context.Detached().WithTimeout(2s)), "an abandoned transaction expires");
     if (status.ok() && also) changes.OnCommitted(context);
     else changes.OnRolledBack(CatalogTxn::End::kUnknown);  // keeps the rows that were copied ahead
     if (kv::GetError<kv::TxnRetryError>(status) == nullptr || !context.Check().ok()) return status;
