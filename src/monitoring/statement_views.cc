@@ -178,24 +178,37 @@ Status FillStatementHistory(ViewRead& read) {
 }
 
 Status FillLockHistory(ViewRead& read) {
-  ASSIGN_OR_RETURN(const std::vector<sql::TablePtr> tables, read.source.catalog.ListTables(read.context));
+  sql::Catalog* const catalog = read.monitor.sources().sql().catalog;
+  if (catalog == nullptr) return UnavailableError("the node is starting or stopping");
   std::map<std::string, DescriptorId, std::greater<>> by_prefix;
-  for (const sql::TablePtr& table : tables) by_prefix[kv::TablePrefix(table->descriptor.storage)] = table->id();
+  std::map<DescriptorId, std::string> names;
+  for (const sql::DatabaseDescriptor& database : read.access.databases()) {
+    const auto lookup = catalog->BeginTxn();
+    lookup->SetDatabase(database.id);
+    RETURN_IF_ERROR(lookup->FindAccess(read.context).status());
+    ASSIGN_OR_RETURN(const std::vector<sql::TablePtr> tables, lookup->ListTables(read.context));
+    for (const sql::TablePtr& table : tables) {
+      by_prefix[kv::TablePrefix(table->descriptor.storage)] = table->id();
+      names[table->id()] = table->schema_name + "." + table->name();
+    }
+  }
   const auto relation_of = [&](const std::string& key) {
-    if (const auto lock = sql::TableLockKey::Decode(key)) return cell::Int(lock->table.value());
+    if (const auto lock = sql::TableLockKey::Decode(key)) return lock->table;
     const auto found = by_prefix.lower_bound(key);
-    return found != by_prefix.end() && key.starts_with(found->first) ? cell::Int(found->second.value()) : sql::Datum();
+    return found != by_prefix.end() && key.starts_with(found->first) ? found->second : DescriptorId();
   };
   return ForEachPeriod(read, [&](const StatementPeriod& period, const sql::ViewRow& head) {
     for (const PeriodLockWait& wait : period.waits) {
+      const DescriptorId relation = relation_of(wait.lock);
       const bool is_known = wait.blocker_role != 0;
       sql::ViewRow row = head;
-      row.insert(
-          row.end(),
-          {cell::Time(wait.started), cell::Int(wait.pid), cell::Rounded(wait.waited_ms), relation_of(wait.lock),
-           cell::Int(wait.blocker), is_known ? cell::Text(read.access.NameOf(wait.blocker_role)) : sql::Datum(),
-           cell::Text(wait.blocker_application),
-           is_known && MaySeeStatementsOf(read, wait.blocker_role) ? cell::Text(wait.blocker_address) : sql::Datum()});
+      row.insert(row.end(), {cell::Time(wait.started), cell::Int(wait.pid), cell::Rounded(wait.waited_ms),
+                             relation ? cell::Int(relation.value()) : sql::Datum(), cell::Int(wait.blocker),
+                             is_known ? cell::Text(read.access.NameOf(wait.blocker_role)) : sql::Datum(),
+                             cell::Text(wait.blocker_application),
+                             is_known && MaySeeStatementsOf(read, wait.blocker_role) ? cell::Text(wait.blocker_address)
+                                                                                     : sql::Datum()});
+      row.push_back(names.contains(relation) ? cell::Text(names[relation]) : sql::Datum());
       AddStatementRow(read, wait.key, std::move(row));
     }
   });
@@ -242,7 +255,7 @@ constexpr MonitorView kStatementViews[] = {
     {{15929, "lock_history",
       "queryid int8, role name, database name, hour timestamptz, period timestamptz, node int8, started timestamptz, "
       "pid int4, waited_ms float8, relation oid, blocker_pid int4, blocker_role name, blocker_application text, "
-      "blocker_address text"},
+      "blocker_address text, relation_name text"},
      &FillLockHistory,
      "hour"},
 };

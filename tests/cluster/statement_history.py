@@ -10,6 +10,7 @@ from harness.backup_node import BackupNode
 from harness.browser import Browser, add_screenshots_option
 from harness.replicated import await_true
 from harness.run import check, main
+from harness.wire import Session
 from harness.zones import expect
 
 
@@ -48,6 +49,8 @@ def test(run):
         expect(session, "SELECT sum(calls) = 1 AND max(max_ms) > 400 AND sum(lock_wait_ms) > 0 "
                "FROM orrery.statement_history WHERE query LIKE 'UPDATE stock%'", "t")
         expect(session, "SELECT relation::regclass FROM orrery.lock_history", "stock")
+        expect(Session(node.cluster.base_port, database="template1", timeout=60),
+               "SELECT relation_name FROM orrery.lock_history", "public.stock")
         session.query("SET orrery.sample_traces = on")
         run.wait_until(lambda: session.rows("SELECT 1; " * 200 + "TABLE orrery.traces"), 30, "a sampled trace")
         expect(session, "SET ROLE ann; SELECT count(*) FROM orrery.statement_history", "0")

@@ -30,7 +30,7 @@ export function History({ health }: PageProps) {
       sum(errors) AS errors, (array_agg(period ORDER BY max_ms DESC))[1] AS worst
     FROM orrery.statement_history ${condition} GROUP BY queryid, database
     ORDER BY greatest(sum(total_ms), max(max_ms)) DESC LIMIT 500`);
-  const waits = useRows(`SELECT *, relation::regclass AS name FROM orrery.lock_history
+  const waits = useRows(`SELECT * FROM orrery.lock_history
     LEFT JOIN (SELECT queryid, min(query) AS query FROM orrery.statement_history ${condition} GROUP BY 1) s
     USING (queryid) ${condition} ORDER BY waited_ms DESC LIMIT 500`);
   return <>
@@ -49,7 +49,7 @@ export function History({ health }: PageProps) {
     <Card title="Lock waits" note="Sampled every ten seconds">
       <DataTable source={waits} empty="No lock wait was seen in this period." columns={[
         column("query", "Statement", code), column("started", "Started", time), number("waited_ms", "Waited", millis),
-        column("database", "Database"), column("name", "Table"), column("blocker_pid", "Blocker"),
+        column("database", "Database"), column("relation_name", "Table"), column("blocker_pid", "Blocker"),
         column("blocker_role", "Its client", (role, row) =>
           <>{role}<div className="muted">{row.blocker_application} {row.blocker_address}</div></>)]} />
     </Card>
