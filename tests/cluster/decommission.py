@@ -4,7 +4,7 @@ A decommission that costs the redundancy is refused, or reported and undone. Thr
 
 import json
 
-from harness import run as run_module, servers
+from harness import run as run_module, servers, slips
 from harness.lone_node import attempt, fails
 from harness.run import check
 from harness.slips import problems
@@ -33,7 +33,7 @@ def undo_and_shrink(run, cluster):
     address = cluster.rpc_address(last)
 
     def await_health():
-        run.wait_until(lambda: not problems(run, address), 60, "the doctor is content", 0.3)
+        slips.await_health(run, lambda: problems(run, address))
 
     def await_replicas(count):
         run.wait_until(lambda: {len(r.replicas) for r in cluster.ranges(last).values()} == {count}, 60, "replicas", 0.3)

@@ -45,17 +45,20 @@ class Search:
     def command(self, programs: pathlib.Path, seed: int) -> list[str]:
         if self.is_simulation:
             return [str(programs / "dbserver"), *self.words, f"--seed={seed}"]
+        if self.name.startswith("cluster_"):  # without knobs, because these tests judge the product's own timers
+            return ["env", f"ORRERY_BIN={programs}", "PYTHONDONTWRITEBYTECODE=1", *self.words, "--seed", str(seed)]
         return ["env", f"ORRERY_BIN={programs}", "PYTHONDONTWRITEBYTECODE=1", f"DBSERVER_TEST_KNOBS={seed}",
                 "DBSERVER_FATAL_ASSERTIONS=1", *self.words, "--timeout", str(STATEMENT_SECONDS_MAX),
                 "--seed", str(seed)]
 
 
 def list_searches(build: pathlib.Path, only: str) -> list[Search]:
-    listing = subprocess.check_output(["ctest", "--show-only=json-v1", "-R", "^(sim|random)_"], cwd=build)
+    listing = subprocess.check_output(["ctest", "--show-only=json-v1", "-R", "^(sim|random|cluster_slips)_"],
+                                      cwd=build)
     searches: dict[str, Search] = {}
     for test in json.loads(listing)["tests"]:
         command, has_seeds = re.subn(r" --seeds[= ]\S+", "", shlex.join(test.get("command", [])))
-        if has_seeds and re.search(only, test["name"]):
+        if (has_seeds or test["name"].startswith("cluster_")) and re.search(only, test["name"]):
             search = Search(test["name"], shlex.split(command))
             if search.is_simulation:
                 search.words = search.words[search.words.index("sim"):]

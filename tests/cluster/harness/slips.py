@@ -7,6 +7,7 @@ import select
 import signal
 import socket
 import subprocess
+import time
 
 from .killer import Killer
 from .lone_node import attempt
@@ -35,11 +36,23 @@ def problems(run, address):
     return found - {"disk_low", "disk_filling", "slow_disk", "unusual_level", "statement_slowdown", "open_files"}
 
 
+def await_health(run, find_problems):
+    """Call it at the recovery. No diagnosis that begins 30 s later may find a problem, even on a busy machine."""
+    deadline = time.monotonic() + 30
+
+    def is_healthy():
+        is_late, found = time.monotonic() > deadline, find_problems()
+        check(not (found and is_late), f"30 s after the recovery, the doctor still reports {found}")
+        return not found
+
+    run.say(f"  healthy after {run.wait_until(is_healthy, 60, 'health', 0.5):.0f} s")
+
+
 class Interrupter(Killer):
     """Forwards dbctl's connections, and calls `action` once a server has received `countdown` changes."""
 
-    def __init__(self):
-        super().__init__(CHANGE)
+    def __init__(self, change=CHANGE):
+        super().__init__(change)
         self.countdown, self.action = 0, None
 
     def forward(self, client, port):
@@ -75,6 +88,17 @@ class Side:
             return False
         return True
 
+    def check_fence(self, follows):
+        """A database that follows another accepts schema changes. PostgreSQL cannot fence all kinds of data."""
+        refused = ["DELETE FROM log", "TRUNCATE log", "DROP TRIGGER IF EXISTS dbctl_fence ON log; DELETE FROM log",
+                   "ALTER TABLE log DISABLE TRIGGER USER; DELETE FROM log",
+                   "CREATE TABLE fresh (a int); INSERT INTO fresh VALUES (1)"]
+        if self.node:
+            refused += ["SELECT nextval('log_serial_seq')", "SELECT lo_create(0)"]
+        for statement in refused:
+            check(not self.accepts(statement), f"{self.url} accepts {statement}")
+        check(self.accepts("CREATE VIEW fresh AS SELECT; DROP VIEW fresh") == follows, f"{self.url}: schema changes")
+
 
 class Operator:
     def __init__(self, run, proxy, sides):
@@ -98,7 +122,7 @@ class Operator:
         return set().union(*(problems(self.run, side.node.cluster.rpc_address(1)) for side in self.sides if side.node))
 
     def await_health(self):
-        self.run.wait_until(lambda: not self.problems(), 30, "the doctor sees the recovery", 0.3)
+        await_health(self.run, self.problems)
 
     def dbctl(self, words, countdown=0, action=None):
         self.proxy.countdown, self.proxy.action = countdown, lambda: action(process)
@@ -151,3 +175,5 @@ class Operator:
         for _ in range(self.run.random.randint(1, 2)):
             status, printed = self.dbctl(words)
             check(status == 0 and self.write() is winner, f"{words}: {printed}")
+        if all(side.node.cluster.alive(1) for side in self.sides if side.node):
+            self.await_health()
