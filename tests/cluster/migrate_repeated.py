@@ -125,6 +125,8 @@ def foreign_fence(pair):
     first, identity = pair.target(), report["sides"]["target"].split("(")[1][:-1]
     first.query("SET default_transaction_read_only = off")
     first.query("CREATE DATABASE fenced2")
+    expect(first, "SET ROLE app; ALTER DATABASE standby SET dbctl.pause = 'target x'", "42501")
+    pair.dbctl("migrate", "--force", "--from", pair.urls[0].replace("fenced", "standby"), refusal="not the source")
     pair.urls[1] += "2"
     pair.migrate(name="second")
     pair.source().query("CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO "
@@ -132,6 +134,7 @@ def foreign_fence(pair):
                         "EXECUTE FUNCTION audit()")
     pair.dbctl("promote", "--force", "--fence", name="second")
     expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
+    expect(pair.source(), "SET default_transaction_read_only = off; BEGIN READ WRITE; CREATE VIEW v AS SELECT", "25006")
     pair.urls[1] = pair.urls[1][:-1]
     first.query(f"ALTER DATABASE fenced SET dbctl.pause = 'source {identity} fenced'")
     pair.migrate("--cutover", refusal="already replaced")
@@ -177,6 +180,7 @@ def standby(pair):
     check("queue" not in str(report), f"{report}")
     expect(pair.target(), "SELECT nextval('queue_id_seq')", "3")
     check(pair.dbctl("promote")["already_finished"], "a promotion cannot be repeated")
+    pair.dbctl("promote", "--force", "--fence", refusal="no longer fence")
     pair.migrate("--no-schema", refusal="already promoted")
     pair.target().query("CREATE SUBSCRIPTION idle CONNECTION '' PUBLICATION p WITH (connect = false)")
     check(pair.dbctl("promote", name="idle")["lag_s"] is None, "an unknown lag is reported as a number")

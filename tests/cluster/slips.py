@@ -3,11 +3,15 @@
 login, a step out of order, a repetition, and a signal, a kill or a node's crash at a random step. At most one side
 accepts writes, it has all acknowledged rows, a refusal changes nothing, and the doctor reports each pause."""
 
+import re
+
 from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.replicated import start_postgres
 from harness.run import check
-from harness.slips import Interrupter, Operator, Side
+from harness.slips import CHANGE, Interrupter, Operator, Side, problems
+from harness.wire import Session
+from harness.zones import expect
 
 RULES = r"E'host all stranger 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust'"
 
@@ -15,13 +19,34 @@ RULES = r"E'host all stranger 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1
 def lose(run, operator, lost, survivor):
     """Once the survivor has all rows, because replication is asynchronous."""
     run.wait_until(lambda: survivor.sql("TABLE log ORDER BY 1") == lost.sql("TABLE log ORDER BY 1"), 60, "equal rows")
+    lost.sql("BEGIN; INSERT INTO log VALUES (-1); PREPARE TRANSACTION 'undecided'")
     lost.node.__exit__()
     run.wait_until(lambda: "stuck_follower" in operator.problems(), 30, "the doctor sees the loss", 0.3)
 
 
-def bring_back(run, lost):
+def bring_back(lost):
     lost.node.__enter__()
-    run.wait_until(lambda: not lost.accepts("DELETE FROM log WHERE false"), 60, "the former primary is fenced", 0.2)
+    check(not lost.accepts("INSERT INTO log VALUES (0)"), "the former primary commits before it is fenced")
+
+
+def end_prepared(lost):
+    with Session(lost.port, database=lost.database, timeout=60) as session:
+        expect(session, "COMMIT PREPARED 'undecided'", "25006")
+        session.query("ROLLBACK PREPARED 'undecided'")
+    lost.check_fence(follows=False)
+
+
+def check_owner(server, standby):
+    """It can change a standby's schema, also online, but cannot lift the fence."""
+    server.sql(f"CREATE ROLE keeper; ALTER DATABASE {standby.database} OWNER TO keeper")
+    with Session(server.port, timeout=60) as session:
+        for setting in "ALL", "default_transaction_read_only":
+            expect(session, f"SET ROLE keeper; ALTER DATABASE {standby.database} RESET {setting}", "42501")
+    with Session(standby.port, database=standby.database, timeout=60) as session:
+        for statement in ("SET default_transaction_read_only = off", "ALTER TABLE log ADD extra int DEFAULT 1",
+                          "ALTER TABLE log ALTER extra TYPE bigint", "ALTER TABLE log DROP extra"):
+            session.query(statement)
+        expect(session, "SET SESSION AUTHORIZATION keeper; SELECT lo_create(0)", "25006")
 
 
 def migration(run, proxy, name, servers):
@@ -42,22 +67,31 @@ def migration(run, proxy, name, servers):
     staging, spare = create(servers[0], f"{name}_staging", name), create(servers[1], f"{name}_spare")
     right = migrate(source.via, target.via, "--from-for-target", source.url, "--to-for-source", target.url)
     promote = ["promote", "--to", target.via, "--name", name]
-    operator.perform([*right, "--standby"], [[*right, "--back"], promote], 16, source)
+    operator.perform([*right, "--standby"], [[*right, "--back"], promote], 19, source)
+    if source.node:
+        check_owner(servers[1], target)
     location = f"file://{run.folder}/backups"
     target.node.dbctl("backup", "create", location)
     cutover = [*right, "--cutover", "--reverse"]
-    operator.dbctl(cutover, 9, lambda process: process.kill())
+    proxy.change = re.compile(rb"Q....SELECT setval", re.S)  # during the pause
+    check(operator.dbctl(cutover, 1, lambda process: process.kill())[0] < 0, "the cutover was not killed")
+    proxy.change = CHANGE
     run.wait_until(lambda: not operator.problems() and operator.write() is source, 60, "the nodes end the pause", 0.3)
-    operator.perform(cutover, [*slips("--cutover"), slips()[0], [*right, "--back"], promote], 20, target)
+    operator.perform(cutover, [*slips("--cutover"), slips()[0], [*right, "--back"], promote], 25, target)
+    source.check_fence(follows=True)
     operator.changes_nothing(migrate(source.url, spare.url, "--cutover"))
     target.node.dbctl("restore", "--from", location, "--table", f"{name}.public.log", "--as-table=copy", "--dry-run")
     if source.node:
         lose(run, operator, target, source)
-        operator.perform(["promote", "--to", source.via, "--name", f"{name}_back"], [promote], 5, source)
-        bring_back(run, target)
+        operator.perform(["promote", "--to", source.via, "--name", f"{name}_back"], [promote], 6, source)
+        bring_back(target)
+        run.wait_until(lambda: "stuck_follower" in problems(run, source.node.cluster.rpc_address(1)), 30,
+                       "the doctor reports the prepared transaction", 0.3)
+        end_prepared(target)
+        target.sql(f"SELECT pg_drop_replication_slot('{name}_back')")
     else:
-        check(not source.accepts("TRUNCATE log"), "the source can be emptied")
-        operator.perform([*right, "--back"], [*slips("--back"), right, promote], 13, source)
+        operator.perform([*right, "--back"], [*slips("--back"), right, promote], 15, source)
+        target.check_fence(follows=False)
     check(operator.write() is source and staging.accepts("DELETE FROM log"), "the wrong database is read-only")
     operator.await_health()
 
@@ -70,7 +104,6 @@ def standby(run, proxy, east, west):
         pairs = (secondary.url, primary.url), (primary.url, primary.url), (primary.rejected, secondary.url)
         operator.perform(command(name, primary.via, secondary.via, "--peer-url", peer.url),
                          [*mistakes, *(command(name, *pair) for pair in pairs)], changes, peer)
-        operator.await_health()
 
     operator = Operator(run, proxy, (east, west))
     east.sql("CREATE USER stranger SUPERUSER PASSWORD 'first'")
@@ -81,10 +114,14 @@ def standby(run, proxy, east, west):
         check(operator.dbctl(command("create", url, west.url))[0] == 0, "the URL cannot be changed")
         east.sql("ALTER ROLE stranger PASSWORD 'second'")
         operator.changes_nothing(["standby", "promote", "--standby", west.url])
+        if url != east.url:
+            operator.changes_nothing(["standby", "promote", "--standby", west.url, "--force", "--fence"])
     perform("switchover", east, west, west, [command("rejoin", west.url, east.url)], 9)
     lose(run, operator, west, east)
     operator.perform(["standby", "promote", "--standby", east.via], [switchover, rejoin], 1, east)
-    bring_back(run, west)
+    bring_back(west)
+    check("'undecided'" in operator.changes_nothing(rejoin), "rejoin does not name the prepared transaction")
+    end_prepared(west)
     perform("rejoin", east, west, east, [switchover, command("create", east.url, west.url)], 2)
     check(operator.dbctl(["standby", "compare", "--standby", west.url])[0] == 0, "the standby differs")
 

@@ -44,6 +44,26 @@ def duties(run, east, west, postgres):
             check(found == (("1", True) if node is primary else ("0", False)), f"schedules and archive: {found}")
 
 
+def obstacles(run, east, west):
+    one, two = (node.cluster.session(1, 60) for node in (east, west))
+    status = "standby", "status", "--standby", west.cluster.nodes[1].url
+    for cluster, reason in (suite.dbctl(run, 0, *status)["cluster"], "--force"), ("nonsense", "no standby"):
+        refusal = suite.dbctl(run, 1, "standby", "forget", cluster, "--primary", east.cluster.nodes[1].url)
+        check(reason in refusal, refusal)
+    reader = int(two.value("BEGIN; TABLE t; SELECT pg_backend_pid()"))
+    one.query("ALTER TABLE t ALTER a SET DEFAULT 0")
+    one.query("BEGIN; DELETE FROM t")
+    refusal = standby(run, 1, "switchover", east, west, "--max-pause=1")
+    check("waiting for writers" in refusal, refusal)
+    one.query("ROLLBACK")
+    run.wait_until(lambda: suite.dbctl(run, 0, *status).get("long_readers") == [reader], 10, "the reader is named", 0.5)
+    two.query("COMMIT")
+    for value in "on", "DEFAULT":
+        one.query(f"ALTER ROLE ALL SET default_transaction_read_only = {value}")
+        found = problems(run, east.cluster.rpc_address(1))
+        check(("writes_failing" in found) == (value == "on"), f"with the read-only default {value}: {found}")
+
+
 def failover(run, east, west, postgres):
     one, two = (node.cluster.session(1, 60) for node in (east, west))
     one.query("CREATE TABLE k (id serial PRIMARY KEY, v text UNIQUE); INSERT INTO k (v) VALUES ('a'), ('b'), ('c')")
@@ -64,7 +84,8 @@ def failover(run, east, west, postgres):
     postgres.kill(1)
     run.wait_until(lambda: "stuck_follower" in problems(run, west.cluster.rpc_address(1)), 30, "a finding", 0.3)
     one = east.__enter__().cluster.session(1, 60)
-    await_true(run, one, "SELECT pg_is_in_recovery()")
+    expect(one, "SELECT pg_is_in_recovery()", "t")
+    check(east.dbctl("node", "status")["doctor"]["status"] == "critical", "node status has another verdict")
     check("writes_paused" in problems(run, east.cluster.rpc_address(1)), "a fenced cluster is called healthy")
     check("1 inserted, 1 updated and 1 deleted" in standby(run, 1, "rejoin", west, east), "the losses are not named")
     expect(one, "SELECT id FROM k WHERE v = 'lost'", "4")
@@ -91,6 +112,8 @@ def forced_promotions(run, east, west):
     check(west.sql("SELECT count(*) FROM orrery.backup_schedules, k WHERE v = 'last'") == "1", "something is missing")
     standby(run, 0, "rejoin", west, east)
     promote(east, "--no-fence")
+    check(east.sql("SELECT tables FROM orrery.subscriptions") == "1", "the subscription would copy its table again")
+    suite.dbctl(run, 1, "standby", "promote", "--standby", east.cluster.nodes[1].url, "--force", "--fence")
     check("not promoted" in standby(run, 1, "rejoin", west, east, "--force"), "the later primary was demoted")
 
 
@@ -123,6 +146,7 @@ def test(run):
     with BackupNode(run, "east") as east, BackupNode(run, "west") as west:
         postgres = start_postgres(run)
         duties(run, east, west, postgres)
+        obstacles(run, east, west)
         failover(run, east, west, postgres)
         forced_promotions(run, east, west)
         used_plan(run, east)
