@@ -114,8 +114,6 @@ def standby(run, proxy, east, west):
         check(operator.dbctl(command("create", url, west.url))[0] == 0, "the URL cannot be changed")
         east.sql("ALTER ROLE stranger PASSWORD 'second'")
         operator.changes_nothing(["standby", "promote", "--standby", west.url])
-        if url != east.url:
-            operator.changes_nothing(["standby", "promote", "--standby", west.url, "--force", "--fence"])
     perform("switchover", east, west, west, [command("rejoin", west.url, east.url)], 9)
     lose(run, operator, west, east)
     operator.perform(["standby", "promote", "--standby", east.via], [switchover, rejoin], 1, east)

@@ -26,10 +26,9 @@ std::string ClaimMigrationQuery(std::string_view name);
 StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteServer& server,
                                        const ConnectToServer& connect, const std::string& connection);
 
-// Marks the error of a connection attempt to which no server has responded. Any other error is a sign of life. It is
-// part of the message, because that passes through other nodes and the records of jobs.
-inline constexpr char kSilence[] = "no server responds";
-inline bool IsSilence(std::string_view error) { return error.find(kSilence) != std::string_view::npos; }
+// Whether an error of a connection attempt says that no server has responded. Any other error is a sign of life. libpq
+// has no codes for these, and the text may have passed through a node.
+bool IsSilence(std::string_view error);
 
 // Not thread-safe. The arguments must outlive it.
 class DatabaseFence {

@@ -123,10 +123,8 @@ class StandbyTool {
     const std::string argument = fences ? Json{{"margin", margin}, {"fences", true}}.dump() : margin;
     if (!fences && of_standby_["role"] != "frozen")
       ReportStep("warning: the other cluster is not fenced: keep applications away from it");
-    if (fences && !sign.empty()) {
-      RETURN_IF_ERROR(CheckCanFence());
+    if (fences && !sign.empty())
       operation_.Add({"Fence the primary, and apply its last changes", [&] { return FenceFirst(); }});
-    }
     operation_.Add({.title = "Take over" + duties + (fences ? ", and fence the primary as soon as it responds" : ""),
                     .run = [&] { return Call(standby_, "promote", argument).status(); },
                     .is_final = true});
@@ -296,14 +294,6 @@ class StandbyTool {
         return std::string("it is sending changes");
     }
     return sign;
-  }
-
-  // The fence uses the stored URL, so its job would be rejected too.
-  Status CheckCanFence() {
-    const Status probed = Call(standby_, "probe").status();
-    if (probed.sqlstate() != "08006" || replication::IsSilence(probed.message())) return OkStatus();
-    return probed.Annotate("the primary cannot be fenced")
-        .WithHint("Change the stored URL with dbctl standby create, stop the primary's nodes, or use --no-fence.");
   }
 
   // --force has accepted that this may fail.

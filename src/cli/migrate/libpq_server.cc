@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include <sstream>
-#include <vector>
 
 #include "cli/table_file/late_libpq.h"
 #include "orrery/replication/database_fence.h"
@@ -14,21 +13,6 @@ namespace orrery::cli {
 namespace {
 
 constexpr Duration kCancellationPoll = 100ms;
-
-// Uses only the hosts of the address, so that a server with an unacceptable certificate responds too. It therefore
-// must not send the real password.
-StatusOr<PGPing> PingHosts(const replication::RemoteAddress& address) {
-  ASSIGN_OR_RETURN(auto given, ParseConnectionString(address.connection));
-  std::vector<const char*> keys{"sslmode", "connect_timeout", "user", "password"};
-  std::vector<const char*> values{"prefer", "2", "orrery_ping", "none"};
-  for (const char* const key : {"host", "hostaddr", "port", "service"}) {
-    keys.push_back(key);
-    values.push_back(given[key].c_str());
-  }
-  keys.push_back(nullptr);
-  const runtime::KernelWait waiting;
-  return PQpingParams(keys.data(), values.data(), 0);
-}
 
 class LibpqServer final : public replication::RemoteServer {
  public:
@@ -49,8 +33,7 @@ class LibpqServer final : public replication::RemoteServer {
       const runtime::KernelWait waiting;  // only this blocking call moves on from a silent host to the next
       connection_.reset(PQconnectdbParams(keys, values, 1));
     }
-    if (PQstatus(connection()) != CONNECTION_OK) return NotConnected(address);
-    if (PQsetnonblocking(connection(), 1) != 0) return Broken();
+    if (PQstatus(connection()) != CONNECTION_OK || PQsetnonblocking(connection(), 1) != 0) return NotConnected();
     PQsetNoticeProcessor(
         connection(), [](void*, const char*) {}, nullptr);
     return Run(context,
@@ -102,17 +85,14 @@ class LibpqServer final : public replication::RemoteServer {
     return {Code::kUnavailable, "08006", message.substr(0, message.find('\n'))};
   }
 
-  // libpq reports each host in a line, with indented hints.
-  Status NotConnected(const replication::RemoteAddress& address) const {
-    std::string message;
+  // libpq reports each host in a line, with indented hints. A host that has responded matters most.
+  Status NotConnected() const {
     std::istringstream lines(PQerrorMessage(connection()));
     for (std::string line; std::getline(lines, line);) {
-      if (!line.empty() && !line.starts_with('\t')) message.append(message.empty() ? "" : "; ").append(line);
+      if (!line.empty() && !line.starts_with('\t') && !replication::IsSilence(line))
+        return {Code::kUnavailable, "08006", line};
     }
-    Status failure(Code::kUnavailable, "08006", message);
-    if (PQconnectionUsedPassword(connection()) != 0) return failure;
-    ASSIGN_OR_RETURN(const PGPing ping, PingHosts(address));
-    return ping == PQPING_NO_RESPONSE ? failure.Annotate(replication::kSilence) : failure;
+    return Broken();
   }
 
   Status Await(const runtime::Context& context, int16_t events, Duration wait) {

@@ -46,8 +46,6 @@ inline const PqFunction<decltype(&::PQconninfoParse)> PQconninfoParse{"PQconninf
 inline const PqFunction<decltype(&::PQflush)> PQflush{"PQflush"};
 inline const PqFunction<decltype(&::PQfreemem)> PQfreemem{"PQfreemem"};
 inline const PqFunction<decltype(&::PQgetCopyData)> PQgetCopyData{"PQgetCopyData"};
-inline const PqFunction<decltype(&::PQconnectionUsedPassword)> PQconnectionUsedPassword{"PQconnectionUsedPassword"};
-inline const PqFunction<decltype(&::PQpingParams)> PQpingParams{"PQpingParams"};
 inline const PqFunction<decltype(&::PQserverVersion)> PQserverVersion{"PQserverVersion"};
 inline const PqFunction<decltype(&::PQsetnonblocking)> PQsetnonblocking{"PQsetnonblocking"};
 inline const PqFunction<decltype(&::PQsocket)> PQsocket{"PQsocket"};

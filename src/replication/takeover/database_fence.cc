@@ -1,5 +1,7 @@
 #include "orrery/replication/database_fence.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "orrery/base/hash.h"
 #include "orrery/runtime/runtime.h"
@@ -64,6 +66,15 @@ std::string FenceEventTriggers() {
 }
 
 }  // namespace
+
+bool IsSilence(std::string_view error) {
+  // A proxy without a server behind it closes the connection.
+  constexpr std::string_view kCauses[] = {"Connection refused",     "Connection timed out",
+                                          "timeout expired",        "No route to host",
+                                          "Network is unreachable", "could not translate host name",
+                                          "failed: No such file",   "server closed the connection"};
+  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
+}
 
 std::string ClaimMigrationQuery(std::string_view name) {
   return absl::StrCat("SELECT pg_try_advisory_lock(", Hash64("dbctl migrate " + std::string(name)) >> 1, ")");
