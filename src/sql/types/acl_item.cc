@@ -4,6 +4,7 @@
 #include <array>
 #include <cctype>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/catalog_info.h"
 #include "sql/types/acl_forms.h"
@@ -120,6 +121,7 @@ class AclReader {
   }
 
   StatusOr<Oid> RoleOf(const std::string& name) const {
+    const NoUnwinding in_catalog;
     CatalogInfo* const roles = AclRoles(context_);
     if (roles == nullptr) return UnsupportedError("input of type aclitem without a catalog");
     ASSIGN_OR_RETURN(const std::optional<Oid> found, roles->FindRole(name));
@@ -132,6 +134,7 @@ class AclReader {
 };
 
 void AppendRole(Oid role, const FormatContext& context, std::string& out) {
+  const NoUnwinding in_catalog;
   CatalogInfo* const roles = AclRoles(context);
   const auto name = roles == nullptr ? CatalogInfo::Text(std::nullopt) : roles->RoleName(role);
   if (!name.ok() || !name->has_value()) {

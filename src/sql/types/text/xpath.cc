@@ -5,9 +5,11 @@
 #include <libxml/xpathInternals.h>
 
 #include <algorithm>
+#include <concepts>
 #include <memory>
 
 #include "absl/strings/str_replace.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/stored_types.h"
@@ -22,8 +24,22 @@ constexpr size_t kXpathBytesMax = 8192;
 constexpr size_t kXpathStepsMax = 100'000'000;
 constexpr size_t kTreeBytesPerTag = 256;
 
+// Freeing a large object is a long loop too, but a destructor cannot be unwound.
 template <class T>
-using XmlOwned = std::unique_ptr<T, void (*)(T*)>;
+class XmlDeleter {
+ public:
+  template <std::convertible_to<void (*)(T*)> Free>
+  XmlDeleter(Free free) : free_(free) {}
+  void operator()(T* object) const {
+    const NoUnwinding in_destructor;
+    free_(object);
+  }
+
+ private:
+  void (*free_)(T*);
+};
+template <class T>
+using XmlOwned = std::unique_ptr<T, XmlDeleter<T>>;
 
 const xmlChar* ToXmlChars(const std::string& text) { return reinterpret_cast<const xmlChar*>(text.c_str()); }
 const char* FromXmlChars(const xmlChar* text) { return text == nullptr ? "" : reinterpret_cast<const char*>(text); }
