@@ -6,7 +6,15 @@
 namespace orrery::sql {
 
 SettingLayer::Mark::~Mark() {
-  if (place_ != history_->marks.begin()) std::prev(place_)->merge(*place_);  // the older value stays
+  if (place_ != history_->marks.begin()) {
+    // The older value of a name stays. The smaller map moves, so that releasing nested marks is not quadratic.
+    Replaced& older = *std::prev(place_);
+    const bool is_swapped = older.size() < place_->size();
+    if (is_swapped) older.swap(*place_);
+    older.merge(*place_);
+    for (auto& [name, value] : *place_)
+      if (is_swapped) value.swap(older.find(name)->second);
+  }
   for (const auto& [name, value] : *place_) history_->bytes -= BytesOf(name, value ? value->size() : 0);
   history_->marks.erase(place_);
 }

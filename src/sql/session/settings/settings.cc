@@ -415,7 +415,7 @@ Status Settings::ResetLocally(std::string_view name) {
   const Values before = session_.values();
   RETURN_IF_ERROR(Reset(name));
   // An identity is stored under several keys, some of which only a layer defines.
-  Values hiding;
+  Values hiding{{ToLower(name), Get(name).value_or("")}};
   for (const auto& [key, value] : before) {
     const auto now = session_.values().find(key);
     if (now != session_.values().end() && now->second == value) continue;
