@@ -7,6 +7,7 @@
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -106,7 +107,8 @@ Status IndexFiller::Run(Reads reads, const Output& output) {
     return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
   });
   const auto calls = [&](const std::string& sql) {
-    return stores_configurations || sql.find(")::reg") != sql.npos || !RoutinesNamedBy(sql).empty();
+    return stores_configurations || sql.find(")::reg") != sql.npos || !RoutinesNamedBy(sql).empty() ||
+           !TypesNamedBy(sql).empty();  // the check of a domain may call one
   };
   const bool has_calls = std::ranges::any_of(table_.descriptor.indexes, [&](const IndexDescriptor& index) {
     return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);

@@ -22,7 +22,8 @@ bool NeedsSession(const Table& table) {
     return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
   });
   const auto calls = [&](const std::string& sql) {
-    return stores_configurations || sql.find(")::reg") != std::string::npos || !RoutinesNamedBy(sql).empty();
+    return stores_configurations || sql.find(")::reg") != std::string::npos || !RoutinesNamedBy(sql).empty() ||
+           !TypesNamedBy(sql).empty();  // the check of a domain may call one
   };
   const auto is_composite = [](const Table::KeyPart& part) {
     return std::ranges::count(TypesWithin(PlainType(part.type)), oid::kRecord, RepresentedAs) > 0;
