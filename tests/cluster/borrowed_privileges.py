@@ -158,6 +158,18 @@ def reserved_connections(node: LoneNode) -> None:
         succeeds(node.psql("SELECT 1"))
 
 
+def foreign_keys(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE TABLE vault (i int PRIMARY KEY); INSERT INTO vault VALUES (1); CREATE USER kin; "
+                       "CREATE SCHEMA AUTHORIZATION kin; GRANT REFERENCES ON vault TO kin"))
+    fails(node.psql("""CREATE TABLE p (i int PRIMARY KEY); CREATE TABLE c (i int REFERENCES p ON DELETE CASCADE);
+        CREATE RULE r AS ON DELETE TO c DO ALSO DELETE FROM vault;
+        INSERT INTO p VALUES (1); INSERT INTO c VALUES (1); DELETE FROM p""", user="kin"), "denied for table vault")
+    succeeds(node.psql("""
+        CREATE FUNCTION is_kin(int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RETURN current_user = 'kin'; END$$;
+        CREATE DOMAIN d AS int CHECK (is_kin(VALUE));
+        CREATE TABLE c (i d REFERENCES vault); INSERT INTO c VALUES (1)""", user="kin"))
+
+
 def test(run: Run) -> None:
     node = LoneNode(run, "node")
     log = node.folder / "audit"
@@ -168,6 +180,7 @@ def test(run: Run) -> None:
     succeeds(node.psql("CREATE DATABASE shop OWNER team"))
     succeeds(node.psql(DEFINITIONS, user="team", database="shop"))
     maintenance(node)
+    foreign_keys(node)
     reused_names(node)
     plain_keys(node)
     tracked_keys(node)

@@ -107,9 +107,10 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
   return out;
 }
 
+// The check of a domain would run as the owner of the other table.
 std::vector<Oid> TypesOf(const Table& table, std::span<const uint32_t> columns) {
   std::vector<Oid> out;
-  for (const uint32_t id : columns) out.push_back(ColumnById(table, id).type);
+  for (const uint32_t id : columns) out.push_back(BaseTypeOf(ColumnById(table, id).type));
   return out;
 }
 
@@ -244,7 +245,7 @@ class ForeignKeyEnforcer::Round {
     const ColumnDescriptor& column = ColumnById(*work.use.child, work.key().columns[0]);
     if (work.key().columns.size() > 1 || MayRejectDefault(*work.use.child, column)) return true;
     if (!column.default_sql) return false;
-    if (!IsLiteralSql(*column.default_sql)) return true;
+    if (!IsLiteralSql(*column.default_sql) || BaseTypeOf(column.type) != column.type) return true;
     FirstRow parent;
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*work.use.parent) + " t WHERE t." +
                             QuoteIdentifier(ColumnById(*work.use.parent, work.key().parent_columns[0]).name) + " = (" +

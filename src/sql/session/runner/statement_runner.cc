@@ -129,12 +129,32 @@ Status StatementRunner::RunRules(std::span<const CompiledStatementPtr> commands,
   return OkStatus();
 }
 
+// The server's statement needs no privilege on its own table, but the rules of that table are its owner's code.
+static Status CheckRulesOfAction(const Access& access, const Table& own, const CompiledStatement& compiled) {
+  for (const RequiredPrivilege& need : compiled.privileges) {
+    if (need.object == own.id()) continue;
+    const RoleId role = need.acting != 0 ? need.acting : OwnerOf(own.descriptor);
+    for (const TableUse& use : compiled.uses) {
+      if (!use.table || use.table->id() != need.object || access.IsSuperuser(role)) continue;
+      const Table& table = *use.table;
+      if (!HasRequired(access, role, table, need)) return PermissionDenied(KindName(table), table.name());
+      if (IsUnderRowSecurity(access, role, table.descriptor))
+        return UnsupportedError("row security in a rule that the action of a foreign key fires");
+    }
+  }
+  for (const auto* const commands : {&compiled.before, &compiled.after})
+    for (const CompiledStatementPtr& command : *commands) RETURN_IF_ERROR(CheckRulesOfAction(access, own, *command));
+  return OkStatus();
+}
+
 Status StatementRunner::RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink) {
   const StatementFrame frame(state_.frames, options);
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
                    compiler_.CompileText(statement.text, statement.parameter_types));
   if (compiled->routines.rules.has_instead)
     return UnsupportedError("the action of a foreign key on a table with an unconditional INSTEAD rule");
+  if (compiled->routines.rules.is_replica.has_value() && !compiled->uses.empty() && compiled->uses[0].table)
+    RETURN_IF_ERROR(CheckRulesOfAction(*roles_.known(), *compiled->uses[0].table, *compiled));
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
