@@ -170,6 +170,16 @@ def foreign_keys(node: LoneNode) -> None:
         CREATE TABLE c (i d REFERENCES vault); INSERT INTO c VALUES (1)""", user="kin"))
 
 
+def search_paths(node: LoneNode) -> None:
+    succeeds(node.psql("""
+        CREATE FUNCTION folded(text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN lower($1); END';
+        CREATE TABLE words AS SELECT 'A' w; CREATE INDEX ON words (folded(w));
+        CREATE USER checker IN ROLE pg_read_all_data; CREATE SCHEMA AUTHORIZATION checker"""))
+    succeeds(node.psql("""
+        CREATE FUNCTION lower(text) RETURNS text LANGUAGE plpgsql AS $$BEGIN RAISE 'called as %', current_user; END$$;
+        SET search_path = checker, pg_catalog; TABLE orrery.index_faults""", user="checker"))
+
+
 def test(run: Run) -> None:
     node = LoneNode(run, "node")
     log = node.folder / "audit"
@@ -181,6 +191,7 @@ def test(run: Run) -> None:
     succeeds(node.psql(DEFINITIONS, user="team", database="shop"))
     maintenance(node)
     foreign_keys(node)
+    search_paths(node)
     reused_names(node)
     plain_keys(node)
     tracked_keys(node)

@@ -33,7 +33,7 @@ class RangeStatementReader {
     if (Take("from")) {
       const std::string relation = TakeRelation();
       if (relation.empty()) return "";
-      query += " WHERE " + relation + "::pg_catalog.oid = ANY (relations)";
+      query += " WHERE " + relation + "::pg_catalog.oid OPERATOR(pg_catalog.=) ANY (relations)";
     }
     return Peek().empty() ? query : "";
   }

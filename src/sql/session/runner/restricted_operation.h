@@ -3,8 +3,10 @@
 // not use the privileges of the role that refreshes it or leave anything in that role's session. Not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/access.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/session_state.h"
@@ -15,11 +17,18 @@ namespace orrery::sql {
 
 class RestrictedOperation {
  public:
+  // kGuarded: unless the caller may act as the owner, it cannot choose what the names in the owner's code mean.
+  enum class Path : uint8_t { kGuarded, kUnchanged };
+
   // Precondition: the session is in a transaction.
-  RestrictedOperation(SessionState& state, SessionTransaction& transaction, const Access& access, RoleId owner)
+  RestrictedOperation(SessionState& state, SessionTransaction& transaction, const Access& access, RoleId owner,
+                      Path path = Path::kGuarded)
       : state_(state), transaction_(transaction), deadline_(transaction.deadline) {
     const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
+    const RoleId caller = state.settings.hot().acting_role;
     frame_.emplace(state.frames, FrameOptions{.role = &identity});
+    if (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner))
+      IgnoreError(state.settings.EnterClause("search_path", "pg_catalog, pg_temp"), "a search path is never refused");
   }
   ~RestrictedOperation() {
     frame_.reset();

@@ -389,7 +389,8 @@ StatusOr<bool> SchemaChangeRunner::PostponeReindex(const DdlCommand& command) {
     for (const DescriptorId id : tables) {
       ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, id));
       if (!use.table) continue;
-      const RestrictedOperation as_server(state_, transaction_, *roles_.known(), kRoleOid);
+      const RestrictedOperation as_server(state_, transaction_, *roles_.known(), kRoleOid,
+                                          RestrictedOperation::Path::kUnchanged);
       NoAnswer no_notices;
       DdlResult result;
       RETURN_IF_ERROR(

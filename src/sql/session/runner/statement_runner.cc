@@ -292,6 +292,7 @@ StatusOr<std::vector<IndexFaultRow>> StatementRunner::FindFaultsOfIndexes() {
     ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, listed->schema_name, listed->name()));
     if (!use.table) continue;  // dropped concurrently
     const RestrictedOperation as_owner(state_, transaction_, *roles_.known(), OwnerOf(use.table->descriptor));
+    catalog_.Get();  // passes on the search path
     ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, {.from = use.table, .to = use.table}));
     ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
     ASSIGN_OR_RETURN(std::vector<IndexFault> faults,
