@@ -133,7 +133,8 @@ def functions(bench: Bench) -> None:
 
 
 def statements(bench: Bench) -> None:
-    for timeout, texts in ("1s" if LONG else "300ms", extreme_values.SLOW_STATEMENTS), ("1s", extreme_values.LARGE_STATEMENTS):
+    short = "1s" if LONG else "300ms"  # long enough to reach the loops inside a library
+    for timeout, texts in (short, extreme_values.SLOW_STATEMENTS), ("1s", extreme_values.LARGE_STATEMENTS):
         for name, text in texts.items():
             if bench.wants(f"statement {name}"):
                 bench.session.query(f"SET statement_timeout = '{timeout}'")
