@@ -29,7 +29,7 @@ template <class T>
 class XmlDeleter {
  public:
   template <std::convertible_to<void (*)(T*)> Free>
-  XmlDeleter(Free free) : free_(free) {}
+  XmlDeleter(Free free) : free_(free) {}  // NOLINT(google-explicit-constructor): it stands for the function
   void operator()(T* object) const {
     const NoUnwinding in_destructor;
     free_(object);
