@@ -1,7 +1,7 @@
 """The instructions and allocations of one node for each operation of one client, compared with their budgets.
 
-Callgrind counts them, so the load of the machine hardly matters. The exit status is 1 if a count exceeds its budget by
-more than 2 %; the functions that have grown most are then named. The budgets are those of the default preset on x86-64.
+Callgrind counts them. Use an idle machine: if most rounds last several seconds, the node's periodic work counts too.
+The exit status is 1 if a count exceeds its budget by more than 2 %; the functions that have grown most are then named.
 """
 # mypy: allow-untyped-calls
 
