@@ -29,7 +29,8 @@ class Unchanged {
     for (size_t i = 0; i < ranges_; ++i) {
       BatchRequest split;
       split.requests.push_back(AdminSplitRequest{Row(i)});
-      CLUSTER_CHECK(!cluster.Send(context, split).error);
+      // While a replica is added to the range, a split is refused.
+      CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return !cluster.Send(context, split).error; }));
       RETURN_IF_ERROR(cluster.Put(context, Row(i), "0"));
     }
     CLUSTER_CHECK(cluster.Eventually(context, 300s, [&] { return AreSpread() && cluster.AllQuiet(); }));
