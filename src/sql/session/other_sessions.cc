@@ -85,7 +85,7 @@ Status WithDeadlockStatements(SessionState& state, const Status& deadlock, std::
   }
   const Status named = deadlock.WithDetail(detail).WithHint("See server log for query details.");
   if (state.shared.services.on_deadlock) state.shared.services.on_deadlock(named, state.slot->activity().Row().query);
-  return state.settings.hot().is_superuser ? named : named.WithDetail(deadlock.fields().detail);
+  return state.IsSuperuser() ? named : named.WithDetail(deadlock.fields().detail);
 }
 
 Status DeadlockError(SessionState& state, const SessionDeadlock& deadlock) {

@@ -35,13 +35,13 @@ Settings::Identity IdentityOf(const RoleDescriptor& role) {
 // Later ones win: of everybody, of the database, of the role, of the role in the database.
 void SessionRoles::Enter(RoleId role, AccessPtr access) {
   login_ = role;
-  known_ = std::move(access);
-  const RoleDescriptor& descriptor = *known_->Find(role);
-  state_.shared.teams->Adopt(*known_);
+  state_.access = std::move(access);
+  const RoleDescriptor& descriptor = *state_.access->Find(role);
+  state_.shared.teams->Adopt(*state_.access);
   if (!state_.is_node) state_.team.Join(descriptor, state_.slot->database());
   state_.settings.SetIdentity("session_authorization", IdentityOf(descriptor), SettingScope::kDefault);
-  transaction_.AdoptFence(*known_);
-  const AccessPtr held = known_;  // a setting may look at newer ones
+  transaction_.AdoptFence(*state_.access);
+  const AccessPtr held = state_.access;  // a setting may look at newer ones
   AdoptSettings(held->cluster().settings);
   const DescriptorId database = state_.slot->database();
   if (const DatabaseDescriptor* const found = held->FindDatabase(database)) {
@@ -71,29 +71,31 @@ RoleId SessionRoles::session_role() const { return state_.settings.hot().session
 StatusOr<const Access*> SessionRoles::Find() {
   const auto& own = transaction_.catalog;
   if (own && own->has_changes()) {
-    ASSIGN_OR_RETURN(known_, own->FindAccess(state_.context));
-    transaction_.AdoptFence(*known_);
+    ASSIGN_OR_RETURN(state_.access, own->FindAccess(state_.context));
+    transaction_.AdoptFence(*state_.access);
   } else if (transaction_.is_cut_off()) {
     // If this fails, so does every lookup of a table, but SET must still work.
     const auto last = ReadLastKnownAccess(state_.context, state_.shared.services.database, transaction_.last_known,
-                                          state_.slot->database(), known_);
-    if (last.ok()) known_ = *last;
-  } else if (!known_ || !state_.shared.services.catalog.IsCurrent(*known_)) {
-    ASSIGN_OR_RETURN(known_, state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database()));
-    state_.shared.teams->Adopt(*known_);
-    transaction_.AdoptFence(*known_);
+                                          state_.slot->database(), state_.access);
+    if (last.ok()) state_.access = *last;
+  } else if (!state_.access || !state_.shared.services.catalog.IsCurrent(*state_.access)) {
+    ASSIGN_OR_RETURN(state_.access,
+                     state_.shared.services.catalog.FindAccessIn(state_.context, state_.slot->database()));
+    state_.shared.teams->Adopt(*state_.access);
+    if (const RoleDescriptor* const login = state_.access->Find(login_)) state_.team.Adopt(*login);
+    transaction_.AdoptFence(*state_.access);
   }
-  return known_.get();
+  return state_.access.get();
 }
 
 const AccessPtr& SessionRoles::known() {
   if (std::exchange(may_be_void_, false)) IgnoreError(Find(), "the privilege check of each statement reports it");
-  return known_;
+  return state_.access;
 }
 
 std::string_view SessionRoles::NameOf(RoleId role) {
   IgnoreError(Find(), "the privilege check of each statement reports it");
-  if (const RoleDescriptor* const found = known_ ? known_->Find(role) : nullptr) return found->name;
+  if (const RoleDescriptor* const found = state_.access ? state_.access->Find(role) : nullptr) return found->name;
   unknown_name_ = "unknown (OID=" + std::to_string(role) + ")";
   return unknown_name_;
 }
@@ -146,7 +148,7 @@ Status CheckMaySignal(const Access& access, const SessionSignal& signal, RoleId 
 }
 
 Status SessionRoles::CheckMaySet(std::string_view name) const {
-  if (state_.settings.hot().is_superuser || !IsSuperuserSetting(ToLower(name))) return OkStatus();
+  if (state_.IsSuperuser() || !IsSuperuserSetting(ToLower(name))) return OkStatus();
   return {Code::kPermissionDenied, "42501", "permission denied to set parameter \"" + std::string(name) + "\""};
 }
 

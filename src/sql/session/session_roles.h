@@ -54,7 +54,6 @@ class SessionRoles {
   SessionState& state_;
   CurrentTransaction& transaction_;
   RoleId login_ = 0;  // who the client has shown to be
-  AccessPtr known_;
   bool may_be_void_ = false;
   std::string unknown_name_;  // of a role that has been dropped
 };

@@ -11,6 +11,7 @@
 
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/catalog/access.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/eval_cache.h"
@@ -42,6 +43,8 @@ struct SessionState {
   Workspace* WorkspaceOrNull() { return workspace.engine != nullptr ? &workspace : nullptr; }
   // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
   bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }
+  // Whether the effective role is one now, whatever it was when the session assumed it.
+  bool IsSuperuser() const { return access->IsSuperuser(settings.hot().acting_role); }
   // 42501 in a security-restricted operation, whose code must leave nothing behind that runs as another role later.
   Status CheckUnrestricted(std::string_view action) const;
   // Applies changed format settings immediately, as PostgreSQL does. now() is unaffected.
@@ -64,6 +67,7 @@ struct SessionState {
   const std::unique_ptr<orrery::runtime::Random> random;
   const std::string database;
   const bool is_node;  // the client is the node itself
+  AccessPtr access;    // the latest roles and privileges that SessionRoles has found
   TeamMember team;
   MemoryAccount memory;  // of all statements and portals
   RetainedMemory retained{memory};

@@ -73,7 +73,7 @@ class RoutineRunner final : public RoutineHost {
   }
 
   Status CheckMayCall(std::span<const Oid> functions) override {
-    if (functions.empty() || state_.settings.hot().is_superuser) return OkStatus();
+    if (functions.empty() || state_.IsSuperuser()) return OkStatus();
     ASSIGN_OR_RETURN(const Access* const access, parts_.roles.Find());
     return parts_.privileges.CheckCalls(*access, functions);
   }

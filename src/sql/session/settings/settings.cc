@@ -372,7 +372,7 @@ void Settings::SetIdentity(std::string_view setting, const Identity& identity, S
 void Settings::Restrict(const Identity& owner) {
   // The number distinguishes nested operations of one owner (Definer::restricted).
   local_.Put(kRestrictedRoleKey,
-             std::to_string(owner.role) + " " + std::to_string(hot_.changes) + (owner.is_superuser ? "+" : ""));
+             std::to_string(owner.role) + " " + std::to_string(hot_.changes));
   Changed();
 }
 
@@ -521,17 +521,15 @@ void Settings::RefreshIdentity() {
     const auto id = value != nullptr ? uint32_t(std::strtoul(value->c_str(), nullptr, 10)) : 0;
     if (id == 0) return;
     role = id;
-    hot_.is_superuser = value->ends_with('+');
+    if (key != kRestrictedRoleKey) shows_superuser_ = value->ends_with('+');
   };
   read(kSessionRoleKey, hot_.session_role);
   hot_.acting_role = hot_.session_role;
   read(kRoleKey, hot_.acting_role);
-  shows_superuser_ = hot_.is_superuser;
   read(kRestrictedRoleKey, hot_.acting_role);
   const std::string* const restricted = Find(kRestrictedRoleKey);
   if (!has_definer() || (restricted != nullptr && *restricted != definer_.restricted)) return;
   hot_.acting_role = definer_.owner.role;
-  hot_.is_superuser = definer_.owner.is_superuser;
 }
 
 void Settings::ReleaseMemory() {

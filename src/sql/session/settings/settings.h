@@ -159,7 +159,6 @@ class Settings {
     StringSyntax strings;
     uint32_t session_role = 10;  // RoleIds of SESSION_USER and CURRENT_USER
     uint32_t acting_role = 10;
-    bool is_superuser = true;              // the latter
     FormatContext format;                  // session and transaction_time are the caller's
     std::vector<std::string> search_path;  // names as they are written; SessionNames knows what they come to
     std::string plan_key;                  // what else binding reads: part of a cached plan's key

@@ -53,7 +53,7 @@ Status EndIfOrdinary(const runtime::Context& context, SharedSessions& shared, in
 }  // namespace
 
 AdministratorPrecedence::AdministratorPrecedence(SessionState& state, Waiter waiter) {
-  if (!state.settings.hot().is_superuser || !state.shared.services.list_locks) return;
+  if (!state.IsSuperuser() || !state.shared.services.list_locks) return;
   watcher_.emplace(state.context.Detached(), "precedence");
   const int32_t pid = waiter == Waiter::kSession ? state.slot->pid() : 0;
   watcher_->Spawn({.name = "precedence"}, [&shared = state.shared, pid](const runtime::Context& c) {

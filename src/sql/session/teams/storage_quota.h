@@ -7,7 +7,7 @@ namespace orrery::sql {
 
 // 53400 if `owner` or the database has reached its quota. A superuser can still maintain their tables.
 inline Status CheckMayStoreMore(const SessionState& state, RoleId owner) {
-  if (state.is_node || state.settings.hot().is_superuser) return OkStatus();
+  if (state.is_node || state.IsSuperuser()) return OkStatus();
   return state.shared.teams->CheckStorage(owner, state.slot->database());
 }
 

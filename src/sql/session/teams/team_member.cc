@@ -29,9 +29,11 @@ TeamMember::~TeamMember() {
 void TeamMember::Join(const RoleDescriptor& role, DescriptorId database) {
   own_ = {teams_.Find({TeamKind::kRole, role.id}), teams_.Find({TeamKind::kDatabase, database.value()})};
   for (const TeamPtr& team : own_) ++team->sessions;
-  is_limited_ = !role.superuser;
+  Adopt(role);
   is_paced_ = WorkLimits::Exist();
 }
+
+void TeamMember::Adopt(const RoleDescriptor& role) { is_limited_ = own_[0] != nullptr && !role.superuser; }
 
 Status TeamMember::Use::CheckLimits(uint64_t bytes) const {
   if (!member_.is_limited_ || bytes == 0) return OkStatus();

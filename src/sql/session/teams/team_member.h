@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 
 #include "orrery/runtime/activity.h"
@@ -23,6 +24,8 @@ class TeamMember {
 
   // Before anything is charged. A superuser's usage is counted, but not limited.
   void Join(const RoleDescriptor& role, DescriptorId database);
+  // Call when the role may have gained or lost SUPERUSER.
+  void Adopt(const RoleDescriptor& role);
   SharedQuota& memory() { return memory_; }
   SharedQuota& temp_files() { return temp_files_; }
   // For what a function allocates while it runs, which is not taken from the pool.
@@ -61,7 +64,7 @@ class TeamMember {
   Teams& teams_;
   const MemoryPool* const pool_;
   std::array<TeamPtr, 2> own_;  // the role and the database; null before Join
-  bool is_limited_ = false;
+  std::atomic<bool> is_limited_ = false;
   bool is_paced_ = false;
   Use memory_{*this, Resource::kMemory};
   Use temp_files_{*this, Resource::kTempFiles};
