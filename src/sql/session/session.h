@@ -150,7 +150,8 @@ class Session final : public ClientSession {
   StatementCompiler compiler_{state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_};
   RepeatedKeyRead repeated_read_{state_, compiler_};
   LiteralPlans literal_plans_{state_, transaction_, audit_, compiler_};
-  StatementRunner runner_{state_, transaction_, roles_, catalog_, privileges_, notifications_, portal_set_, compiler_};
+  StatementRunner runner_{state_,         transaction_, roles_,    catalog_, privileges_,
+                          notifications_, portal_set_,  compiler_, audit_};
   CursorRunner cursors_{state_, transaction_, portal_set_, compiler_, runner_};
   TransactionController controller_{state_, transaction_,   roles_,      names_,  sequences_,
                                     locks_, notifications_, portal_set_, runner_, cursors_};

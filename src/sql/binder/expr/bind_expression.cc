@@ -186,7 +186,9 @@ StatusOr<ExprPtr> ExpressionBinder::Parameter(const ParsedExpr& expr) {
     return context_.Error("42P02", "there is no parameter $" + std::to_string(expr.integer), expr.position);
   auto out = New(Expr::Kind::kParameter, {context_.parameters()[index]}, expr.position);
   out->index = uint32_t(index);
-  return coercer_.Ruled(std::move(out));
+  ASSIGN_OR_RETURN(ExprPtr checked, coercer_.Ruled(out));
+  // The server passes stored keys. The checks of their domains would run as the owner of another table.
+  return context_.options().role == 0 ? ExprPtr(std::move(out)) : checked;
 }
 
 // (t).a is t.a, unless a column t comes first.

@@ -61,6 +61,20 @@ Status PrivilegeChecker::Check(const CompiledStatement& compiled) {
   return calls && !is_superuser ? CheckCalls(*known, compiled.functions) : OkStatus();
 }
 
+Status PrivilegeChecker::CheckAction(const CompiledStatement& compiled) {
+  const AccessPtr known = roles_.known();
+  if (!compiled.routines.rules.is_replica.has_value())  // without rules, it uses no other table
+    return state_.IsSuperuser() ? OkStatus() : CheckCalls(*known, compiled.functions);
+  RETURN_IF_ERROR(Check(compiled));
+  for (const RequiredPrivilege& need : compiled.privileges) {
+    const Table* const table = TableOf(compiled, need.object);
+    if (table == nullptr || table->id() == compiled.uses[0].table->id()) continue;
+    if (IsUnderRowSecurity(*known, need.acting != 0 ? need.acting : roles_.acting(), table->descriptor))
+      return UnsupportedError("row security in a rule that the action of a foreign key fires");
+  }
+  return OkStatus();
+}
+
 // The role that runs the statement needs EXECUTE, even if a view calls the function.
 Status PrivilegeChecker::CheckCalls(const Access& known, std::span<const Oid> functions) {
   if (known.descriptor().built_ins.empty() && !known.descriptor().routines) return OkStatus();

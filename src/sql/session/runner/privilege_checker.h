@@ -25,6 +25,8 @@ class PrivilegeChecker {
   bool HasRowSecurityOn() const;
 
   Status Check(const CompiledStatement& compiled);
+  // For the action of a foreign key, which runs as the owner of its table and was bound without row security.
+  Status CheckAction(const CompiledStatement& compiled);
   Status CheckCalls(const Access& known, std::span<const Oid> functions);
   // Whether a plan that another session may have built is valid for the effective role.
   bool Fits(const CompiledStatement& compiled);

@@ -34,6 +34,7 @@
 #include "sql/session/runner/session_foreign_keys.h"
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_frame.h"
+#include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_notifications.h"
 #include "sql/session/session_roles.h"
@@ -129,32 +130,12 @@ Status StatementRunner::RunRules(std::span<const CompiledStatementPtr> commands,
   return OkStatus();
 }
 
-// The server's statement needs no privilege on its own table, but the rules of that table are its owner's code.
-static Status CheckRulesOfAction(const Access& access, const Table& own, const CompiledStatement& compiled) {
-  for (const RequiredPrivilege& need : compiled.privileges) {
-    if (need.object == own.id()) continue;
-    const RoleId role = need.acting != 0 ? need.acting : OwnerOf(own.descriptor);
-    for (const TableUse& use : compiled.uses) {
-      if (!use.table || use.table->id() != need.object || access.IsSuperuser(role)) continue;
-      const Table& table = *use.table;
-      if (!HasRequired(access, role, table, need)) return PermissionDenied(KindName(table), table.name());
-      if (IsUnderRowSecurity(access, role, table.descriptor))
-        return UnsupportedError("row security in a rule that the action of a foreign key fires");
-    }
-  }
-  for (const auto* const commands : {&compiled.before, &compiled.after})
-    for (const CompiledStatementPtr& command : *commands) RETURN_IF_ERROR(CheckRulesOfAction(access, own, *command));
-  return OkStatus();
-}
-
 Status StatementRunner::RunNested(const NestedStatement& statement, const FrameOptions& options, RowSink& sink) {
   const StatementFrame frame(state_.frames, options);
   ASSIGN_OR_RETURN(const CompiledStatementPtr compiled,
                    compiler_.CompileText(statement.text, statement.parameter_types));
   if (compiled->routines.rules.has_instead)
     return UnsupportedError("the action of a foreign key on a table with an unconditional INSTEAD rule");
-  if (compiled->routines.rules.is_replica.has_value() && !compiled->uses.empty() && compiled->uses[0].table)
-    RETURN_IF_ERROR(CheckRulesOfAction(*roles_.known(), *compiled->uses[0].table, *compiled));
   kv::Txn& txn = *transaction_.txn;
   txn.BeginStatement();
   transaction_.NoteWrites(PlanOf(*compiled->plan));
@@ -164,15 +145,17 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
   if (transaction_.leaves_locks && !compiled->routines.runs_routines() && state_.routine_depth == 0)
     env.leaves_locks = &transaction_.leaves_locks;
   StatementHooks hooks(state_, transaction_, *compiled, env.memory, state_.hooks);
-  // The action of a foreign key runs its table's routines as that table's owner.
+  // The action of a foreign key evaluates its table's rules, defaults and triggers as that table's owner.
+  const bool is_action = compiled->command != "SELECT";
   std::optional<Settings::Definer> outer;
-  if (compiled->routines.runs_routines() && !compiled->uses.empty() && compiled->uses[0].table) {
+  if ((is_action || compiled->routines.runs_routines()) && !compiled->uses.empty() && compiled->uses[0].table) {
     const RoleId owner = OwnerOf(compiled->uses[0].table->descriptor);
     const Access& access = *roles_.known();
     outer = state_.settings.ExchangeDefiner({{owner, access.NameOf(owner), access.IsSuperuser(owner)}, {}});
     state_.AdoptFormat();
   }
-  Status status = RunRules(compiled->before, env);
+  Status status = is_action ? privileges_.CheckAction(*compiled) : OkStatus();
+  if (status.ok()) status = RunRules(compiled->before, env);
   if (status.ok())
     status = hooks.Run(&env, [&] {
       RunResult result;
@@ -185,6 +168,7 @@ Status StatementRunner::RunNested(const NestedStatement& statement, const FrameO
     state_.settings.ExchangeDefiner(*outer);
     state_.AdoptFormat();
   }
+  if (is_action) audit_.Tell(*compiled, status);
   RETURN_IF_ERROR(status);
   return hooks.Finish([] { return OkStatus(); });
 }

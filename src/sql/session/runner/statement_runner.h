@@ -27,6 +27,7 @@ namespace orrery::sql {
 class CurrentTransaction;
 class PortalSet;
 class PrivilegeChecker;
+class SessionAudit;
 class SessionCatalog;
 class SessionNotifications;
 class SessionRoles;
@@ -56,7 +57,7 @@ class StatementRunner {
  public:
   StatementRunner(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionCatalog& catalog,
                   PrivilegeChecker& privileges, SessionNotifications& notifications, PortalSet& portal_set,
-                  StatementCompiler& compiler)
+                  StatementCompiler& compiler, SessionAudit& audit)
       : state_(state),
         transaction_(transaction),
         roles_(roles),
@@ -64,7 +65,8 @@ class StatementRunner {
         privileges_(privileges),
         notifications_(notifications),
         portal_set_(portal_set),
-        compiler_(compiler) {}
+        compiler_(compiler),
+        audit_(audit) {}
 
   // `txn` may be null for a read. With Commit::kWithStatement, a write by key may carry the KV commit, which `result`
   // reports.
@@ -99,6 +101,7 @@ class StatementRunner {
   SessionNotifications& notifications_;
   PortalSet& portal_set_;
   StatementCompiler& compiler_;
+  SessionAudit& audit_;
 };
 
 }  // namespace orrery::sql
