@@ -468,7 +468,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
     RETURN_IF_ERROR(RunJob(job, changes, rebuilds ? "REINDEX" : "CREATE INDEX"));
   }
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
-  for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
+  for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(ValidateAsOwner(validation));
   return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);
 }
 
@@ -534,6 +534,18 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   state_.slot->activity().SetIndexProgress(std::nullopt);
   RETURN_IF_ERROR(status);
   return catalog_.Get().NoteRowsBeside(state_.context, *job.to);
+}
+
+// The expressions of indexes are the code of the owner of the table that the error names.
+Status SchemaChangeRunner::ValidateAsOwner(const DdlValidation& validation) {
+  const ErrorFields& subject = validation.error.fields();
+  if (subject.table.empty()) return Validate(validation);  // it compares plain columns
+  ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, subject.schema, subject.table));
+  if (!use.table) return InternalError("the table of a validation is missing");
+  const TableDescriptor& table = use.table->descriptor;
+  if (std::ranges::none_of(table.indexes, EvaluatesExpressions)) return Validate(validation);
+  const RestrictedOperation as_owner(state_, transaction_, *roles_.known(), OwnerOf(table));
+  return Validate(validation);
 }
 
 Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
