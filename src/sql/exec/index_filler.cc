@@ -7,7 +7,9 @@
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/exec/detached_indexes.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
@@ -56,6 +58,27 @@ RowReader ReaderFor(const TableWriter& writer, const std::vector<uint32_t>& inde
 
 }  // namespace
 
+bool IndexesNeedCatalog(const Table& table) {
+  const bool stores_configurations = std::ranges::any_of(table.columns(), [](const ColumnDescriptor& column) {
+    return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
+  });
+  const auto names_objects = [&](const std::string& sql) {
+    return stores_configurations || sql.find(")::reg") != std::string::npos || !RoutinesNamedBy(sql).empty() ||
+           !TypesNamedBy(sql).empty();
+  };
+  const auto is_composite = [](const Table::KeyPart& part) {
+    return std::ranges::count(TypesWithin(PlainType(part.type)), oid::kRecord, RepresentedAs) > 0;
+  };
+  return std::ranges::any_of(table.indexes, [&](const Table::Index& index) {
+    return names_objects(index.descriptor.predicate_sql) || std::ranges::any_of(index.parts, is_composite) ||
+           std::ranges::any_of(index.descriptor.parts, names_objects, &IndexPart::expression_sql);
+  });
+}
+
+bool IndexesNeedSession(const Table& table, const PhysicalRowRules& rules) {
+  return IndexesNeedCatalog(table) || std::ranges::any_of(rules.indexes, IndexCallsUserCode);
+}
+
 IndexFiller::IndexFiller(const runtime::Context& context, const TableWriter& writer, std::vector<uint32_t> indexes,
                          ExecEnv& env)
     : context_(context),
@@ -102,24 +125,7 @@ uint64_t IndexFiller::Maker::bytes() const {
 
 Status IndexFiller::Run(Reads reads, const Output& output) {
   makers_.push_back(std::make_unique<Maker>(*this, env_.eval));
-  // Only the session's own task can call routines, or look up a text search configuration that a row chooses.
-  const bool stores_configurations = std::ranges::any_of(table_.columns(), [](const ColumnDescriptor& column) {
-    return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
-  });
-  const auto calls = [&](const std::string& sql) {
-    return stores_configurations || sql.find(")::reg") != sql.npos || !RoutinesNamedBy(sql).empty() ||
-           !TypesNamedBy(sql).empty();  // the check of a domain may call one
-  };
-  const bool has_calls = std::ranges::any_of(table_.descriptor.indexes, [&](const IndexDescriptor& index) {
-    return calls(index.predicate_sql) || std::ranges::any_of(index.parts, calls, &IndexPart::expression_sql);
-  });
-  // Likewise, only that task sees the attributes that its transaction has added to a composite type.
-  const auto is_composite = [](const Table::KeyPart& part) {
-    return std::ranges::count(TypesWithin(PlainType(part.type)), oid::kRecord, RepresentedAs) > 0;
-  };
-  const bool has_composites = std::ranges::any_of(
-      table_.indexes, [&](const Table::Index& index) { return std::ranges::any_of(index.parts, is_composite); });
-  if (reads == Reads::kBeside && !has_calls && !has_composites) RETURN_IF_ERROR(CutRest());
+  if (reads == Reads::kBeside && !IndexesNeedSession(table_, writer_.rules())) RETURN_IF_ERROR(CutRest());
   while (true) {
     RETURN_IF_ERROR(ReadSome(reads, output));
     RETURN_IF_ERROR(WriteAll(output));
@@ -155,6 +161,7 @@ Status IndexFiller::CutRest() {
   spans.push_back(span);
   std::reverse(spans.begin(), spans.end());
   while (makers_.size() < kTasks) makers_.push_back(std::make_unique<Maker>(*this, env_.eval));
+  for (const auto& maker : makers_) maker->eval.routines = nullptr;  // a call would be an error rather than a race
   runtime::MutexLock lock(mutex_);
   rest_ = std::move(spans);
   return OkStatus();

@@ -7,6 +7,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/exec/detached_indexes.h"
 #include "orrery/sql/exec/index_runs.h"
 #include "orrery/sql/optimizer/physical_changes.h"
 #include "orrery/sql/types/collation.h"
@@ -15,24 +16,6 @@
 
 namespace orrery::sql {
 namespace {
-
-// Only the session can call routines, look up names, or see what its transaction has done to a composite type.
-bool NeedsSession(const Table& table) {
-  const bool stores_configurations = std::ranges::any_of(table.columns(), [](const ColumnDescriptor& column) {
-    return std::ranges::any_of(TypesWithin(column.type), IsSearchObjectType);
-  });
-  const auto calls = [&](const std::string& sql) {
-    return stores_configurations || sql.find(")::reg") != std::string::npos || !RoutinesNamedBy(sql).empty() ||
-           !TypesNamedBy(sql).empty();  // the check of a domain may call one
-  };
-  const auto is_composite = [](const Table::KeyPart& part) {
-    return std::ranges::count(TypesWithin(PlainType(part.type)), oid::kRecord, RepresentedAs) > 0;
-  };
-  return std::ranges::any_of(table.indexes, [&](const Table::Index& index) {
-    return calls(index.descriptor.predicate_sql) || std::ranges::any_of(index.parts, is_composite) ||
-           std::ranges::any_of(index.descriptor.parts, calls, &IndexPart::expression_sql);
-  });
-}
 
 // The entries of a few rows of each piece, ascending within each index.
 Status SampleEntries(const runtime::Context& context, const IndexWorkDeps& deps, const PhysicalPlan& plan,
@@ -72,7 +55,13 @@ TableDescriptor WithOnlyIndexes(const Table& original, const std::vector<Descrip
 }
 
 bool IsShareable(const IndexSpec& spec) {
-  return !spec.table.indexes.empty() && !spec.table.temporary && !NeedsSession(*MakeTable(spec.table, spec.schema));
+  return !spec.table.indexes.empty() && !spec.table.temporary &&
+         !IndexesNeedCatalog(*MakeTable(spec.table, spec.schema));
+}
+
+bool IsShareable(const IndexPlan& planned) {
+  const auto& insert = planned.plan->root->As<PhysicalInsert>();
+  return !IndexesNeedSession(*insert.table, insert.rules);
 }
 
 StatusOr<IndexPlan> PlanOnThisNode(const runtime::Context& context, const IndexWorkDeps& deps, const IndexSpec& spec) {

@@ -29,8 +29,9 @@ struct IndexSpec {
 
 // Also without all that would make a plan use other relations, or the table's own descriptor, which may be locked.
 TableDescriptor WithOnlyIndexes(const Table& table, const std::vector<DescriptorId>& indexes);
-// Whether the entries can be computed without the session.
+// Whether the entries can be planned, and then computed, without the session.
 bool IsShareable(const IndexSpec& spec);
+bool IsShareable(const IndexPlan& planned);
 StatusOr<IndexPlan> PlanOnThisNode(const runtime::Context& context, const IndexWorkDeps& deps, const IndexSpec& spec);
 // Gives each index of the plan about one range for each node that has pieces, from a sample of their rows.
 void SpreadIndexes(const runtime::Context& context, const jobs::SpanCoordinator& coordinator, const IndexWorkDeps& deps,

@@ -142,6 +142,7 @@ StatusOr<bool> BuildIndexesOnAllNodes(const runtime::Context& context, jobs::Spa
 
   const EvalContext& eval = build.env.eval;
   ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));
+  if (!IsShareable(planned)) return false;
   SpreadIndexes(context, coordinator, deps, *planned.plan, *pieces);
   jobs::SpanWork work{
       .kind = std::string(kIndexWork), .pieces = jobs::JoinByNode(*pieces, kIndexTasks), .tasks_per_node = kIndexTasks};

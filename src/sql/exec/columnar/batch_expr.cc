@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_search.h"
@@ -17,13 +18,6 @@ constexpr int kDetachedDepthMax = 40;
 constexpr size_t kKernelArgumentsMax = 64;
 constexpr uint64_t kComputedBytesMax = uint64_t{2} << 20;
 constexpr size_t kCallsPerCheck = 256;
-
-bool CallsUserCode(const Expr& e) {
-  const auto is_routine = [](const Function* f) { return f != nullptr && f->evaluate.routine() != nullptr; };
-  for (const CastPath* cast = e.cast.get(); cast != nullptr; cast = cast->element.get())
-    if (is_routine(cast->function) || cast->domain || !cast->fields.empty()) return true;
-  return is_routine(e.function);
-}
 
 bool IsSameForAllRows(const Expr& e, const PhysicalPlan& plan) {
   if (e.kind == Expr::Kind::kSubquery)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/time_zone.h"
@@ -24,6 +25,7 @@ struct Dependence {
     };
     for (const ExprPtr& arg : expr.args)
       if (arg) Note(*arg);
+    on_session = on_session || CallsUserCode(expr);
     if (OwnVolatility(expr) == Volatility::kImmutable) return;
     if (expr.cast && !expr.cast->domain && is_time(expr.cast->source) && is_time(expr.cast->target.oid))
       on_time_zone = true;

@@ -99,10 +99,9 @@ StatusOr<bool> BackfillOnAllNodes(const runtime::Context& context, jobs::SpanWor
   jobs::SpanWork work{.kind = std::string(kBackfillWork), .observe = backfill.observe, .limit = backfill.limit};
   ASSIGN_OR_RETURN(work.pieces, coordinator.Divide(context, backfill.rest));
   if (!jobs::IsShared(work.pieces)) return false;
-  if (backfill.is_first) {
-    ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));
-    SpreadIndexes(context, coordinator, deps, *planned.plan, work.pieces);
-  }
+  ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));
+  if (!IsShareable(planned)) return false;
+  if (backfill.is_first) SpreadIndexes(context, coordinator, deps, *planned.plan, work.pieces);
   const std::string payload = wire::Encode(spec);
   work.run_here = [&](const auto& c, jobs::SpanAttempt& attempt) { return ServeBackfill(c, deps, payload, attempt); };
   work.describe = [&](const runtime::Context&, const std::vector<kv::Span>&) { return payload; };

@@ -1,0 +1,29 @@
+// Finds the calls of a role's code in bound expressions. Only a session's own task can run such code.
+#pragma once
+
+#include <algorithm>
+
+#include "orrery/sql/binder/expr.h"
+#include "orrery/sql/binder/relation.h"
+#include "orrery/sql/types/functions.h"
+
+namespace orrery::sql {
+
+// Of the node itself. The check of a domain counts as such code.
+inline bool CallsUserCode(const Expr& e) {
+  const auto is_routine = [](const Function* f) { return f != nullptr && f->evaluate.routine() != nullptr; };
+  for (const CastPath* cast = e.cast.get(); cast != nullptr; cast = cast->element.get())
+    if (is_routine(cast->function) || cast->domain || !cast->fields.empty()) return true;
+  return is_routine(e.function);
+}
+
+// `expr` may be null, and must not contain a subquery.
+inline bool ContainsUserCode(const ExprPtr& expr) {
+  return expr && (CallsUserCode(*expr) || std::ranges::any_of(expr->args, ContainsUserCode));
+}
+
+inline bool IndexCallsUserCode(const IndexExprs& index) {
+  return ContainsUserCode(index.predicate) || std::ranges::any_of(index.parts, ContainsUserCode);
+}
+
+}  // namespace orrery::sql
