@@ -46,6 +46,8 @@ class IndexEntries {
     return row_key_.Append(key, value, row_key);
   }
 
+  const Table& table() const { return table_; }
+  const IndexExprs* exprs() const { return exprs_; }
   const Table::Index& index() const { return index_; }
   uint32_t number() const { return number_; }  // in Table::indexes
 

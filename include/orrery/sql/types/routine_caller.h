@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/large_objects.h"
 
@@ -19,6 +20,9 @@ class RoutineCaller {
   virtual Status CallForRows(const RoutineCall& call, std::span<const Datum> args, const EmitRow& emit) = 0;
   // 42501 unless the current role may execute all of them, whether built in or not. The calls above check as well.
   virtual Status CheckMayCall(std::span<const Oid> functions) = 0;
+  // Runs `work` as a security-restricted operation of `owner` if the current role may become that one, and otherwise as
+  // the current role, whose search path must not steer code with other privileges.
+  virtual void RunWithLeastPrivileges(Oid owner, absl::FunctionRef<void()> work) = 0;
   virtual StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) = 0;
   // The rows that the running trigger can read.
   enum class TriggerRows : uint8_t { kOldTable, kNewTable, kDdlCommands, kDroppedObjects };

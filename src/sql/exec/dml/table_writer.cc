@@ -1,15 +1,19 @@
 #include "sql/exec/dml/table_writer.h"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/sql/binder/user_code.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/types/routine_caller.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
 
@@ -64,18 +68,22 @@ Status KeyCameMeanwhile(const ExecEnv& env) {
 namespace {
 
 // Runs `compute`, which finds the index entries of a stored row. That row may violate constraints that a domain has
-// gained since, and must remain removable.
+// gained since, and must remain removable. PostgreSQL computes nothing here, so administrators expect no code to run.
 template <class Compute>
-auto OfStoredRow(ExprEnv& expr, const Compute& compute) {
+auto OfStoredRow(const IndexEntries& entries, ExprEnv& expr, const Compute& compute) -> decltype(compute()) {
+  if (entries.exprs() == nullptr) return compute();
+  decltype(compute()) result = std::remove_cvref_t<decltype(*compute())>();
+  const auto run = [&] { result = compute(); };
   expr.checks_domains = false;
-  auto result = compute();
+  if (expr.eval.routines == nullptr || !IndexCallsUserCode(*entries.exprs())) run();
+  else expr.eval.routines->RunWithLeastPrivileges(OwnerOf(entries.table().descriptor), run);
   expr.checks_domains = true;
   return result;
 }
 
 StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> row,
                                              std::string& key) {
-  return OfStoredRow(expr, [&] { return entries.AppendKey(expr, row, key); });
+  return OfStoredRow(entries, expr, [&] { return entries.AppendKey(expr, row, key); });
 }
 
 // Columns can share one large value, so a row may need far more memory once it is encoded.
@@ -276,7 +284,7 @@ Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, s
   std::string old_value;
   std::string new_value;
   if (!before.empty()) {
-    ASSIGN_OR_RETURN(old_keys, OfStoredRow(expr, [&] { return entries.KeysOf(expr, before, old_value); }));
+    ASSIGN_OR_RETURN(old_keys, OfStoredRow(entries, expr, [&] { return entries.KeysOf(expr, before, old_value); }));
   }
   if (!after.empty()) {
     ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after, new_value));

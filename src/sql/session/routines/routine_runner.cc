@@ -24,6 +24,7 @@
 #include "sql/session/routines/redis_calls.h"
 #include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/privilege_checker.h"
+#include "sql/session/runner/restricted_operation.h"
 
 namespace orrery::sql {
 
@@ -76,6 +77,14 @@ class RoutineRunner final : public RoutineHost {
     if (functions.empty() || state_.IsSuperuser()) return OkStatus();
     ASSIGN_OR_RETURN(const Access* const access, parts_.roles.Find());
     return parts_.privileges.CheckCalls(*access, functions);
+  }
+
+  void RunWithLeastPrivileges(Oid owner, absl::FunctionRef<void()> work) override {
+    const RoleId role = parts_.roles.acting();
+    std::optional<RestrictedOperation> as_owner;
+    if (role != owner && IsOwner(*state_.access, role, owner))
+      as_owner.emplace(state_, parts_.transaction, *state_.access, owner);
+    work();
   }
 
   StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) override {
