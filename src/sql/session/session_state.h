@@ -43,6 +43,8 @@ struct SessionState {
   Workspace* WorkspaceOrNull() { return workspace.engine != nullptr ? &workspace : nullptr; }
   // Whether the statement is one of several in a Query message, which form one transaction, or is in a routine.
   bool IsAmongOthers() const { return (in_query && query_size > 1) || routine_depth > 0; }
+  // Whether the statement is the server's translation of a Redis command or of a call on a large object.
+  bool IsTranslated() { return (uses_built_in_names && routine_depth == 0) || frames.top().has_built_in_names(); }
   // Whether the effective role is one now, whatever it was when the session assumed it.
   bool IsSuperuser() const { return access->IsSuperuser(settings.hot().acting_role); }
   // 42501 in a security-restricted operation, whose code must leave nothing behind that runs as another role later.

@@ -37,6 +37,7 @@ class SessionRedisCall final : public RedisCall {
   StatusOr<uint64_t> Run(std::string_view text, const BindParameters& parameters, ResultSink& sink) override {
     ASSIGN_OR_RETURN(const auto parsed, FindParsed(text));
     RoutinePlan plan;
+    plan.has_built_in_names = true;
     RETURN_IF_ERROR(sql_.Prepare(parsed, nullptr, {}, plan));
     RoutineQuery query{plan.compiled};
     const std::vector<Type>& types = plan.compiled->parameter_types;

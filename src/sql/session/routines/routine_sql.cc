@@ -1,5 +1,6 @@
 #include "sql/session/routines/routine_sql.h"
 
+#include <algorithm>
 #include <charconv>
 #include <memory>
 #include <span>
@@ -90,7 +91,12 @@ void RoutineSql::Invalidate() {
 
 Status RoutineSql::Prepare(const std::shared_ptr<const ParsedStatement>& parsed, const VariableSource* variables,
                            std::span<const Oid> types, RoutinePlan& plan) {
-  const StatementFrame frame(parts_.state.frames, {.in_routine = true, .variables = variables});
+  FrameOptions options{.in_routine = true, .variables = variables, .has_built_in_names = plan.has_built_in_names};
+  // The path could hide built-in types.
+  const auto& path = parts_.state.settings.hot().search_path;
+  if (plan.has_built_in_names && std::ranges::count(path, "pg_catalog") > 0 && path[0] != "pg_catalog")
+    options.first_schema = "pg_catalog";
+  const StatementFrame frame(parts_.state.frames, options);
   StatementCompiler& compiler = parts_.compiler;
   RETURN_IF_ERROR(parts_.names.Refresh());
   const CompiledStatement* const old = plan.compiled.get();

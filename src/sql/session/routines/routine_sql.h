@@ -48,6 +48,7 @@ struct RoutinePlan {
   uint64_t epoch = 0;
   uint64_t settings = 0;  // Settings::Hot::changes
   RoleId role = 0;
+  bool has_built_in_names = false;  // see FrameOptions
 };
 
 // A statement that is ready to run.

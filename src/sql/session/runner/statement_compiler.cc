@@ -136,10 +136,6 @@ void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
   out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
 }
 
-bool IsWrittenByServer(SessionState& state) {
-  return state.frames.top().is_server() || (state.uses_built_in_names && state.routine_depth == 0);
-}
-
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
 
 }  // namespace
@@ -154,7 +150,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view t
     return CompileParsed(cached->parsed, text, declared);
   }
   // The server's own statements must not call operators and functions from the caller's search path.
-  auto parse = sql::Parse(text, {.is_stored = IsWrittenByServer(state_)});
+  auto parse = sql::Parse(text, {.is_stored = state_.frames.top().is_server() || state_.IsTranslated()});
   if (!parse.ok()) return WithoutPasswords(parse.status(), text);
   std::vector<ParsedStatement>& parsed = *parse;
   if (parsed.size() > 1) {
@@ -389,7 +385,8 @@ PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> dec
   IgnoreError(names_.Refresh(), "no plan is found then, and compilation reports it");
   PlanKey key{std::string(text), {declared.begin(), declared.end()}, names_.plan_settings()};
   if (const uint32_t extensions = catalog_.ExtensionBits(); extensions != 0) key.settings += std::to_string(extensions);
-  if (IsWrittenByServer(state_)) key.settings += '\0' + std::string("server");  // see CompileText
+  if (state_.frames.top().is_server()) key.settings += '\0' + std::string("server");  // see CompileText
+  else if (state_.IsTranslated()) key.settings += '\0' + std::string("translated");
   return key;
 }
 

@@ -7,6 +7,7 @@ StatementFrame::StatementFrame(StatementFrames& stack, const FrameOptions& optio
       outer_(stack.ExchangeTop(this)),
       depth_(outer_ != nullptr ? outer_->depth_ + 1 : 0),
       is_server_(options.as_server || (outer_ != nullptr && outer_->is_server_ && !options.in_routine)),
+      has_built_in_names_(options.has_built_in_names),
       first_schema_(options.first_schema.empty() && !options.in_routine && outer_ != nullptr ? outer_->first_schema_
                                                                                              : options.first_schema),
       variables_(options.variables),

@@ -35,6 +35,8 @@ struct FrameOptions {
   bool in_routine = false;
   // What the statement can read of the routine. Not inherited.
   const VariableSource* variables = nullptr;
+  // The server has written the statement, which runs with the role's privileges. Not inherited.
+  bool has_built_in_names = false;
 };
 
 class StatementFrame {
@@ -47,6 +49,7 @@ class StatementFrame {
   // 0 for the bottom frame, the only one in which a transaction may be committed or retried.
   int depth() const { return depth_; }
   bool is_server() const { return is_server_; }
+  bool has_built_in_names() const { return has_built_in_names_; }
   std::string_view first_schema() const { return first_schema_; }
   MemoryAccount& memory() { return memory_; }
   ForeignKeyChanges& foreign_keys() { return foreign_keys_; }
@@ -62,6 +65,7 @@ class StatementFrame {
   StatementFrame* const outer_;
   const int depth_;
   const bool is_server_;
+  const bool has_built_in_names_;
   const std::string_view first_schema_;
   const VariableSource* const variables_;
   std::shared_ptr<const Settings::Savepoint> outer_settings_;  // null unless the frame changes the role
