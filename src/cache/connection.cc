@@ -28,6 +28,14 @@ bool IntroducesItself(std::string_view first_bytes) {
   return begin.find("auth") != std::string::npos || begin.find("hello") != std::string::npos;
 }
 
+// These commands work beyond a storage quota, so that a full queue can be drained.
+bool FreesStorage(const Command& command) {
+  static constexpr std::string_view kNames[] = {
+      "blmpop", "blpop", "brpop", "bzmpop", "bzpopmax", "bzpopmin", "del", "expire", "expireat", "flushall", "flushdb", "getdel", "getex", "hdel", "lmpop", "lpop", "lrem", "ltrim", "pexpire", "pexpireat", "rpop", "spop", "srem", "unlink", "xack", "xdel", "xgroup|delconsumer", "xgroup|destroy", "xtrim", "zmpop", "zpopmax", "zpopmin", "zrem", "zremrangebylex", "zremrangebyrank", "zremrangebyscore"};
+  static_assert(std::ranges::is_sorted(kNames));
+  return std::ranges::binary_search(kNames, command.name);
+}
+
 // A browser that a page has sent here: Redis hangs up, too.
 bool IsHttp(std::string_view command) {
   const std::string name = Lowercase(command.substr(0, 8));
@@ -62,6 +70,7 @@ Connection::Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode
       user_(caller.user()),
       role_(caller.role()),
       claims_keys_(mode == SqlLink::Mode::kWrite && state.options.planted != PlantedBug::kSqlLeavesKeys) {
+  caller.WatchRemovals(is_removing_);
   only_link_ = (links_[caller.database()] = std::make_unique<SqlLink>(caller, memory_.account())).get();
 }
 
@@ -83,7 +92,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
       context, state_.services.sessions, *visit_,
       {.user = role, .database = state_.options.database, .password = password, .tls = tls_, .client_name = name});
   RETURN_IF_ERROR(result.status());
-  RETURN_IF_ERROR(sql::UseBuiltInNames(*result->session));
+  RETURN_IF_ERROR(sql::UseForCommands(*result->session, is_removing_));
   heads_ = {};
   links_.clear();
   user_ = role;
@@ -125,7 +134,7 @@ StatusOr<SqlLink*> Connection::LinkTo(const runtime::Context& context, const std
                                                     .role = role_};
     auto result = sql::pgwire::LogInPlainly(context, state_.services.sessions, *visit_, credentials);
     RETURN_IF_ERROR(result.status());
-    RETURN_IF_ERROR(sql::UseBuiltInNames(*result->session));
+    RETURN_IF_ERROR(sql::UseForCommands(*result->session, is_removing_));
     if (waker_) result->session->SetWaker([waker = waker_] { waker->Wake(); });
     found = links_.emplace(database, std::make_unique<SqlLink>(std::move(result->session), memory_.account())).first;
   }
@@ -289,6 +298,8 @@ Status Connection::RunCommand(const runtime::Context& context, std::span<const s
     limited = context.WithTimeout(timeout_);
   Call call{.context = limited ? *limited : context, .connection = *this, .reply = reply, .words = words};
   is_writing_ = command.Has(Command::kWrites) && !command.is_script();
+  is_removing_ = is_writing_ && FreesStorage(command);
+  if (is_writing_ && !is_removing_ && in_hand_) in_hand_->only_removes = false;
   const size_t mark = reply.mark();
   // The reply to a change is refused only within a transaction, which undoes the change.
   const bool may_refuse = !is_writing_ || only_link_ != nullptr;
@@ -301,7 +312,7 @@ Status Connection::RunCommand(const runtime::Context& context, std::span<const s
     reply.Rewind(mark);
     status = command.run(call);
   }
-  is_writing_ = false;
+  is_writing_ = is_removing_ = false;
   return status;
 }
 

@@ -145,6 +145,8 @@ class Connection {
   // Any request, answered through `reply`, whoever has sent it.
   Status RunCommand(const runtime::Context& context, std::span<const std::string_view> words, const Command& command,
                     ReplyWriter& reply);
+  // Whether storage quotas are waived for its statements. Returns the previous value.
+  bool ExchangeIsRemoving(bool is_removing) { return std::exchange(is_removing_, is_removing); }
   // So many requests like this one have been answered.
   void Note(const Command& command, std::span<const std::string_view> words, Duration took, bool is_ok,
             size_t count = 1);
@@ -209,7 +211,8 @@ class Connection {
   ClientWait wait_{*this};
   std::string last_name_;  // of the last request, as it was spelled
   const Command* last_command_ = nullptr;
-  bool is_writing_ = false;  // the command under way
+  bool is_writing_ = false;   // the command under way
+  bool is_removing_ = false;  // likewise; the sessions refer to it
   size_t reads_noted_ = 0;
   bool is_finished_ = false;
   bool wants_tls_ = false;

@@ -37,6 +37,7 @@ struct EntriesInHand {
   bool has_locks = false;                                        // LockKeys has locked those that were declared
   std::map<std::pair<std::string, std::string>, Row> rows = {};  // by key and TableShape::from
   size_t bytes = 0;                                              // at least those of the rows
+  bool only_removes = true;                                      // no command so far may have added data
 };
 
 }  // namespace orrery::cache

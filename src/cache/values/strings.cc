@@ -66,12 +66,19 @@ Status WriteRow(Call& call, const Target& target, const std::optional<Entry>& en
   return entry ? PutEntry(call, target, *entry) : RemoveRow(call, target);
 }
 
-Status EmptyHand(Call& call, EntriesInHand& hand) {
+Status WriteRowsInHand(Call& call, EntriesInHand& hand) {
   hand.bytes = 0;
   for (const auto& [name, row] : std::exchange(hand.rows, {})) {
     if (row.is_changed) RETURN_IF_ERROR(WriteRow(call, {row.table, hand.link, {name.first}}, row.found.entry));
   }
   return OkStatus();
+}
+
+Status EmptyHand(Call& call, EntriesInHand& hand) {
+  const bool outer = call.connection.ExchangeIsRemoving(hand.only_removes);
+  Status status = WriteRowsInHand(call, hand);
+  call.connection.ExchangeIsRemoving(outer);
+  return status;
 }
 
 EntriesInHand::Row& PutInHand(EntriesInHand& hand, const Target& target, FoundEntry found) {

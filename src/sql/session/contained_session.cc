@@ -127,7 +127,7 @@ class ContainedSession final : public ClientSession {
   runtime::Keepalive keepalive() const override { return session_->keepalive(); }
   int32_t backend_pid() const override { return session_->backend_pid(); }
   int32_t cancel_secret() const override { return session_->cancel_secret(); }
-  Status UseBuiltInNames() { return session_->UseBuiltInNames(); }
+  Status UseForCommands(const bool& is_removing) { return session_->UseForCommands(is_removing); }
   Duration statement_timeout() const { return session_->statement_timeout(); }
 
  private:
@@ -166,9 +166,9 @@ std::unique_ptr<ClientSession> NewContainedSession(std::unique_ptr<Session> sess
   return std::make_unique<ContainedSession>(std::move(session));
 }
 
-Status UseBuiltInNames(ClientSession& session) {
+Status UseForCommands(ClientSession& session, const bool& is_removing) {
   auto* const contained = dynamic_cast<ContainedSession*>(&session);
-  return contained != nullptr ? contained->UseBuiltInNames() : OkStatus();
+  return contained != nullptr ? contained->UseForCommands(is_removing) : OkStatus();
 }
 
 Duration StatementTimeoutOf(const ClientSession& session) {

@@ -120,7 +120,8 @@ Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
   return OkStatus();
 }
 
-Status Session::UseBuiltInNames() {
+Status Session::UseForCommands(const bool& is_removing) {
+  state_.is_removing = &is_removing;
   state_.uses_built_in_names = true;
   if (std::ranges::count(state_.settings.hot().search_path, "pg_catalog") == 0) return OkStatus();  // it comes first
   return state_.settings.SetDefault("search_path", "pg_catalog, " + state_.settings.Get("search_path").value_or(""));

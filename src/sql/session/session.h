@@ -106,7 +106,7 @@ class Session final : public ClientSession {
   int32_t backend_pid() const override { return state_.slot->pid(); }
   int32_t cancel_secret() const override { return state_.slot->secret(); }
   // See front_end.h.
-  Status UseBuiltInNames();
+  Status UseForCommands(const bool& is_removing);
   Duration statement_timeout() const { return state_.settings.hot().statement_timeout; }
 
  private:

@@ -96,8 +96,9 @@ struct SessionState {
   StatementRecorder recorder;
   StaleReadState stale_reads;
   ReplayState replay;
-  bool client_retries = false;       // ClientSession::ExpectRetries
-  bool uses_built_in_names = false;  // front_end.h
+  bool client_retries = false;        // ClientSession::ExpectRetries
+  bool uses_built_in_names = false;   // front_end.h
+  const bool* is_removing = nullptr;  // likewise
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them

@@ -10,8 +10,9 @@ namespace orrery::sql {
 class ClientSession;
 
 // From now on, the functions, operators and types of a prepared statement are the built-in ones, whatever a role has
-// put on the search path. Triggers still use that path.
-Status UseBuiltInNames(ClientSession& session);
+// put on the search path. Triggers still use that path. While `is_removing` is true, the statements insert or update
+// only to lock or count what they delete, so storage quotas do not apply. It must outlive the session's requests.
+Status UseForCommands(ClientSession& session, const bool& is_removing);
 // Zero if there is none.
 Duration StatementTimeoutOf(const ClientSession& session);
 

@@ -20,6 +20,8 @@ class RedisCall {
   virtual std::string user() const = 0;  // current_user
   virtual uint32_t role() const = 0;     // its ID
   virtual std::string database() const = 0;
+  // As UseForCommands in front_end.h. The flag must outlive the calls of Run.
+  virtual void WatchRemovals(const bool& is_removing) = 0;
   // The tables as the caller's transaction sees them.
   virtual StatusOr<CatalogTxn*> Tables() = 0;
   // Runs a statement as a volatile function would: in the caller's transaction and with its privileges. Returns the

@@ -50,6 +50,7 @@ StatusOr<LargeObjectStore::Rows> LargeObjectStore::Run(std::string_view text, co
   if (!statement.parsed) {
     ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, Parse(text));
     statement.parsed = std::make_shared<const ParsedStatement>(std::move(parsed[0]));
+    statement.plan.has_built_in_names = true;
   }
   RoutineQuery query;
   std::vector<Oid> types;
@@ -219,8 +220,12 @@ Status LargeObjectStore::Truncate(Oid object, int64_t size) {
   if (size < 0 || size > kBytesMax)
     return {Code::kInvalidArgument, "22023", "invalid large object truncation target: " + std::to_string(size)};
   ASSIGN_OR_RETURN(std::string last, ReadPage(object, size));
+  const bool shrinks = std::ssize(last) > size % kPageBytes;
   last.resize(size % kPageBytes);
-  RETURN_IF_ERROR(WritePages(object, {{size / kPageBytes, last}}));
+  const bool* const outer = std::exchange(sql_.parts().state.is_removing, &shrinks);
+  const Status written = WritePages(object, {{size / kPageBytes, last}});
+  sql_.parts().state.is_removing = outer;
+  RETURN_IF_ERROR(written);
   return Query("DELETE FROM pg_large_objects.pg_largeobject WHERE loid = $1 AND pageno > $2", object,
                {PageParameter(size)})
       .status();

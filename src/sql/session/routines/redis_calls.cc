@@ -29,6 +29,8 @@ class SessionRedisCall final : public RedisCall {
   uint32_t role() const override { return sql_.parts().roles.acting(); }
   std::string database() const override { return std::string(format_.session->current_database()); }
 
+  void WatchRemovals(const bool& is_removing) override { is_removing_ = &is_removing; }
+
   StatusOr<CatalogTxn*> Tables() override {
     RETURN_IF_ERROR(sql_.parts().names.Refresh());
     return &sql_.parts().catalog.Get();
@@ -38,7 +40,10 @@ class SessionRedisCall final : public RedisCall {
     ASSIGN_OR_RETURN(const auto parsed, FindParsed(text));
     RoutinePlan plan;
     plan.has_built_in_names = true;
-    RETURN_IF_ERROR(sql_.Prepare(parsed, nullptr, {}, plan));
+    const bool* const outer = std::exchange(sql_.parts().state.is_removing, is_removing_);
+    const Status prepared = sql_.Prepare(parsed, nullptr, {}, plan);
+    sql_.parts().state.is_removing = outer;
+    RETURN_IF_ERROR(prepared);
     RoutineQuery query{plan.compiled};
     const std::vector<Type>& types = plan.compiled->parameter_types;
     if (types.size() != parameters.values.size()) return InternalError("a Redis command has the wrong parameters");
@@ -68,6 +73,7 @@ class SessionRedisCall final : public RedisCall {
   const FormatContext& format_;
   RedisCalls::Statements& statements_;
   const std::span<const std::string_view> words_;
+  const bool* is_removing_ = nullptr;
 };
 
 }  // namespace

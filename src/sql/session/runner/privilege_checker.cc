@@ -26,6 +26,8 @@ const Table* TableOf(const CompiledStatement& compiled, DescriptorId id) {
 // Deletions remain possible, with the actions of their foreign keys.
 Status CheckStorageQuotas(SessionState& state, const CompiledStatement& compiled) {
   if (state.is_node) return OkStatus();
+  const bool has_code = compiled.routines.runs_routines() || !compiled.before.empty() || !compiled.after.empty();
+  if (state.is_removing != nullptr && *state.is_removing && state.IsTranslated() && !has_code) return OkStatus();
   for (const RequiredPrivilege& need : compiled.privileges) {
     const bool may_update = need.any_column || state.frames.top().is_server();  // FOR UPDATE assigns no column
     if ((need.needed & privilege::kInsert) == 0 && (may_update || (need.needed & privilege::kUpdate) == 0)) continue;
