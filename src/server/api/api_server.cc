@@ -87,7 +87,7 @@ Status ApiServer::Query(const runtime::Context& context, runtime::RpcCall& call)
   ASSIGN_OR_RETURN(const auto session, OpenSession(context, call));
   ASSIGN_OR_RETURN(const auto request, ReadMessage<v1::QueryRequest>(context, call));
   if (!request) return Status(Code::kInvalidArgument, "08P01", "the call has no request");
-  ResultStream answers(context, call);
+  ResultStream answers(context, call, *session);
   RETURN_IF_ERROR(RunStatement(context, *session, *request, answers));
   return answers.Finish();
 }
@@ -99,7 +99,7 @@ Status ApiServer::Converse(const runtime::Context& context, runtime::RpcCall& ca
   for (;;) {
     ASSIGN_OR_RETURN(const auto request, AwaitRequest(context, call, *session, *alarm));
     if (!request) return session->end_reason();
-    ResultStream answers(context, call);
+    ResultStream answers(context, call, *session);
     const Status run = RunStatement(context, *session, *request, answers);
     RETURN_IF_ERROR(session->end_reason());
     RETURN_IF_ERROR(run.ok() ? answers.Finish() : answers.FinishFailed(run));

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/sql/session/front_end.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/type.h"
 
@@ -92,7 +93,7 @@ Status ResultStream::Send() {
   response_.Clear();
   response_bytes_ = 0;
   notice_marks_.clear();
-  return call_.Write(context_, std::move(bytes));
+  return call_.Write(sql::OutputContextOf(&session_, context_), std::move(bytes));
 }
 
 Status ResultStream::Finish() { return Send(); }

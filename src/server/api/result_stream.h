@@ -19,8 +19,9 @@ v1::Error MakeError(const Status& status);
 
 class ResultStream final : public Answers {
  public:
-  // Both outlive it.
-  ResultStream(const runtime::Context& context, runtime::RpcCall& call) : context_(context), call_(call) {}
+  // All three outlive it.
+  ResultStream(const runtime::Context& context, runtime::RpcCall& call, const sql::ClientSession& session)
+      : context_(context), call_(call), session_(session) {}
 
   void SetColumns(std::span<const sql::ResultColumn> columns) override;
   // Sends what is left.
@@ -44,6 +45,7 @@ class ResultStream final : public Answers {
 
   const runtime::Context& context_;
   runtime::RpcCall& call_;
+  const sql::ClientSession& session_;
   std::vector<sql::Oid> types_;                 // of the columns, below their domains
   const sql::FormatContext* format_ = nullptr;  // while the statement runs
   v1::QueryResponse response_;                  // used again and again: its rows keep their memory

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/session/front_end.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/encoding.h"
 #include "sql/pgwire/codec.h"
@@ -629,6 +630,9 @@ void Connection::ClearOutput() { impl_->ClearOutput(); }
 bool Connection::wants_tls() const { return impl_->wants_tls(); }
 std::string Connection::TakeReceived() { return impl_->TakeReceived(); }
 void Connection::OnTls(const StatusOr<runtime::TlsPeer>& peer) { impl_->OnTls(peer); }
+runtime::Context Connection::OutputContext(const runtime::Context& context) const {
+  return OutputContextOf(impl_->session(), context);
+}
 void Connection::Shrink() { impl_->Shrink(); }
 bool Connection::finished() const { return impl_->finished(); }
 Duration Connection::IdleTimeout(Duration silent_for) const { return impl_->IdleTimeout(silent_for); }

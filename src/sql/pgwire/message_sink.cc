@@ -6,6 +6,7 @@
 #include "orrery/base/assert.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/session/front_end.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/pgwire/codec.h"
@@ -128,7 +129,7 @@ Status MessageSink::FlushIfFull() {
   hold_ = Hold::kNone;
   if (!flush_status_.ok()) return flush_status_;
   const Status held = session_ ? session_->HoldOutput(out_.capacity()) : OkStatus();
-  if (held.ok()) flush_status_ = flusher_->Flush(*context_, out_);
+  if (held.ok()) flush_status_ = flusher_->Flush(OutputContextOf(session_, *context_), out_);
   if (session_) IgnoreError(session_->HoldOutput(0), "releasing memory cannot fail");
   RETURN_IF_ERROR(held);
   if (!flush_status_.ok()) return flush_status_;

@@ -96,7 +96,8 @@ class ConnectionHandler final : public runtime::StreamHandler {
     if (connection_.output().empty()) return OkStatus();
     // A stopping server still tells its clients why: that write must not see the cancelled context.
     const Status written = stream.Write(
-        connection_.finished() ? context.Detached().WithTimeout(kLastWordTimeout) : context, connection_.output());
+        connection_.finished() ? context.Detached().WithTimeout(kLastWordTimeout) : connection_.OutputContext(context),
+        connection_.output());
     connection_.ClearOutput();
     return written;
   }

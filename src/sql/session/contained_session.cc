@@ -12,7 +12,7 @@
 namespace orrery::sql {
 namespace {
 
-class ContainedSession final : public ClientSession {
+class ContainedSession final : public TerminableSession {
  public:
   explicit ContainedSession(std::unique_ptr<Session> session) : session_(std::move(session)) {}
 
@@ -128,6 +128,7 @@ class ContainedSession final : public ClientSession {
   int32_t backend_pid() const override { return session_->backend_pid(); }
   int32_t cancel_secret() const override { return session_->cancel_secret(); }
   Status UseForCommands(const bool& is_removing) { return session_->UseForCommands(is_removing); }
+  runtime::Context OutputContext() const override { return session_->OutputContext(); }
   Duration statement_timeout() const { return session_->statement_timeout(); }
 
  private:

@@ -107,6 +107,10 @@ class Session final : public ClientSession {
   int32_t cancel_secret() const override { return state_.slot->secret(); }
   // See front_end.h.
   Status UseForCommands(const bool& is_removing);
+  runtime::Context OutputContext() const {
+    return state_.slot->lifetime().WithDeadline(state_.client != nullptr ? transaction_deadline_
+                                                                         : transaction_.deadline);
+  }
   Duration statement_timeout() const { return state_.settings.hot().statement_timeout; }
 
  private:

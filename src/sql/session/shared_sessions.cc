@@ -44,6 +44,7 @@ void CancelSlot::End(const Status& reason) {
   }
   ends_ = true;
   Cancel();
+  lifetime_.Cancel();
   Wake();
 }
 

@@ -40,6 +40,8 @@ class CancelSlot {
   // Ends the session: what runs is cancelled, a silent client is told at once. The first reason stays.
   void End(const Status& reason);
   Status end_reason() const;  // OK: it goes on
+  // Cancelled when the session is ended, and not when a statement is.
+  const runtime::Context& lifetime() const { return lifetime_.context; }
   // How the client's connection is woken while the client is silent. Null: not any more.
   void SetWaker(std::function<void()> wake);
   void Wake();
@@ -51,6 +53,7 @@ class CancelSlot {
  private:
   enum class State : uint8_t { kIdle, kRunning, kCancelled };
   const runtime::Context base_;
+  const runtime::Context::Cancellable lifetime_ = base_.WithCancel();
   const int32_t pid_;
   const int32_t secret_;
   const RoleId role_;

@@ -51,6 +51,8 @@ class Connection {
   // What to send now. ClearOutput once it is sent.
   std::string_view output() const;
   void ClearOutput();
+  // The context in which to send it (front_end.h).
+  runtime::Context OutputContext(const runtime::Context& context) const;
   // Once the output is sent, the stream has to start TLS, with the bytes that were taken for the client's first ones;
   // OnTls says how that went.
   bool wants_tls() const;
