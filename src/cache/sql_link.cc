@@ -7,6 +7,7 @@
 #include "orrery/base/ignore_error.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/json_text.h"
 #include "orrery/sql/types/json_values.h"
 #include "orrery/sql/types/oid.h"
@@ -62,7 +63,7 @@ void Rows::StartRows(std::span<const sql::ResultColumn> columns, const sql::Form
   for (size_t i = 0; form_ == Form::kText && i < columns.size(); ++i) names_[i] = columns[i].name;
 }
 
-void Rows::Append(sql::Oid type, const sql::Datum& value) {
+Status Rows::Append(sql::Oid type, const sql::Datum& value) {
   if (type == sql::oid::kText || (form_ == Form::kRaw && type == sql::oid::kBytea)) {
     constexpr size_t kFollowingBytes = 64;  // small columns after a large value must not double the buffer
     const size_t size = bytes_.size() + value.as_bytes().size();
@@ -74,8 +75,9 @@ void Rows::Append(sql::Oid type, const sql::Datum& value) {
   } else if (form_ == Form::kRaw && type == sql::oid::kFloat8) {
     bytes_ += ScoreText(value.as_float());  // whatever extra_float_digits is
   } else {
-    sql::AppendText(type, value, *format_, bytes_);
+    return sql::AppendBounded(type, value, *format_, bytes_);
   }
+  return OkStatus();
 }
 
 Status Rows::AppendObject(std::span<const sql::Datum> values) {
@@ -90,12 +92,12 @@ Status Rows::AppendObject(std::span<const sql::Datum> values) {
 }
 
 Status Rows::Row(std::span<const sql::Datum> values) {
-  if (form_ == Form::kJson) RETURN_IF_ERROR(AppendObject(values));
+  if (form_ == Form::kJson) RETURN_IF_ERROR(Interruptibly(0, [&] { return AppendObject(values); }));
   for (size_t i = 0; form_ != Form::kJson && i < values.size(); ++i) {
     Cell& cell = cells_.emplace_back();
     if (values[i].is_null()) continue;
     cell.begin = bytes_.size();
-    Append(columns_[i].type.oid, values[i]);
+    RETURN_IF_ERROR(Append(columns_[i].type.oid, values[i]));
     cell.size = bytes_.size() - cell.begin;
   }
   if (bytes_.size() > kRowsBytesMax) return {Code::kResourceExhausted, "53200", "the reply is too large"};

@@ -65,7 +65,7 @@ class Rows final : public sql::ResultSink {
     size_t begin = 0;
     size_t size = kNull;
   };
-  void Append(sql::Oid type, const sql::Datum& value);
+  Status Append(sql::Oid type, const sql::Datum& value);
   Status AppendObject(std::span<const sql::Datum> values);
 
   sql::MemoryAccount& memory_;

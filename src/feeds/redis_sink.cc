@@ -6,6 +6,7 @@
 #include "orrery/cache/key_name.h"
 #include "orrery/feeds/feed_sink.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::feeds {
@@ -91,7 +92,8 @@ class RedisSink final : public FeedSink {
       std::string key = table;
       for (const sql::Table::KeyPart& part : change.table.key()) {
         const sql::Oid type = change.table.columns()[part.ordinal].type;
-        key += cache::EncodePart(sql::FormatText(type, row[part.ordinal], change.eval.format)) + ":";
+        ASSIGN_OR_RETURN(const std::string text, sql::FormatBounded(type, row[part.ordinal], change.eval.format));
+        key += cache::EncodePart(text) + ":";
       }
       key.pop_back();
       bytes_ += key.size() + sizeof(std::string);

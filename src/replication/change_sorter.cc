@@ -3,6 +3,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::replication {
@@ -96,7 +97,9 @@ bool ChangeSorter::ChangesUniqueColumn(const feeds::RowChange& change) {
     const sql::Datum &before = change.before[ordinal], &after = change.after[ordinal];
     if (before.is_null() || after.is_null()) return before.is_null() != after.is_null();
     const sql::Oid type = change.table.columns()[ordinal].type;
-    return sql::FormatText(type, before, change.eval.format) != sql::FormatText(type, after, change.eval.format);
+    const auto old_text = sql::FormatBounded(type, before, change.eval.format);
+    const auto new_text = sql::FormatBounded(type, after, change.eval.format);
+    return !old_text.ok() || !new_text.ok() || *old_text != *new_text;  // printing the row reports the error
   };
   if (!unique_ordinals_) unique_ordinals_ = ColumnsOfUniqueIndexes(change.table);
   return std::ranges::any_of(*unique_ordinals_, differs);

@@ -3,6 +3,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::replication {
@@ -11,12 +12,13 @@ namespace {
 constexpr size_t kComparedRowsMax = 4'000'000;  // about 200 MB
 
 // Of the values' text, which most changes of a type preserve.
-uint64_t HashOfColumns(const feeds::RowChange& row, std::span<const uint32_t> column_ids, char salt) {
+StatusOr<uint64_t> HashOfColumns(const feeds::RowChange& row, std::span<const uint32_t> column_ids, char salt) {
   std::string text(1, salt);
   for (const uint32_t id : column_ids) {
     const auto ordinal = size_t(row.table.OrdinalOfId(id));
     const sql::Datum& value = row.after[ordinal];
-    if (!value.is_null()) sql::AppendText(row.table.columns()[ordinal].type, value, row.eval.format, text += 'v');
+    if (!value.is_null())
+      RETURN_IF_ERROR(sql::AppendBounded(row.table.columns()[ordinal].type, value, row.eval.format, text += 'v'));
     text += '\0';
   }
   return Hash64(text);
@@ -133,20 +135,25 @@ Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, 
   std::vector<uint32_t> columns;
   for (const size_t ordinal : old_route.ordinals) columns.push_back(former->columns()[ordinal].id);
   const bool has_same_key = key == KeyColumnIds(*route.table);
-  const auto key_of = [&](const feeds::RowChange& row) {
-    return std::pair(HashOfColumns(row, key, 'a'), HashOfColumns(row, key, 'b'));
+  const auto key_of = [&](const feeds::RowChange& row) -> StatusOr<std::pair<uint64_t, uint64_t>> {
+    ASSIGN_OR_RETURN(const uint64_t first, HashOfColumns(row, key, 'a'));
+    ASSIGN_OR_RETURN(const uint64_t second, HashOfColumns(row, key, 'b'));
+    return std::pair(first, second);
   };
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> unmatched;  // the former rows' hashes
   RETURN_IF_ERROR(reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const feeds::RowChange& row) {
-    unmatched[key_of(row)] = HashOfColumns(row, columns, 'a');
+    ASSIGN_OR_RETURN(const auto row_key, key_of(row));
+    ASSIGN_OR_RETURN(unmatched[row_key], HashOfColumns(row, columns, 'a'));
     return has_same_key && unmatched.size() <= kComparedRowsMax ? OkStatus() : refusal;
   }));
   out.SetRoute(route);
   RETURN_IF_ERROR(reader_.ReadTable(context_, *route.table, Timestamp(), ts, [&](const feeds::RowChange& row) {
     if (unmatched.empty()) return out.Add(row);
-    const auto match = unmatched.extract(key_of(row));
+    ASSIGN_OR_RETURN(const auto row_key, key_of(row));
+    const auto match = unmatched.extract(row_key);
     if (!match) return out.Add(row);
-    if (match.mapped() == HashOfColumns(row, columns, 'a')) return OkStatus();
+    ASSIGN_OR_RETURN(const uint64_t hash, HashOfColumns(row, columns, 'a'));
+    if (match.mapped() == hash) return OkStatus();
     // Only an unfiltered update by primary key needs no former values.
     constexpr uint32_t kUpdate = sql::PublicationDescriptor::kUpdate;
     if (route.relation.identity != 'd' && (route.actions & kUpdate) != 0) return refusal;
@@ -156,7 +163,8 @@ Status Decoder::CompareRewrite(const Route& route, const sql::TablePtr& former, 
   if (unmatched.empty()) return OkStatus();
   out.SetRoute(old_route);
   return reader_.ReadTable(context_, *former, Timestamp(), position_, [&](const feeds::RowChange& row) {
-    return unmatched.contains(key_of(row)) ? out.Add({Kind::kDelete, row.table, ts, row.eval, row.after}) : OkStatus();
+    ASSIGN_OR_RETURN(const auto row_key, key_of(row));
+    return unmatched.contains(row_key) ? out.Add({Kind::kDelete, row.table, ts, row.eval, row.after}) : OkStatus();
   });
 }
 

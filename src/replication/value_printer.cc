@@ -1,6 +1,7 @@
 #include "orrery/replication/value_printer.h"
 
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::replication {
@@ -14,13 +15,14 @@ StatusOr<pgoutput::Value> ValuePrinter::Print(sql::Oid type, const sql::Datum& v
   pgoutput::Value out{style_.kind};
   types_ = &types;
   if (style_.kind == pgoutput::Value::kBinary) sql::AppendBinary(type, value, out.bytes);
-  else sql::AppendText(type, value, format_, out.bytes);
+  else RETURN_IF_ERROR(sql::AppendBounded(type, value, format_, out.bytes));
   RETURN_IF_ERROR(failure_);
   return out;
 }
 
 std::optional<std::string> ValuePrinter::RegName(sql::Oid type, sql::Oid object) const {
   constexpr size_t kNamesMax = 10'000;
+  const NoUnwinding has_state;
   if (const auto known = names_.find({type, object}); known != names_.end()) return known->second;
   if (names_.size() == kNamesMax) names_.clear();
   const StatusOr<std::string> name = LookUpName(type, object);

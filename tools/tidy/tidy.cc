@@ -31,6 +31,19 @@ std::vector<Ban> MakeBans() {
   const std::vector<std::string> config = {"src/runtime/threads/", "src/server/", "src/cli/", "tests/", "tools/"};
   // These directories still discard results by casts. The list may only shrink.
   const std::vector<std::string> casting = {"src/base/containment.cc", "tests/", "tools/"};
+  // These format within Interruptibly, or only the values of fixed types or the constants of a definition.
+  const std::vector<std::string> formatting = {"src/sql/types/",
+                                               "include/orrery/sql/types/",
+                                               "src/sql/pgwire/",
+                                               "src/sql/exec/copy/",
+                                               "src/sql/binder/",
+                                               "src/sql/catalog/partitions/",
+                                               "src/sql/session/transaction/result_digest.cc",
+                                               "src/server/api/message_rows.cc",
+                                               "src/cache/row_keys.cc",
+                                               "src/simulator/",
+                                               "tests/",
+                                               "tools/"};
   const auto ban = [](const char* word, const char* pattern, const char* instead, std::vector<std::string> allowed) {
     return Ban{word, std::regex(pattern), instead, std::move(allowed)};
   };
@@ -54,6 +67,7 @@ std::vector<Ban> MakeBans() {
       ban("void", R"(\(void\)\s*[\w(:!*]|static_cast<void>)", kIgnoreError, casting),
       ban("std::ignore", R"(\bstd::ignore\s*=(?!.*\.release\(\)))", kIgnoreError, casting),
       ban("maybe_unused", R"(maybe_unused\]\]\s*(const )?Status)", kIgnoreError, casting),
+      ban("Text(", R"(\b(FormatText|AppendText)\((?![\w:(]*oid::k))", "sql/types/bounded_text.h", formatting),
       ban("grpc::", R"(\bgrpc::)", "runtime Transport", {"src/runtime/threads/"}),
       ban("rocksdb::", R"(\brocksdb::)", "storage Engine",
           {"src/storage/engine/", "tests/unit/storage", "tests/cluster/programs/"}),

@@ -19,6 +19,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
@@ -67,7 +68,7 @@ std::string KeyConstants(const Table& table, std::string_view key) {
   for (const Table::KeyPart& part : table.key()) {
     sql::Datum value;
     if (!sql::ReadKeyColumn(key, part.type, part.direction, value).ok() || value.is_null()) return "";
-    const std::string text = sql::FormatText(sql::PlainType(part.type), value, {});
+    const std::string text = sql::FormatOrElide(sql::PlainType(part.type), value, {});
     constants.push_back(absl::StrCat(text.find('\\') != std::string::npos ? "E'" : "'",
                                      absl::StrReplaceAll(text, {{"'", "''"}, {"\\", "\\\\"}}), "'"));
   }

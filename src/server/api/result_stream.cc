@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/sql/session/front_end.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/type.h"
 
@@ -62,10 +63,10 @@ void ResultStream::StartRows(std::span<const sql::ResultColumn>, const sql::Form
   format_ = &format;
 }
 
-size_t ResultStream::SetValue(sql::Oid type, const sql::Datum& datum, v1::Value& value) const {
-  if (datum.is_null()) return 0;
+StatusOr<size_t> ResultStream::SetValue(sql::Oid type, const sql::Datum& datum, v1::Value& value) const {
+  if (datum.is_null()) return size_t{0};
   switch (type) {
-    case sql::oid::kBool: value.set_boolean(datum.as_bool()); return 1;
+    case sql::oid::kBool: value.set_boolean(datum.as_bool()); return sizeof(bool);
     case sql::oid::kInt2:
     case sql::oid::kInt4:
     case sql::oid::kInt8:
@@ -76,16 +77,21 @@ size_t ResultStream::SetValue(sql::Oid type, const sql::Datum& datum, v1::Value&
     default: break;
   }
   std::string& text = *value.mutable_text();
-  sql::AppendText(type, datum, *format_, text);
+  RETURN_IF_ERROR(sql::AppendBounded(type, datum, *format_, text));
   return text.size();
 }
 
 Status ResultStream::Row(std::span<const sql::Datum> values) {
+  RETURN_IF_ERROR(sql::CheckSpaceToEncode(values));
   v1::Row& row = *response_.add_rows();
-  for (size_t i = 0; i < values.size(); ++i)
-    response_bytes_ += kValueBytes + SetValue(types_[i], values[i], *row.add_values());
-  return response_bytes_ < kResponseBytes ? OkStatus() : Send();
+  for (size_t i = 0; i < values.size(); ++i) {
+    ASSIGN_OR_RETURN(const size_t bytes, SetValue(types_[i], values[i], *row.add_values()));
+    response_bytes_ += kValueBytes + bytes;
+  }
+  return Deliver();
 }
+
+Status ResultStream::Deliver() { return response_bytes_ < kResponseBytes ? OkStatus() : Send(); }
 
 Status ResultStream::Send() {
   sent_ = Mark();
@@ -121,6 +127,7 @@ void ResultStream::SendNotice(const sql::ClientNotice& notice) {
   v1::Notice& told = *response_.add_notices();
   told.set_severity(std::string(NameOf(notice.severity)));
   *told.mutable_message() = MakeError(notice.status);
+  response_bytes_ += told.ByteSizeLong();
 }
 
 bool ResultStream::Rewind(uint64_t mark) {

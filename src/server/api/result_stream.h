@@ -35,13 +35,14 @@ class ResultStream final : public Answers {
   void CommandComplete(std::string_view tag) override;
   void EmptyQuery() override { response_.mutable_completion(); }
   void SendNotice(const sql::ClientNotice& notice) override;
+  Status Deliver() override;
   uint64_t Mark() const override { return sent_ + uint64_t(response_.rows_size() + response_.notices_size()); }
   bool Rewind(uint64_t mark) override;
   bool BeginHold() override { return false; }
 
  private:
   Status Send();
-  size_t SetValue(sql::Oid type, const sql::Datum& datum, v1::Value& value) const;
+  StatusOr<size_t> SetValue(sql::Oid type, const sql::Datum& datum, v1::Value& value) const;
 
   const runtime::Context& context_;
   runtime::RpcCall& call_;

@@ -7,6 +7,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/sql/session/no_answer.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::server {
@@ -26,9 +27,10 @@ class JsonSink final : public sql::NoAnswer {
     if (is_truncated_) return OkStatus();
     auto row = nlohmann::json::array();
     for (size_t i = 0; i < values.size() && bytes_ <= kBytesMax; ++i) {
-      const std::string text = values[i].is_null() ? "" : sql::FormatText(columns_[i].type.oid, values[i], *format_);
+      std::string text;
+      if (!values[i].is_null()) RETURN_IF_ERROR(sql::AppendBounded(columns_[i].type.oid, values[i], *format_, text));
       bytes_ += text.size() + kValueBytes;
-      row.push_back(values[i].is_null() ? nlohmann::json() : nlohmann::json(text));
+      row.push_back(values[i].is_null() ? nlohmann::json() : nlohmann::json(std::move(text)));
     }
     is_truncated_ = bytes_ > kBytesMax;
     if (!is_truncated_) rows_.push_back(std::move(row));

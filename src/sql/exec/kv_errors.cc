@@ -5,6 +5,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/row_codec.h"
@@ -52,7 +53,7 @@ void AppendKeyValue(Oid type, int32_t typmod, Datum value, const FormatContext& 
     if (shown.ok()) value = shown->ToDatum();
   }
   const size_t begin = out.size();
-  AppendText(type, value, format, out);
+  out += FormatOrElide(type, value, format);
   constexpr int32_t kHeader = 4;  // a modifier counts four more than the length
   if (type != oid::kBpchar || typmod <= kHeader) return;
   const auto starts_character = [](char c) { return (uint8_t(c) & 0xC0) != 0x80; };

@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/ddl/routine_commands.h"
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/version_22.h"
@@ -273,7 +274,7 @@ class RoutineDefiner {
       return context_.Error("42804", "return type of transition function " + Given("sfunc")->text + " is not " +
                                          FormatType({out_.state_type}));
     if (const auto initial = out_.Attribute("initcond")) {
-      if (!is_open) RETURN_IF_ERROR(ParseText({out_.state_type}, *initial, context_.options().format).status());
+      if (!is_open) RETURN_IF_ERROR(ParseBounded({out_.state_type}, *initial, context_.options().format).status());
     } else if (transition.strict &&
                (types.size() < 2 || (is_open ? types[1] != types[0] : !IsSameForm(types[1], types[0])))) {
       return Invalid(

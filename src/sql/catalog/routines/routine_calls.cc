@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/text_io.h"
@@ -77,7 +78,7 @@ class UserAggregate final : public Aggregate {
 
   StatusOr<Datum> ValueOf(const EvalContext& context, const State& state) const {
     if (state.is_set || !definition_.initial) return state.value;
-    return ParseText({definition_.types[0]}, *definition_.initial, context.format);
+    return ParseBounded({definition_.types[0]}, *definition_.initial, context.format);
   }
 
   Status Apply(EvalContext& context, const Function& function, std::span<const Datum> args, Datum* out) const {

@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/system_views/virtual_tables.h"
@@ -57,7 +58,7 @@ std::string KeyColumnsText(const Table::Index& index, std::string_view key) {
     const size_t used = padded.size() - rest.size();
     const bool is_plain = part.type == oid::kInt4 || part.type == oid::kInt8 || part.type == oid::kUuid;
     if (used > key.size() && !is_plain) break;
-    text += "/" + (value.is_null() ? "NULL" : FormatText(PlainType(part.type), value, FormatContext()));
+    text += "/" + (value.is_null() ? "NULL" : FormatOrElide(PlainType(part.type), value, FormatContext()));
     key.remove_prefix(std::min(used, key.size()));
   }
   return key.empty() ? text : text + "/" + Printable(key);
@@ -224,7 +225,7 @@ StatusOr<std::string> EncodeSplitKey(const Table::Index& index, std::string_view
     part.buckets = 0;
     Datum value;
     if (const auto& field = fields[i]) {
-      ASSIGN_OR_RETURN(value, ParseText({PlainType(part.type)}, *field, format));
+      ASSIGN_OR_RETURN(value, ParseBounded({PlainType(part.type)}, *field, format));
     }
     AppendKeyPart(part, value, key);
   }

@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/row_codec.h"
@@ -205,7 +206,7 @@ Datum MissingValueText(const ColumnDescriptor& column) {
   Datum value;
   const TupleReader reader({{.id = column.id, .type = column.type, .slot = 0}});
   if (!reader.Read(*column.missing, std::span<Datum>(&value, 1)).ok() || value.is_null()) return {};
-  const Array array = Array::OfList(oid::kText, {Text(FormatText(column.type, value, FormatContext()))});
+  const Array array = Array::OfList(oid::kText, {Text(FormatOrElide(column.type, value, FormatContext()))});
   return Text(FormatText(ArrayTypeOf(oid::kText), array.Pack(), FormatContext()));
 }
 

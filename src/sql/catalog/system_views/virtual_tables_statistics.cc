@@ -5,6 +5,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/object_oids.h"
@@ -59,8 +60,7 @@ Datum Values(const CatalogView& view, Oid type, const std::vector<std::string>& 
   for (std::string_view key : keys) {
     Datum value;
     if (!ReadKeyColumn(key, type, ordered::Direction::kAscending, value).ok()) continue;
-    std::string text;
-    AppendText(type, value, {}, text);
+    std::string text = FormatOrElide(type, value, {});
     if (type == oid::kRegclass) text = view.names->Relation(Oid(value.as_int())).value_or(text);
     texts.push_back(Datum::Bytes(text));
   }

@@ -12,6 +12,7 @@
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
 #include "sql/exec/operator.h"
@@ -116,7 +117,7 @@ class ExclusionCheck {
       const IndexPart& part = index_.descriptor.parts[i];
       names[part.declared_position] =
           part.column_id != 0 ? SqlOfPart(table_.descriptor, part) : ShowIndexExpression(part.expression_sql);
-      values[part.declared_position] = FormatText(TypeOfPart(table_.descriptor, part).oid, key[i], env_.eval.format);
+      values[part.declared_position] = FormatOrElide(TypeOfPart(table_.descriptor, part).oid, key[i], env_.eval.format);
     }
     return "(" + absl::StrJoin(names, ", ") + ")=(" + absl::StrJoin(values, ", ") + ")";
   }

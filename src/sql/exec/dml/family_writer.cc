@@ -3,6 +3,7 @@
 #include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -26,7 +27,8 @@ Status NoPartitionFor(const Table& table, std::span<const Datum> key, const Form
   for (size_t i = 0; i < key.size(); ++i) {
     const IndexPart& part = d.partition_key[i];
     names += (i > 0 ? ", " : "") + SqlOfPart(d, part);
-    values += (i > 0 ? ", " : "") + (key[i].is_null() ? "null" : FormatText(TypeOfPart(d, part).oid, key[i], format));
+    values +=
+        (i > 0 ? ", " : "") + (key[i].is_null() ? "null" : FormatOrElide(TypeOfPart(d, part).oid, key[i], format));
     columns.push_back(part.column_id);
   }
   const Status error =

@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/index_entries.h"
@@ -83,7 +84,7 @@ std::string Shown(const Table& table, std::span<const uint32_t> columns, std::sp
       values += ", ";
     }
     names += column.name;
-    values += key[i].is_null() ? "null" : FormatText(column.type, key[i], format);
+    values += key[i].is_null() ? "null" : FormatOrElide(column.type, key[i], format);
   }
   return "(" + names + ")=(" + values + ")";
 }

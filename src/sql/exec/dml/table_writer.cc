@@ -13,6 +13,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
@@ -84,16 +85,6 @@ auto OfStoredRow(const IndexEntries& entries, ExprEnv& expr, const Compute& comp
 StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> row,
                                              std::string& key) {
   return OfStoredRow(entries, expr, [&] { return entries.AppendKey(expr, row, key); });
-}
-
-// Columns can share one large value, so a row may need far more memory once it is encoded.
-Status CheckSpaceToEncode(std::span<const Datum> row) {
-  size_t bytes = 0;
-  for (const Datum& value : row) bytes += value.kind() == Datum::Kind::kBytes ? value.as_bytes().size() : 0;
-  return Interruptibly(0, [bytes] {
-    AnnounceAllocation(bytes);
-    return OkStatus();
-  });
 }
 
 Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {

@@ -12,6 +12,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/session/redis_call.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/shared_sessions.h"
 
@@ -53,7 +54,7 @@ class SessionRedisCall final : public RedisCall {
       if (!bytes) continue;
       const bool is_text = FormatOf(parameters.formats, i) == 0;
       if (is_text) RETURN_IF_ERROR(CheckText(*bytes));
-      ASSIGN_OR_RETURN(value, is_text ? ParseText(types[i], *bytes, format_) : ReceiveBinary(types[i], *bytes));
+      ASSIGN_OR_RETURN(value, is_text ? ParseBounded(types[i], *bytes, format_) : ReceiveBinary(types[i], *bytes));
     }
     const FormatCodes as_text;
     sink.StartRows(plan.compiled->result, as_text, format_);

@@ -2,6 +2,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/sql/session/no_answer.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -32,7 +33,7 @@ class TextAnswer final : public NoAnswer {
     has_row_ = true;
     for (size_t i = 0; i < values.size(); ++i) {
       if (i > 0) text += '|';
-      if (!values[i].is_null()) text += FormatText(columns_[i].type.oid, values[i], *format_);
+      if (!values[i].is_null()) RETURN_IF_ERROR(AppendBounded(columns_[i].type.oid, values[i], *format_, text));
     }
     if (text.size() <= kLocalTextBytesMax) return OkStatus();
     return {Code::kResourceExhausted, "54000", "the result is larger than a megabyte"};

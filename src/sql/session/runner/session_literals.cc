@@ -9,6 +9,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/optimizer/physical_plan.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/runner/literals.h"
 #include "sql/session/runner/plan_cache.h"
@@ -123,7 +124,7 @@ CompiledStatementPtr LiteralPlans::Find(std::string_view text, std::vector<Datum
   if (audit_.WantsText(**compiled)) return nullptr;  // an auditor wants to see the values
   std::vector<Datum> values;
   for (size_t i = 0; i < taken->literals.size(); ++i) {
-    auto value = ParseText({(*compiled)->parameter_types[i].oid, -1}, taken->literals[i].value, state_.eval.format);
+    auto value = ParseBounded({(*compiled)->parameter_types[i].oid, -1}, taken->literals[i].value, state_.eval.format);
     if (!value.ok()) return nullptr;
     values.push_back(value->Owned());
   }

@@ -26,6 +26,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/online/online_change.h"
@@ -440,7 +441,7 @@ StatusOr<Datum> StatementCompiler::ReadParameter(Type type, std::string_view byt
   }
   if (!is_text) return InterruptibleValue(bytes.size(), [&] { return ReceiveBinary(type, bytes); });
   RETURN_IF_ERROR(CheckText(bytes));
-  auto value = InterruptibleValue(bytes.size(), [&] { return ParseText(type, bytes, state_.eval.format); });
+  auto value = ParseBounded(type, bytes, state_.eval.format);
   if (!value.ok() && shown) {
     *shown =
         " = " + ShownParameter(

@@ -12,6 +12,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/portals/portal_set.h"
@@ -69,7 +70,8 @@ std::string StatementLog::ParametersOf(const Portal& portal) const {
   for (size_t i = 0; length_max != 0 && i < std::min(portal.parameters.size(), types.size()); ++i) {
     const Datum& value = portal.parameters[i];
     out += (i == 0 ? "$" : ", $") + std::to_string(i + 1) + " = ";
-    out += value.is_null() ? "NULL" : ShownParameter(FormatText(types[i].oid, value, state_.eval.format), length_max);
+    out +=
+        value.is_null() ? "NULL" : ShownParameter(FormatOrElide(types[i].oid, value, state_.eval.format), length_max);
   }
   return out;
 }

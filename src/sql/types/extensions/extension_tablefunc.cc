@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
@@ -33,8 +34,11 @@ StatusOr<TextTable> QueryAsText(EvalContext& context, std::string_view sql, size
   RETURN_IF_ERROR(caller->RunQuery(sql, table.columns, [&](Args row) {
     TextCells& cells = table.rows.emplace_back(row.size());
     bytes += sizeof(TextCells) + row.size() * sizeof(TextCells::value_type);
-    for (size_t i = 0; i < row.size(); ++i)
-      if (!row[i].is_null()) bytes += cells[i].emplace(FormatText(table.columns[i].oid, row[i], context.format)).size();
+    for (size_t i = 0; i < row.size(); ++i) {
+      if (row[i].is_null()) continue;
+      ASSIGN_OR_RETURN(std::string text, FormatBounded(table.columns[i].oid, row[i], context.format));
+      bytes += cells[i].emplace(std::move(text)).size();
+    }
     if (bytes <= bytes_max) return OkStatus();
     return Status(Code::kResourceExhausted, "53200", "the source query of a table function returns too much data");
   }));
