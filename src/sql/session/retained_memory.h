@@ -34,6 +34,12 @@ class RetainedMemory {
     RETURN_IF_ERROR(Add(bytes));
     return Charge(this, [bytes](RetainedMemory* memory) { memory->Release(bytes); });
   }
+  // For what can be computed again. Null if memory is scarce.
+  Charge HoldIfSpare(uint64_t bytes) {
+    if (bytes_ + bytes > kFreeBytes && bytes > account_.spare_bytes()) return nullptr;
+    const StatusOr<Charge> charge = Hold(bytes);
+    return charge.ok() ? *charge : nullptr;
+  }
 
  private:
   static constexpr uint64_t kFreeBytes = uint64_t{1} << 20;

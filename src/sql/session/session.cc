@@ -383,14 +383,16 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
     std::string standard;
     RETURN_IF_ERROR(StandardizeStrings(text, standard, sink));
     RETURN_IF_ERROR(CheckText(text));
-    const HeapGrowth growth;  // a plan from the cache adds nothing
+    const HeapGrowth growth;
     ASSIGN_OR_RETURN(CompiledStatementPtr compiled, compiler_.CompileText(text, parameter_types));
     if (!name.empty() && portal_set_.statements().contains(name)) {
       return {Code::kAlreadyExists, "42P05", "prepared statement \"" + std::string(name) + "\" already exists"};
     }
     RetainedMemory::Charge charge;
     if (!name.empty()) {
-      ASSIGN_OR_RETURN(charge, state_.retained.Hold(growth.bytes() + sizeof(Prepared) + name.size() + text.size()));
+      // A plan from the cache may outlive its entry, so each of its users pays a part.
+      const uint64_t bytes = std::max(growth.bytes(), compiled->heap_bytes / uint64_t(compiled.use_count()));
+      ASSIGN_OR_RETURN(charge, state_.retained.Hold(bytes + sizeof(Prepared) + name.size() + text.size()));
     }
     portal_set_.statements().insert_or_assign(std::string(name),
                                               Prepared{.compiled = std::move(compiled),
@@ -452,7 +454,7 @@ Status Session::FillPortal(Portal& target, std::string_view name, Prepared& prep
     if (!value.ok()) return InParameter(value.status(), name, i, shown);
     target.parameters[i] = std::move(*value);
   }
-  RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
+  RETURN_IF_ERROR(compiler_.Revalidate(prepared));
   target.compiled = prepared.compiled;
   // A FETCH returns the columns of the cursor that has the name now.
   if (const auto& parsed = prepared.compiled->parsed; parsed && std::holds_alternative<ParsedFetch>(parsed->node)) {
@@ -482,7 +484,7 @@ StatusOr<StatementDescription> Session::DescribeStatement(const runtime::Context
   AdoptStaleness(state_, transaction_, controller_);
   if (it->second.compiled->returns_rows()) {  // the types of parameters never change
     if (transaction_.state() == SessionTransaction::State::kFailed) return TransactionFailed();
-    RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(it->second.compiled)));
+    RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(it->second)));
     const ParsedNode& node = it->second.compiled->parsed->node;
     if (const auto* fetch = std::get_if<ParsedFetch>(&node); fetch && portal_set_.RowsOf(node) == nullptr)
       return scope.Finish(Status(Code::kNotFound, "34000", "cursor \"" + fetch->cursor + "\" does not exist"));
@@ -579,7 +581,7 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
   }
   AccessPtr access = roles_.known();
   const uint64_t generation = state_.shared.services.catalog.generation();
-  RETURN_IF_ERROR(compiler_.Revalidate(prepared.compiled));
+  RETURN_IF_ERROR(compiler_.Revalidate(prepared));
   const CompiledStatementPtr compiled = prepared.compiled;
   if (!compiled->is_plan() || !ReadsByKey(PlanOf(*compiled->plan)) || !compiled->as_of.empty()) return false;
   const ConstantErrors& errors = compiled->constant_errors;

@@ -253,7 +253,7 @@ class RoutineRunner final : public RoutineHost {
   // Null if there is none.
   EntryPtr FindEntry(const void* key) {
     const auto& routines = parts_.roles.known()->descriptor().routines;
-    if (routines != routines_ || entries_.size() > kEntriesMax) {
+    if (routines != routines_ || entries_.size() > kEntriesMax || sql_.TakeExcessOfPlans()) {
       entries_.clear();
       routines_ = routines;
     }

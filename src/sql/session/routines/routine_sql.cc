@@ -111,12 +111,23 @@ Status RoutineSql::Prepare(const std::shared_ptr<const ParsedStatement>& parsed,
     ASSIGN_OR_RETURN(plan.compiled, variables == nullptr && !IsUtility(parsed->node) && !IsSchemaChange(parsed->node)
                                         ? compiler.CompileText(parsed->text(), types)
                                         : compiler.CompileHere(parsed, parsed->text(), types));
+    if (variables != nullptr) {  // the others are in the plan cache
+      plan.charge = parts_.state.retained.HoldIfSpare(plan.compiled->heap_bytes);
+      if (!plan.charge) uncharged_plan_bytes_ += plan.compiled->heap_bytes;
+    }
   }
   RETURN_IF_ERROR(compiler.CheckStart(*plan.compiled, {}));
   plan.epoch = epoch_;
   plan.settings = parts_.state.settings.hot().changes;
   plan.role = parts_.roles.acting();
   return OkStatus();
+}
+
+bool RoutineSql::TakeExcessOfPlans() {
+  constexpr uint64_t kUnchargedBytesMax = uint64_t{2} << 20;
+  if (uncharged_plan_bytes_ <= kUnchargedBytesMax) return false;
+  uncharged_plan_bytes_ = 0;
+  return true;
 }
 
 Status RoutineSql::Nested(const CompiledStatement* statement, absl::FunctionRef<Status()> step) {

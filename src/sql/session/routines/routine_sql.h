@@ -11,6 +11,7 @@
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/cursor_runner.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/retained_memory.h"
 #include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/privilege_checker.h"
 #include "sql/session/runner/statement_compiler.h"
@@ -45,6 +46,7 @@ struct SessionParts {
 // The plan of one statement in a routine's body, and when it was last found to be valid.
 struct RoutinePlan {
   CompiledStatementPtr compiled;
+  RetainedMemory::Charge charge;
   uint64_t epoch = 0;
   uint64_t settings = 0;  // Settings::Hot::changes
   RoleId role = 0;
@@ -78,6 +80,8 @@ class RoutineSql {
   // Compiles the statement unless the plan is still valid, and checks privileges.
   Status Prepare(const std::shared_ptr<const ParsedStatement>& parsed, const VariableSource* variables,
                  std::span<const Oid> types, RoutinePlan& plan);
+  // True once after many plans could not be charged. The caller then drops the plans that it has cached.
+  bool TakeExcessOfPlans();
 
   // Returns the number of rows returned or changed.
   StatusOr<uint64_t> Run(const RoutineQuery& query, TakeRow take);
@@ -107,6 +111,7 @@ class RoutineSql {
   std::tuple<uint64_t, uint64_t, size_t, TimestampUs> entered_;  // identifies the statement of the last Enter
   AccessPtr access_;                                             // for which the conversions were bound
   std::map<std::tuple<Oid, Oid, int32_t>, ExprPtr> conversions_;
+  uint64_t uncharged_plan_bytes_ = 0;
   uint64_t cursor_count_ = 0;
   TimestampUs notified_statement_ = 0;  // the start of the last statement that had notices
   size_t undelivered_bytes_ = 0;

@@ -221,6 +221,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     const bool has_own_types = compiled->names_types && (is_own || !transaction_.read_at.IsZero());
     compiled->made_with = has_own_types ? 0 : known->version();
   }
+  compiled->heap_bytes = growth.bytes();
   if (TakeExpressions(*shared_bound, options.variables, *compiled)) return CompiledStatementPtr(compiled);
   if (const BoundStatement* plannable = Plannable(*shared_bound)) {
     auto plan = Plan(*plannable, text, {});
@@ -325,6 +326,18 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
   return OkStatus();
 }
 
+Status StatementCompiler::Revalidate(Prepared& prepared) {
+  CompiledStatementPtr compiled = prepared.compiled;
+  RETURN_IF_ERROR(Revalidate(compiled));
+  if (compiled == prepared.compiled) return OkStatus();
+  if (prepared.charge) {  // the unnamed statement has none
+    const uint64_t bytes = compiled->heap_bytes + sizeof(Prepared) + prepared.text.size() + compiled->text.size();
+    ASSIGN_OR_RETURN(prepared.charge, state_.retained.Hold(bytes));
+  }
+  prepared.compiled = std::move(compiled);
+  return OkStatus();
+}
+
 Status StatementCompiler::CheckParameters(const CompiledStatement& compiled, std::span<const Datum> parameters) {
   for (size_t i = 0; i < parameters.size() && !compiled.parameter_checks.empty(); ++i) {
     const auto check = compiled.parameter_checks.find(compiled.parameter_types[i].oid);
@@ -411,7 +424,7 @@ StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute)
   const auto it = portal_set_.statements().find(execute.name);
   if (it == portal_set_.statements().end())
     return Status(Code::kNotFound, "26000", "prepared statement \"" + execute.name + "\" does not exist");
-  RETURN_IF_ERROR(Revalidate(it->second.compiled));
+  RETURN_IF_ERROR(Revalidate(it->second));
   CompiledStatementPtr compiled = it->second.compiled;
   const std::vector<Type>& types = compiled->parameter_types;
   if (execute.arguments.size() != types.size()) {

@@ -24,6 +24,7 @@ class PrivilegeChecker;
 class SessionCatalog;
 class SessionNames;
 class SessionRoles;
+struct Prepared;
 struct SessionState;
 
 enum class BindAs : uint8_t {
@@ -54,6 +55,8 @@ class StatementCompiler {
                                              std::span<const Oid> declared, const ResolvedNames* resolved = nullptr);
   // Recompiles the statement if anything it depends on has changed. 0A000 if its result type changes.
   Status Revalidate(CompiledStatementPtr& compiled);
+  // The same, and charges the session for the new plan.
+  Status Revalidate(Prepared& prepared);
   // Reports the errors that need no row: those of constants, and missing privileges.
   Status CheckStart(const CompiledStatement& compiled, std::span<const Datum> parameters);
   // Applies the constraints of domains to the values of a Bind message, even if no row will use them.

@@ -307,16 +307,12 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
     if (const SettingDefinition* const known = FindExtensionSetting(key); known != nullptr && !value.empty()) {
       ASSIGN_OR_RETURN(canonical, Validate(*known, value));
     }
-    // As in PostgreSQL it exists from now on, and is reset to the empty string.
-    if (!defaults_.values().contains(key)) defaults_.Put(key, "");
+    RETURN_IF_ERROR(Declare(key));
   } else {
     if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
     ASSIGN_OR_RETURN(canonical, Validate(*definition, value));
   }
-  if (memory_ != nullptr) {
-    RETURN_IF_ERROR(memory_->Add(SettingLayer::BytesOf(key, canonical.size())));
-    charged_bytes_ += SettingLayer::BytesOf(key, canonical.size());
-  }
+  RETURN_IF_ERROR(Charge(SettingLayer::BytesOf(key, canonical.size())));
   if (scope == SettingScope::kLocal) {
     if (!in_transaction_) return OkStatus();
     local_.Put(key, canonical);
@@ -371,8 +367,7 @@ void Settings::SetIdentity(std::string_view setting, const Identity& identity, S
 
 void Settings::Restrict(const Identity& owner) {
   // The number distinguishes nested operations of one owner (Definer::restricted).
-  local_.Put(kRestrictedRoleKey,
-             std::to_string(owner.role) + " " + std::to_string(hot_.changes));
+  local_.Put(kRestrictedRoleKey, std::to_string(owner.role) + " " + std::to_string(hot_.changes));
   Changed();
 }
 
@@ -395,7 +390,7 @@ Status Settings::Reset(std::string_view name) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
   if (definition == nullptr && key.find('.') == std::string::npos) return Unrecognized(name);
-  if (definition == nullptr && !defaults_.values().contains(key)) defaults_.Put(key, "");
+  if (definition == nullptr) RETURN_IF_ERROR(Declare(key));
   if (definition != nullptr && definition->access == SettingDefinition::Access::kReadOnly) {
     return CannotChange(*definition);
   }
@@ -530,6 +525,21 @@ void Settings::RefreshIdentity() {
   const std::string* const restricted = Find(kRestrictedRoleKey);
   if (!has_definer() || (restricted != nullptr && *restricted != definer_.restricted)) return;
   hot_.acting_role = definer_.owner.role;
+}
+
+// As in PostgreSQL, a custom parameter exists from its first use on, and is reset to the empty string.
+Status Settings::Declare(const std::string& key) {
+  if (defaults_.values().contains(key)) return OkStatus();
+  RETURN_IF_ERROR(Charge(SettingLayer::BytesOf(key, 0)));
+  defaults_.Put(key, "");
+  return OkStatus();
+}
+
+Status Settings::Charge(uint64_t bytes) {
+  if (memory_ == nullptr) return OkStatus();
+  RETURN_IF_ERROR(memory_->Add(bytes));
+  charged_bytes_ += bytes;
+  return OkStatus();
 }
 
 void Settings::ReleaseMemory() {

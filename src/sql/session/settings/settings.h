@@ -170,6 +170,8 @@ class Settings {
   using Values = std::map<std::string, std::string, std::less<>>;  // keys in lower case
   StatusOr<std::string> Validate(const SettingDefinition& definition, std::string_view value) const;
   StatusOr<std::string> ValidateString(const SettingDefinition& definition, std::string_view value) const;
+  Status Declare(const std::string& key);
+  Status Charge(uint64_t bytes);
   void ReleaseMemory();
   void Changed();
   void RefreshIdentity();
