@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/base/wire.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -206,6 +207,15 @@ Status RoleChanges::Alter(const AlterRole& command, const Salt& salt) {
   return command.drops_members ? RemoveMembers(change) : AddMembers(change);
 }
 
+// Every node keeps all roles and databases in memory.
+template <class Descriptor>
+static Status CheckSpaceForSetting(const Descriptor& descriptor, const AlterRoleSetting& command) {
+  constexpr size_t kRecordBytesMax = 1 << 20;
+  const size_t bytes = wire::Encode(descriptor).size() + command.name.size() + command.value.value_or("").size();
+  if (bytes <= kRecordBytesMax) return OkStatus();
+  return {Code::kResourceExhausted, "54000", "the settings of \"" + descriptor.name + "\" would exceed 1 MB"};
+}
+
 Status RoleChanges::Set(const AlterRoleSetting& command) {
   RoleId id = 0;
   if (command.role) {
@@ -227,6 +237,9 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   if (!command.role && in_database && may_lift_fence && IsFenced(*database) && !IsSuperuser())
     return Denied("must be superuser to lift the fence of database " + command.database);
   if (!command.role && !in_database && !IsSuperuser()) return Denied("must be superuser to alter settings globally");
+  if (command.value && !IsSuperuser())
+    RETURN_IF_ERROR(id != 0 ? CheckSpaceForSetting(*access_->Find(id), command)
+                            : CheckSpaceForSetting(*database, command));
   const auto change = [&](std::vector<std::string>& settings) {
     if (command.name.empty()) {
       std::erase_if(settings, [&](const std::string& setting) {

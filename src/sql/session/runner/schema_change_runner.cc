@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/jobs/registry.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/client/database.h"
@@ -169,6 +170,15 @@ bool EvaluatesExpressions(const IndexDescriptor& index) {
   return !index.predicate_sql.empty() || std::ranges::any_of(index.parts, is_computed);
 }
 
+// A definition stays in memory, in several forms, without being charged. A large one needs a heap that is not full.
+Status CheckSpaceToDefine(std::string_view text) {
+  constexpr size_t kBytesPerCharacter = 256, kBytesMax = size_t{16} << 20;
+  return Interruptibly(0, [&] {
+    AnnounceAllocation(std::min(text.size() * kBytesPerCharacter, kBytesMax));
+    return OkStatus();
+  });
+}
+
 // Databases and roles belong to the cluster.
 Status CheckFenceFor(const CurrentTransaction& transaction, std::string_view command) {
   using enum CurrentTransaction::Change;
@@ -193,9 +203,10 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
   const ParsedNode& node = compiled.parsed->node;
   if (CreatedDatabaseOf(node) != nullptr) RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));
+  if (!state_.IsSuperuser()) RETURN_IF_ERROR(CheckSpaceToDefine(compiled.parsed->text()));
   std::optional<AdministratorPrecedence> precedence;
   if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
-      compiled.command.ends_with("DATABASE"))
+      compiled.command.ends_with("DATABASE") || compiled.command.starts_with("UPDATE"))  // of pg_database
     precedence.emplace(state_);
   // In a pipeline, CONCURRENTLY commits by itself, but ALTER TABLE belongs to the transaction of what follows.
   const bool may_commit = alone || (transaction_.state() == SessionTransaction::State::kNone &&
