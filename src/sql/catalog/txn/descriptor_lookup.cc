@@ -167,6 +167,7 @@ StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& conte
 
 StatusOr<std::vector<TablePtr>> DescriptorLookup::ListTables(const runtime::Context& context) {
   ASSIGN_OR_RETURN(std::vector<TablePtr> out, ListAllTables(context));
+  if (scope_.database() == kAllDatabases) return out;  // with the temporary tables of all sessions
   std::erase_if(out, [&](const TablePtr& table) { return !schemas_.IsOfDatabase(table->descriptor); });
   return out;
 }

@@ -23,25 +23,25 @@ Status MeasureTeams(const runtime::Context& context, const SqlServices& services
   ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccess(context));
   runtime::Context of_table = context;
   RelationSizes sizes(of_table, {.database = &services.database, .ranges = services.range_sizes});
-  for (const DatabaseDescriptor& database : access->databases()) {
-    const std::unique_ptr<CatalogTxn> reader = services.catalog.BeginTxn();
-    reader->SetDatabase(database.id);
-    reader->SetAccess(access);
-    const auto tables = reader->ListTables(context);
-    reader->OnRolledBack(CatalogTxn::End::kRolledBack);
-    RETURN_IF_ERROR(tables.status());
-    const auto of_database = totals.find({TeamKind::kDatabase, database.id.value()});
-    for (const TablePtr& table : *tables) {
-      const auto of_owner = totals.find({TeamKind::kRole, OwnerOf(table->descriptor)});
-      if (of_owner == totals.end() && of_database == totals.end()) continue;
-      // An open transaction can block the read of its table, but must not stop the other teams' quotas.
-      of_table = context.WithTimeout(3s);
-      const StatusOr<uint64_t> size = sizes.OfWhole(*table);
-      RETURN_IF_ERROR(context.Check());
-      const uint64_t bytes = measured[table->id()] = size.ok() ? *size : known[table->id()];
-      for (const auto& total : {of_owner, of_database})
-        if (total != totals.end()) total->second += bytes;
-    }
+  const std::unique_ptr<CatalogTxn> reader = services.catalog.BeginTxn();
+  reader->SetDatabase(kAllDatabases);
+  reader->SetAccess(access);
+  const auto tables = reader->ListTables(context);
+  reader->OnRolledBack(CatalogTxn::End::kRolledBack);
+  RETURN_IF_ERROR(tables.status());
+  for (const TablePtr& table : *tables) {
+    const SchemaDescriptor* const schema = access->FindSchema(table->descriptor.schema);  // null if it is temporary
+    const auto of_database =
+        schema != nullptr ? totals.find({TeamKind::kDatabase, schema->database.value()}) : totals.end();
+    const auto of_owner = totals.find({TeamKind::kRole, OwnerOf(table->descriptor)});
+    if (of_owner == totals.end() && of_database == totals.end()) continue;
+    // An open transaction can block the read of its table, but must not stop the other teams' quotas.
+    of_table = context.WithTimeout(3s);
+    const StatusOr<uint64_t> size = sizes.OfWhole(*table);
+    RETURN_IF_ERROR(context.Check());
+    const uint64_t bytes = measured[table->id()] = size.ok() ? *size : known[table->id()];
+    for (const auto& total : {of_owner, of_database})
+      if (total != totals.end()) total->second += bytes;
   }
   known = std::move(measured);
   for (const TeamPtr& team : teams) team->of(Resource::kStorage).used = totals[team->id];
