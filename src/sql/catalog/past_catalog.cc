@@ -59,6 +59,8 @@ void AdoptPrivileges(const TableDescriptor& now, TableDescriptor& then) {
     column.grants = same != now.columns.end() ? same->grants : std::nullopt;
     if (same != now.columns.end() || column.hidden) remaining.push_back(&column);
   }
+  then.view.security_invoker = now.view.security_invoker;
+  then.view.security_barrier = now.view.security_barrier;
   if (!then.grants || remaining.size() == then.columns.size()) return;
   for (Grant& grant : then.grants->list) {
     const bool is_later = grant.grantee != OwnerOf(now) && !HasTableSelect(former, grant.grantee);

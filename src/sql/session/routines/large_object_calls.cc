@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "sql/session/transaction/as_of.h"
 
 namespace orrery::sql {
 namespace {
@@ -26,7 +27,21 @@ void GiveLargeObject(LargeObjectStore::Metadata& metadata, RoleId role) {
 }  // namespace
 
 Status LargeObjectCalls::CheckPrivileges(Oid object, Privileges wanted, RowLock lock) {
-  ASSIGN_OR_RETURN(const LargeObjectStore::Metadata metadata, store_.Find(object, lock));
+  ASSIGN_OR_RETURN(LargeObjectStore::Metadata metadata, store_.Find(object, lock));
+  // A read of the past needs the present privileges. Only its last owner can read an object that has been removed.
+  if (!parts_.transaction.read_at.IsZero() && !parts_.transaction.is_cut_off() && !parts_.state.IsSuperuser()) {
+    const AsOfScope present(parts_.state, parts_.transaction, parts_.state.shared.services.database.Now());
+    const StatusOr<LargeObjectStore::Metadata> latest = store_.Find(object, RowLock::kNone);
+    if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
+    // Any role can create another object with the same OID, so the past privileges are needed as well.
+    const auto is_revoked = [&](const AclItem& then) {
+      if (!latest.ok()) return then.grantee != metadata.owner;
+      return std::ranges::none_of(latest->acl, [&](const AclItem& now) {
+        return now.grantee == then.grantee && (now.privileges & wanted) == wanted;
+      });
+    };
+    std::erase_if(metadata.acl, is_revoked);
+  }
   const Access& access = *parts_.roles.known();
   const RoleId role = parts_.roles.acting();
   for (const AclItem& item : metadata.acl)
