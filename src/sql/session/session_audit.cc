@@ -54,6 +54,16 @@ std::optional<AuditClass> ClassOf(const ParsedNode& node) {
   return std::nullopt;
 }
 
+// The prepared statement or the cursor's query that `node` runs, if any.
+const CompiledStatement* StatementRunBy(PortalSet& portals, const ParsedNode& node) {
+  if (const auto* const explain = std::get_if<ParsedExplain>(&node)) return portals.RowsOf(explain->statement->node);
+  const auto* const fetch = std::get_if<ParsedFetch>(&node);
+  const auto* const cursor = std::get_if<ParsedDeclareCursor>(&node);
+  if (fetch == nullptr && cursor == nullptr) return portals.RowsOf(node);
+  const auto portal = portals.portals().find(fetch != nullptr ? fetch->cursor : cursor->name);
+  return portal != portals.portals().end() ? portal->second.compiled.get() : nullptr;
+}
+
 bool OnlyReads(const CompiledStatement& compiled) {
   const auto* const copy = compiled.parsed ? std::get_if<ParsedCopy>(&compiled.parsed->node) : nullptr;
   if (copy != nullptr) return !copy->from;
@@ -74,7 +84,7 @@ void SessionAudit::Tell(const CompiledStatement& compiled, const Status& outcome
   const ParsedStatement& parsed = *compiled.parsed;
   if (const auto what = ClassOf(parsed.node)) return Write(*what, compiled.command, "", parsed.text(), outcome);
   if (!log->Wants(AuditClass::kRead) && !log->Wants(AuditClass::kWrite)) return;
-  const CompiledStatement* const inner = portal_set_.RowsOf(parsed.node);  // of EXECUTE and FETCH
+  const CompiledStatement* const inner = StatementRunBy(portal_set_, parsed.node);
   const CompiledStatement& used = inner != nullptr ? *inner : compiled;
   const std::string tables = MarkedTables(used.uses);
   if (tables.empty()) return;

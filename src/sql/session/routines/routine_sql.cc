@@ -268,7 +268,14 @@ Status RoutineSql::OpenStoredCursor(const ParsedDeclareCursor& cursor, const Rou
 
 StatusOr<uint64_t> RoutineSql::Fetch(const ParsedFetch& fetch, TakeRow take) {
   RoutineSink sink(*this, take);
-  RETURN_IF_ERROR(Nested(nullptr, [&] { return parts_.cursors.RunFetch(fetch, sink); }));
+  // Unlike a cursor, a portal of the protocol has had no audit event when it was created.
+  const auto portal = parts_.portals.portals().find(fetch.cursor);
+  const bool is_new =
+      portal != parts_.portals.portals().end() && !portal->second.cursor && portal->second.position == 0;
+  const CompiledStatementPtr audited = is_new ? portal->second.compiled : nullptr;
+  const Status status = Nested(nullptr, [&] { return parts_.cursors.RunFetch(fetch, sink); });
+  if (audited) parts_.audit.Tell(*audited, status);
+  RETURN_IF_ERROR(status);
   return sink.count();
 }
 
