@@ -103,7 +103,7 @@ void KeyWatch::AddElements(const std::vector<sql::TablePtr>& tables, const Named
   const std::string name = ItemsName(named.table->name());
   for (const sql::TablePtr& table : tables) {
     if (table->name() != name || table->schema_name != named.table->schema_name || !table->has_primary_key()) continue;
-    if (table->key()[0].type != sql::oid::kText) continue;
+    if (table->key()[0].type != sql::oid::kText || named.table->columns().back().name != "type") continue;
     Named elements = named;
     elements.elements = table;
     tables_.insert_or_assign(table->descriptor.storage.value(), std::move(elements));
@@ -141,7 +141,8 @@ void KeyWatch::BroadcastRow(const Named& table, std::string_view row, const std:
   for (size_t i = 0; parts && i < parts->size(); ++i)
     name += (i == 0 ? "" : ":") + (table.is_string ? (*parts)[i] : EncodePart((*parts)[i]));
   for (const Broadcasts::Client& client : clients) {
-    const Hears hears = WhatHears(*access_, client.role, *table.table);
+    Hears hears = WhatHears(*access_, client.role, *table.table);
+    if (table.elements) hears = std::min(hears, WhatHears(*access_, client.role, *table.elements));
     if (hears == Hears::kNothing) continue;
     KeyTracker& tracker = *state_.services.tracker;
     if (hears == Hears::kThatSomeChanged || !parts) {
