@@ -30,8 +30,42 @@ bool IntroducesItself(std::string_view first_bytes) {
 
 // These commands work beyond a storage quota, so that a full queue can be drained.
 bool FreesStorage(const Command& command) {
-  static constexpr std::string_view kNames[] = {
-      "blmpop", "blpop", "brpop", "bzmpop", "bzpopmax", "bzpopmin", "del", "expire", "expireat", "flushall", "flushdb", "getdel", "getex", "hdel", "lmpop", "lpop", "lrem", "ltrim", "pexpire", "pexpireat", "rpop", "spop", "srem", "unlink", "xack", "xdel", "xgroup|delconsumer", "xgroup|destroy", "xtrim", "zmpop", "zpopmax", "zpopmin", "zrem", "zremrangebylex", "zremrangebyrank", "zremrangebyscore"};
+  static constexpr std::string_view kNames[] = {"blmpop",
+                                                "blpop",
+                                                "brpop",
+                                                "bzmpop",
+                                                "bzpopmax",
+                                                "bzpopmin",
+                                                "del",
+                                                "expire",
+                                                "expireat",
+                                                "flushall",
+                                                "flushdb",
+                                                "getdel",
+                                                "getex",
+                                                "hdel",
+                                                "lmpop",
+                                                "lpop",
+                                                "lrem",
+                                                "ltrim",
+                                                "pexpire",
+                                                "pexpireat",
+                                                "rpop",
+                                                "spop",
+                                                "srem",
+                                                "unlink",
+                                                "xack",
+                                                "xdel",
+                                                "xgroup|delconsumer",
+                                                "xgroup|destroy",
+                                                "xtrim",
+                                                "zmpop",
+                                                "zpopmax",
+                                                "zpopmin",
+                                                "zrem",
+                                                "zremrangebylex",
+                                                "zremrangebyrank",
+                                                "zremrangebyscore"};
   static_assert(std::ranges::is_sorted(kNames));
   return std::ranges::binary_search(kNames, command.name);
 }
@@ -70,6 +104,7 @@ Connection::Connection(ServerState& state, sql::RedisCall& caller, SqlLink::Mode
       user_(caller.user()),
       role_(caller.role()),
       claims_keys_(mode == SqlLink::Mode::kWrite && state.options.planted != PlantedBug::kSqlLeavesKeys) {
+  directory_.set_client(role_);
   caller.WatchRemovals(is_removing_);
   only_link_ = (links_[caller.database()] = std::make_unique<SqlLink>(caller, memory_.account())).get();
 }
@@ -97,6 +132,7 @@ Status Connection::Authenticate(const runtime::Context& context, std::string_vie
   links_.clear();
   user_ = role;
   role_ = result->role;
+  directory_.set_client(role_);
   proof_ = result->proof;
   timeout_ = sql::StatementTimeoutOf(*result->session);
   must_log_in_ = false;

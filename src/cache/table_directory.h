@@ -74,6 +74,9 @@ class TableDirectory {
                                std::string_view table, std::string_view index);
   // Grows when what Find has given may not be right any more.
   StatusOr<uint64_t> Version(const runtime::Context& context);
+  // The role of the connection; 0 for the node itself.
+  sql::RoleId client() const { return client_; }
+  void set_client(sql::RoleId role) { client_ = role; }
   // The roles and privileges as of the last successful call.
   const sql::Access& access() const { return *access_; }
   StatusOr<bool> HasSchema(const runtime::Context& context, std::string_view database, std::string_view schema);
@@ -87,6 +90,7 @@ class TableDirectory {
 
   sql::Catalog& catalog_;
   sql::RedisCall* const caller_;
+  sql::RoleId client_ = 0;
   bool is_pinned_ = false;
   sql::AccessPtr access_;
   uint64_t generation_ = 0;
