@@ -40,6 +40,7 @@ Status ExpirySweeper::Walk(const runtime::Context& context, const TableShape& ta
   ASSIGN_OR_RETURN(auto session, state_.services.sessions.Open(context, sql::NodeSessionStart(wanted)));
   sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, &state_.services.memory);
   SqlLink link(std::move(session), memory);
+  RETURN_IF_ERROR(link.Say(context, "SET statement_timeout = '10min'"));  // the other namespaces wait for this one
   while (true) {
     ASSIGN_OR_RETURN(const bool at_end, Step(context, link));
     if (at_end) return OkStatus();

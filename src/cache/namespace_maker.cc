@@ -82,17 +82,25 @@ Status MakeTables(const runtime::Context& context, Connection& connection, const
 }
 
 Status MakeTables(const runtime::Context& context, Connection& connection, SqlLink& link, const TableShape& wanted) {
-  std::atomic<bool>& is_making = connection.state().is_making_tables;
+  ServerState& state = connection.state();
+  const std::string name = wanted.database + '\0' + wanted.schema + '\0' + wanted.name;  // it may have no ID yet
+  const auto claim = [&] {
+    const runtime::MutexLock lock(state.creation_mutex);
+    return state.tables_in_creation.insert(name).second;
+  };
   Status status;
   for (int i = 0; i < kMakingsMax; ++i) {
-    while (is_making.exchange(true)) RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kOthersWork));
+    while (!claim()) RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kOthersWork));
     const auto has_tables = HasTables(context, connection, wanted);
     status = has_tables.status();
     if (has_tables.ok() && !*has_tables) {
       const auto sql = MakingSql(context, connection, link, wanted);
       status = sql.ok() ? link.Say(context, *sql) : sql.status();
     }
-    is_making = false;
+    {
+      const runtime::MutexLock lock(state.creation_mutex);
+      state.tables_in_creation.erase(name);
+    }
     if (status.ok() || !HasLostRace(status)) break;
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kOthersWork));
   }

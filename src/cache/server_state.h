@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -181,8 +182,9 @@ struct ServerState {
   std::string address;           // as bound; before the first client
   std::string namespace_schema;  // of options.default_namespace
   std::string namespace_table;
-  bool makes_namespace = false;               // with the first key that goes there
-  std::atomic<bool> is_making_tables{false};  // some connection
+  bool makes_namespace = false;  // with the first key that goes there
+  runtime::Mutex creation_mutex{"resp namespaces"};
+  std::set<std::string> tables_in_creation ABSL_GUARDED_BY(creation_mutex);
   ClientRegistry clients;
   Channels channels{services};
   ScriptCache scripts{services};

@@ -1,10 +1,15 @@
 #include "sql/session/stats/statistics_keeper.h"
 
+#include <algorithm>
+#include <map>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/catalog/inverted_index.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/vector_training.h"
 #include "orrery/sql/parser/parser.h"
@@ -43,14 +48,10 @@ Status RebuildVectorIndexes(const runtime::Context& context, const SqlServices& 
   return OkStatus();
 }
 
-Status LookAt(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions, DescriptorId id) {
-  ASSIGN_OR_RETURN(const AccessPtr access, services.catalog.FindAccess(context));
-  TablePtr table;
-  const auto database = std::ranges::find_if(access->databases(), [&](const DatabaseDescriptor& candidate) {
-    return (table = PeekTable(context, services, candidate, id)) != nullptr;
-  });
-  if (!table || table->descriptor.temporary) return OkStatus();
-  const SessionStart start = NodeSessionStart({.role = kRoleOid, .database = database->name, .purpose = "autovacuum"});
+Status Maintain(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
+                const DatabaseDescriptor& database, const TablePtr& table) {
+  const DescriptorId id = table->id();
+  const SessionStart start = NodeSessionStart({.role = kRoleOid, .database = database.name, .purpose = "autovacuum"});
   ASSIGN_OR_RETURN(const auto session, sessions.Open(context, start));
   const auto analyze = [&](const Table& one) {
     const std::string name = QuoteIdentifier(one.schema_name) + "." + QuoteIdentifier(one.name());
@@ -58,7 +59,7 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
   };
   // Each statement locks one table, so it cannot close a cycle of lock waits with a user's transaction.
   for (std::vector<DescriptorId> pending{id}; !pending.empty();) {
-    const TablePtr member = PeekTable(context, services, *database, pending.back());
+    const TablePtr member = PeekTable(context, services, database, pending.back());
     pending.pop_back();
     if (!member) continue;
     for (const ChildTable& child : member->descriptor.children) pending.push_back(child.id);
@@ -69,16 +70,64 @@ Status LookAt(const runtime::Context& context, const SqlServices& services, Sess
   return table->descriptor.is_partitioned() ? analyze(*table) : OkStatus();
 }
 
+// Maintains one table at a time. An owner's expressions can take arbitrarily long, so a slow table continues in the
+// background, and then delays only the other tables of its owner.
+class Maintenance {
+ public:
+  Maintenance(const SqlServices& services, SessionFactory& sessions) : services_(services), sessions_(sessions) {}
+  // The contexts must have been cancelled.
+  ~Maintenance() {
+    for (const auto& [owner, work] : by_owner_) work.task->Join();
+  }
+  Maintenance(const Maintenance&) = delete;
+  Maintenance& operator=(const Maintenance&) = delete;
+
+  Status Run(const runtime::Context& context, DescriptorId id) {
+    constexpr Duration kPatience = 30s;
+    ASSIGN_OR_RETURN(const AccessPtr access, services_.catalog.FindAccess(context));
+    TablePtr table;
+    const auto database = std::ranges::find_if(access->databases(), [&](const DatabaseDescriptor& candidate) {
+      return (table = PeekTable(context, services_, candidate, id)) != nullptr;
+    });
+    std::erase_if(by_owner_, [](const auto& entry) {
+      const bool is_done = entry.second.until_done.cancelled();
+      if (is_done) entry.second.task->Join();
+      return is_done;
+    });
+    if (!table || table->descriptor.temporary || by_owner_.contains(OwnerOf(table->descriptor))) return OkStatus();
+    const runtime::Context::Cancellable done = context.WithCancel();
+    runtime::Scheduler& scheduler = context.runtime().scheduler();
+    auto task = scheduler.Spawn(
+        context, {.name = "statistics"}, [this, home = *database, table, done](const runtime::Context& c) {
+          IgnoreError(Maintain(c, services_, sessions_, home, table), "the old statistics remain usable");
+          done.Cancel();
+        });
+    by_owner_.emplace(OwnerOf(table->descriptor), Work{std::move(task), done.context});
+    IgnoreError(scheduler.SleepFor(done.context, kPatience), "the end of the work cancels the wait");
+    return OkStatus();
+  }
+
+ private:
+  struct Work {
+    std::unique_ptr<runtime::Task> task;
+    runtime::Context until_done;
+  };
+  const SqlServices& services_;
+  SessionFactory& sessions_;
+  std::map<RoleId, Work> by_owner_;
+};
+
 }  // namespace
 
 Status KeepStatistics(const runtime::Context& context, const SqlServices& services, SessionFactory& sessions,
                       Duration period) {
+  Maintenance maintenance(services, sessions);
   for (uint64_t tick = 1;; ++tick) {
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, period));
     const bool is_round = tick % kTicksPerRound == 0;
     if (is_round && !services.statistics->Refresh(context).ok()) continue;
     for (const DescriptorId table : services.statistics->Outdated(context, is_round ? kChanged : kLoaded)) {
-      IgnoreError(LookAt(context, services, sessions, table), "the old statistics remain usable");
+      IgnoreError(maintenance.Run(context, table), "the old statistics remain usable");
       RETURN_IF_ERROR(context.Check());
     }
   }
