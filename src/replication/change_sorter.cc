@@ -3,6 +3,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 
@@ -111,6 +112,7 @@ StatusOr<bool> ChangeSorter::Publishes(uint32_t action, const feeds::RowChange& 
   const auto text = route_->filters.find(action);
   if (text == route_->filters.end() || text->second.empty()) return true;
   sql::EvalContext eval{.format = {.time_zones = format_.time_zones}};
+  sql::WorkerGuard guard(context_);
   sql::ExprPtr& filter = filters_[action];
   if (!filter) {
     const std::unique_ptr<sql::CatalogTxn> catalog = catalog_.BeginTxn();

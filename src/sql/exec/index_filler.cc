@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/exec/detached_indexes.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_search.h"

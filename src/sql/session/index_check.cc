@@ -6,6 +6,7 @@
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/table_audit.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "sql/session/index_plan.h"
 
@@ -15,6 +16,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
                     const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table,
                     ComputedEntries computed) {
   if (table->indexes.size() < 2) return OkStatus();
+  WorkerGuard guard(context);
   EvalContext eval;
   eval.format.time_zones = time_zones;
   const StatusOr<IndexPlan> job = PlanIndexes(context, functions, eval.format, catalog, table);
@@ -41,6 +43,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
 
 Status CheckForeignKeys(const runtime::Context& context, kv::Database& database, CatalogReader& catalog,
                         const TablePtr& table) {
+  WorkerGuard guard(context);
   EvalContext eval;
   const std::vector<ForeignKeyDescriptor>& keys = table->descriptor.foreign_keys;
   for (uint32_t i = 0; i < keys.size(); ++i) {

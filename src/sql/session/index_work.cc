@@ -11,6 +11,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/index_runs.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "sql/session/index_spec.h"
 #include "sql/session/online/shared_backfill.h"
 
@@ -30,6 +31,7 @@ class IndexPiece {
       : context_(context), database_(deps.database), memory_(spec.memory_bytes, deps.memory), attempt_(attempt) {}
 
   StatusOr<std::string> Run(const PhysicalPlan& plan, const EvalContext& eval) {
+    WorkerGuard guard(context_);
     RETURN_IF_ERROR(ContainStatus([&] {
       IndexRuns runs(plan, eval);
       return Build(runs);

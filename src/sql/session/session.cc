@@ -271,7 +271,7 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
     if (!parsed.ok()) {
       Fail();
       state_.in_query = false;
-      return WithoutPasswords(parsed.status(), text);
+      return WithoutPasswords(TranslateError(parsed.status()), text);
     }
     for (ParsedStatement& statement : *parsed) {
       queue_.push_back(std::make_shared<ParsedStatement>(std::move(statement)));

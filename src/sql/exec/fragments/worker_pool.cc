@@ -4,6 +4,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "sql/exec/checkpoint.h"
 
 namespace orrery::sql::columnar {

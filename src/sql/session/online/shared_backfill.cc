@@ -6,6 +6,7 @@
 #include "orrery/base/containment.h"
 #include "orrery/base/wire.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/worker_guard.h"
 #include "orrery/sql/types/eval_cache.h"
 #include "sql/session/index_spec.h"
 
@@ -79,6 +80,7 @@ class BackfillPiece {
 
 StatusOr<std::string> ServeBackfill(const runtime::Context& context, const IndexWorkDeps& deps,
                                     std::string_view payload, jobs::SpanAttempt& attempt) {
+  WorkerGuard guard(context);
   IndexSpec spec;
   RETURN_IF_ERROR(wire::Decode(payload, spec));
   ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));

@@ -429,7 +429,9 @@ class RoutineRunner final : public RoutineHost {
   Status Interpret(PlFrame& frame, const PlCaller& caller) {
     constexpr int kDepthMax = 2000;
     if (state_.routine_depth == 0) RETURN_IF_ERROR(sql_.Enter());
-    if (state_.routine_depth >= kDepthMax || !CheckStackDepth().ok())
+    const Status depth = CheckStackDepth();
+    if (depth.sqlstate() != "54001") RETURN_IF_ERROR(depth);
+    if (state_.routine_depth >= kDepthMax || !depth.ok())
       return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
           .WithHint("Check for endless recursion among functions and triggers.");
     RETURN_IF_ERROR(state_.context.Check());

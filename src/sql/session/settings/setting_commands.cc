@@ -41,6 +41,7 @@ Status SettingCommands::RunSet(const ParsedSet& node, ResultSink& sink) {
         RETURN_IF_ERROR(roles_.CheckMayChangeIdentity(name));
       RETURN_IF_ERROR(roles_.CheckMaySet(node.name));
       RETURN_IF_ERROR(node.local ? state_.settings.ResetLocally(node.name) : state_.settings.Reset(node.name));
+      if (node.name == "transaction_timeout") controller_.AdoptTransactionTimeout();
       break;
     case ParsedSet::Kind::kValue: {
       std::string value;
