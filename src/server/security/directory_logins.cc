@@ -94,10 +94,12 @@ class DirectoryLogins {
       ++running.count;
       if (!running.silent_since) running.silent_since = clock.MonoNow();
     }
+    const MonoTime start = clock.MonoNow();
     Status status = request();
+    const bool is_quick = clock.MonoNow() - start < kSilenceMax;
     const runtime::MutexLock lock(mutex_);
     --requests_[server].count;
-    if (status.ok() || status.code() == Code::kPermissionDenied) requests_[server].silent_since.reset();
+    if (is_quick || status.ok() || status.code() == Code::kPermissionDenied) requests_[server].silent_since.reset();
     slot_freed_.NotifyAll();
     return status;
   }
