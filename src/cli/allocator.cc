@@ -73,13 +73,17 @@ HeapBytes MeasureHeap() {
 
 bool HeapHasSpace(uint64_t bytes, uint64_t heap_bytes_max) {
   if (MeasureHeap().in_use + bytes > heap_bytes_max) return false;
-  uint64_t pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> pages;
-  if (pages * uint64_t(sysconf(_SC_PAGESIZE)) + bytes > heap_bytes_max / 4 * 3) {
-    ForgoHugePages();
-    ReturnFreedMemory();
-  }
-  return true;
+  const auto resident_bytes = [] {
+    uint64_t pages = 0;
+    std::ifstream("/proc/self/statm") >> pages >> pages;
+    return pages * uint64_t(sysconf(_SC_PAGESIZE));
+  };
+  if (resident_bytes() + bytes <= heap_bytes_max / 4 * 3) return true;
+  ForgoHugePages();
+  ReturnFreedMemory();
+  // The program and the stacks count too, beyond an allowance.
+  constexpr uint64_t kOutsideHeapBytes = uint64_t{48} << 20;
+  return mallctl == nullptr || resident_bytes() + bytes <= heap_bytes_max + kOutsideHeapBytes;
 }
 
 }  // namespace orrery::cli
