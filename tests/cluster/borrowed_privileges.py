@@ -12,6 +12,7 @@ from harness.run import LONG, Run, check
 from harness.wire import Session
 
 CONNECTIONS = 16
+NAMESPACE = "key text PRIMARY KEY, value bytea, expires_at timestamptz"
 # Every definition calls own(), which fails for any role but its owner.
 DEFINITIONS = """
 CREATE FUNCTION own() RETURNS bool LANGUAGE plpgsql IMMUTABLE
@@ -86,10 +87,24 @@ def plain_keys(node: LoneNode) -> None:
             check(len(application("KEYS myapp.auth.other:*")) == rows, "KEYS disagrees")
 
 
+def numbered_databases(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER squatter; GRANT CREATE ON SCHEMA public TO squatter; SET ROLE squatter; "
+                       f"CREATE TABLE cache_db1 ({NAMESPACE})", database="shop"))
+    with resp.Client(node.port + 300) as admin, resp.Client(node.port + 300) as squatter:
+        squatter("AUTH squatter any")
+        for client in admin, squatter:
+            client("SELECT 1")
+        check(squatter("SET own 1") == "OK", "a role cannot use its own database")
+        check("belongs to role" in admin("SET token secret"), "a role receives the keys of another")
+        succeeds(node.psql("GRANT TRIGGER ON cache TO squatter", database="shop"))
+        check(admin("GET own") == b"1", "the advice of the error does not help")
+
+
 def tracked_keys(node: LoneNode) -> None:
     succeeds(node.psql("CREATE SCHEMA hidden; CREATE TABLE hidden.people (id int PRIMARY KEY); "
                        "CREATE TABLE closed (id int PRIMARY KEY); CREATE TABLE open (id int PRIMARY KEY); "
-                       "GRANT SELECT ON hidden.people, open TO team", database="shop"))
+                       "GRANT SELECT ON hidden.people, open TO team; CREATE TABLE hidden_items (k text PRIMARY KEY); "
+                       f"SET ROLE team; CREATE TABLE hidden ({NAMESPACE}, type text)", database="shop"))
     numbers = itertools.count()
     for mode in "ON BCAST", "ON":
         with resp.Client(node.port + 300) as client:
@@ -98,7 +113,7 @@ def tracked_keys(node: LoneNode) -> None:
             heard = ""
             while heard.count("public.open:") < 2:  # a change of the catalog invalidates all keys instead
                 number = next(numbers)
-                tables = "hidden.people", "public.closed", "public.open"
+                tables = "hidden.people", "public.hidden_items", "public.closed", "public.open"
                 for table in tables:
                     reply = client(f"EXISTS {table}:{number}")
                     while isinstance(reply, resp.Push):
@@ -134,6 +149,20 @@ def the_past(node: LoneNode) -> None:
     succeeds(node.psql(statistics, user="earlier"), "0")
 
 
+def past_definitions(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER viewer; CREATE TABLE pins AS SELECT 1234 AS pin; CREATE VIEW kept AS TABLE pins; "
+                       "CREATE VIEW invoked AS TABLE pins; "
+                       "SELECT lo_from_bytea(i, 'a') FROM generate_series(5, 7) i; "
+                       "GRANT SELECT ON LARGE OBJECT 5, 6, 7 TO viewer"))
+    past = f"BEGIN AS OF SYSTEM TIME '{succeeds(node.psql('SELECT now()'))}'; "
+    succeeds(node.psql("ALTER VIEW invoked SET (security_invoker); "
+                       "GRANT SELECT ON kept, invoked TO viewer; "
+                       "REVOKE ALL ON LARGE OBJECT 5 FROM viewer; SELECT lo_unlink(6), lo_put(7, 0, 'b')"))
+    for query in "TABLE invoked", "SELECT lo_get(5)", "SELECT lo_get(6)":
+        fails(node.psql(past + query, user="viewer"), "permission denied")
+    succeeds(node.psql(past + "SELECT pin, lo_get(7), 'kept'::regclass FROM kept", user="viewer"), r"1234|\x61|kept")
+
+
 def audited_copies(run: Run, node: LoneNode, log: pathlib.Path) -> None:
     def reads() -> list[str]:
         events = map(json.loads, log.read_text(encoding="utf-8").split("\n")[:-1])
@@ -147,6 +176,11 @@ def audited_copies(run: Run, node: LoneNode, log: pathlib.Path) -> None:
                   "REFRESH MATERIALIZED VIEW m"]
     for statement in statements:
         succeeds(node.psql(statement))
+    with Session(node.port, timeout=60) as session:
+        session.query("BEGIN; PREPARE p AS TABLE wages")
+        for statement in "EXPLAIN ANALYZE EXECUTE p", "DECLARE c CURSOR FOR TABLE wages", "MOVE ALL c":
+            session.query(statement)
+            statements.append(statement)
     run.wait_until(lambda: set(reads()) == set(statements), 30, "each read is in the audit log")
 
 
@@ -168,6 +202,27 @@ def foreign_keys(node: LoneNode) -> None:
         CREATE FUNCTION is_kin(int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RETURN current_user = 'kin'; END$$;
         CREATE DOMAIN d AS int CHECK (is_kin(VALUE));
         CREATE TABLE c (i d REFERENCES vault); INSERT INTO c VALUES (1)""", user="kin"))
+    succeeds(node.psql("CREATE FUNCTION closed() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1'; "
+                       "REVOKE ALL ON FUNCTION closed, pg_backend_pid FROM PUBLIC"))
+    family = ("SET ROLE kin; CREATE TEMP TABLE p (k text PRIMARY KEY); INSERT INTO p VALUES ('old'), ('kin'); "
+              "CREATE TEMP TABLE c (k text DEFAULT {} REFERENCES p ON DELETE SET DEFAULT); "
+              "INSERT INTO c VALUES ('old'); RESET ROLE; DELETE FROM p WHERE k = 'old'; TABLE c")
+    succeeds(node.psql(family.format("current_user")), "kin")
+    for call in "closed()", "pg_backend_pid()":
+        fails(node.psql(family.format(call)), "permission denied for function")
+
+
+def parallel_builds(node: LoneNode) -> None:
+    """The table is large enough for two tasks, which cannot call routines."""
+    succeeds(node.psql("""
+        CREATE FUNCTION positive(int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1 > 0; END';
+        CREATE DOMAIN amount AS int CHECK (positive(VALUE)); CREATE TYPE level AS ENUM ('low');
+        CREATE FUNCTION rank_of(level, int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+        CREATE CAST (level AS int) WITH FUNCTION rank_of;
+        CREATE TABLE many AS SELECT i, level 'low', repeat('x', 200) FROM generate_series(1, 8000) i"""))
+    for expression in "i::amount", "level::int":
+        succeeds(node.psql(f"CREATE INDEX computed ON many (({expression}))"))
+        succeeds(node.psql("DROP INDEX computed"))
 
 
 def search_paths(node: LoneNode) -> None:
@@ -192,11 +247,14 @@ def test(run: Run) -> None:
     maintenance(node)
     foreign_keys(node)
     search_paths(node)
+    parallel_builds(node)
     reused_names(node)
     plain_keys(node)
+    numbered_databases(node)
     tracked_keys(node)
     flushed_scripts(node)
     the_past(node)
+    past_definitions(node)
     audited_copies(run, node, log)
     if LONG:  # the first sweep comes a minute after the start
         expired_keys(run, node)

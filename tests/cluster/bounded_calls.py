@@ -16,13 +16,14 @@ import socket
 from typing import Iterator
 
 from harness import extreme_values, resp, run as run_module
-from harness.lone_node import LoneNode
+from harness.lone_node import LoneNode, succeeds
 from harness.run import LONG, Run, check
 from harness.wire import ServerError, Session, message
 
 CPU_SECONDS_MAX = 3
 RESIDENT_MIB_MAX = 600
 TIMEOUT = "1s" if LONG else "25ms"
+HELD_BYTES = "SELECT memory_bytes FROM orrery.team_usage WHERE name = 'team'"
 FUNCTIONS = """
 SELECT format('%I.%I', nspname, proname), prokind,
        (SELECT string_agg(format_type(t, NULL), '|') FROM unnest(proargtypes::oid[]) t)
@@ -144,7 +145,7 @@ def statements(bench: Bench) -> None:
 
 def retained(bench: Bench) -> None:
     bench.session.query("SET statement_timeout = 0")
-    nested = "BEGIN;" + "".join(f"SAVEPOINT s; SET LOCAL a.c{i} = 1;" for i in range(2500)) + "ROLLBACK"
+    nested = "BEGIN;" + "".join(f"SAVEPOINT s{i}; SET LOCAL a.c{i} = 1;" for i in range(5000)) + "RELEASE s0; ROLLBACK"
     check(bench.sql("savepoints", nested) == "00000", "savepoints multiply the memory of settings")
     for i in range(60 if LONG else 0):
         pattern = f"SELECT 'a' ~ ('(?#{i}' || repeat(repeat('x', 1000), 9000 + i) || ')') FROM generate_series(1, 1) i"
@@ -157,8 +158,42 @@ def retained(bench: Bench) -> None:
         check(next((state for state in states if state != "00000"), "") == "53200", f"{text} is never refused")
         bench.session.query("ROLLBACK")
         bench.session.query("DISCARD ALL")
-        held = bench.session.value("SELECT memory_bytes FROM orrery.team_usage WHERE name = 'team'")
+        held = bench.session.value(HELD_BYTES)
         check(int(held) < 1 << 20, f"{held} bytes remain charged after {text}")
+
+
+def retained_plans(bench: Bench) -> None:
+    """Each request is small, and the quota is reached only if the session pays for what they leave behind."""
+    succeeds(bench.node.psql("ALTER ROLE team SET orrery.memory_quota = '16MB'"))
+    megabyte = f"repeat('{'x' * 100}', 10000)"
+    replanned = ("CREATE VIEW v AS SELECT text '' AS x;" +
+                 "".join(f"PREPARE p{i} AS SELECT x, {i} FROM v WHERE random() > 2;" for i in range(60)) +
+                 f"CREATE OR REPLACE VIEW v AS SELECT {megabyte} AS x")
+    for setup, text in (replanned, "EXECUTE p{}"), ("", "RESET a{}" + ".b23456789" * 50000):
+        bench.connect()
+        bench.session.query("SET statement_timeout = 0;" + setup)
+        check("53200" in (bench.sql(text[:9], text.format(i)) for i in range(60)), f"{text[:9]} is never refused")
+        bench.session.close()
+        bench.run.wait_until(lambda: int(succeeds(bench.node.psql(HELD_BYTES))) < 1 << 20, 60, "the session has ended")
+    bench.connect()
+    branches = "".join(f"IF $1 = {i} THEN PERFORM {megabyte}, {i} WHERE random() > 2; END IF;" for i in range(60))
+    bench.session.query("SET statement_timeout = 0; "
+                        f"CREATE FUNCTION pg_temp.f(int) RETURNS void LANGUAGE plpgsql AS $$BEGIN {branches} END$$")
+    held = []
+    for i in range(30):
+        bench.session.query(f"SELECT pg_temp.f({i})")
+        held.append(int(bench.session.value(HELD_BYTES)))
+    check(max(held) > 4 << 20 and min(held[8:]) < 3 << 20, f"a routine's plans are not charged and dropped: {held}")
+    bench.session.close()
+    succeeds(bench.node.psql("ALTER ROLE team RESET orrery.memory_quota"))
+    bench.connect()
+
+
+def api_results(bench: Bench) -> None:
+    for text in extreme_values.WIDE_ROW, extreme_values.QUOTED_ROW:
+        status, output = bench.node.dbctl("sql", text, "--user", "team")
+        check(status != 0 and re.search("out of memory|timeout", output), f"the API returns {output[:200]}")
+        check(bench.peak_mib() <= RESIDENT_MIB_MAX, f"a result of the API takes {bench.peak_mib()} MiB")
 
 
 def redis(bench: Bench) -> None:
@@ -180,7 +215,7 @@ def redis(bench: Bench) -> None:
 def test(run: Run) -> None:
     bench = Bench(run)
     run.on_failure.append(lambda: print("the last call was", getattr(bench, "last", None)))
-    for part in statements, retained, functions, redis:
+    for part in statements, api_results, retained, retained_plans, functions, redis:
         part(bench)
         run.say(f"after {part.__name__}: {bench.cpu_seconds():.0f} CPU seconds, at most {bench.peak_mib()} MiB")
     check(not bench.faults, f"{len(bench.faults)} calls exceed the bounds")

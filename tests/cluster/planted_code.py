@@ -23,6 +23,7 @@ KINDS = {
     "expression": "CREATE INDEX ON @ (f_@(v))",
     "predicate": "CREATE INDEX ON @ (v) WHERE f_@(v)",
     "exclusion": "ALTER TABLE @ ADD EXCLUDE (v WITH =) WHERE (f_@(v))",
+    "excluded": "ALTER TABLE @ ADD EXCLUDE (v WITH =, (f_@(v)) WITH =)",
     "op": "CREATE OPERATOR !!! (function = f_@, rightarg = int); CREATE INDEX ON @ ((!!! v))",
     "conversion": "CREATE TYPE mood AS ENUM ('calm'); ALTER TABLE @ ADD m mood DEFAULT 'calm';"
                   "CREATE FUNCTION truth(mood) RETURNS bool IMMUTABLE LANGUAGE plpgsql "
@@ -75,9 +76,7 @@ FOR_EACH_TABLE = [
 STATEMENTS = ["REFRESH MATERIALIZED VIEW stored_view", "REFRESH MATERIALIZED VIEW CONCURRENTLY stored_view",
               "REINDEX SCHEMA public", "ANALYZE whole", "ALTER TABLE whole DETACH PARTITION part",
               "ALTER TABLE whole ATTACH PARTITION part FOR VALUES IN (true)", "ALTER DOMAIN checked ADD CHECK (true)"]
-INDEXED = {"conversion", "exclusion", "expression", "indexed_domain", "op", "predicate"}
-# A deletion computes the row's index entries in order to remove them. It runs the owner's triggers in any case.
-DIFFERENCES = {"DELETE FROM @": INDEXED}
+INDEXED = {"conversion", "excluded", "exclusion", "expression", "indexed_domain", "op", "predicate"}
 # These connect to no existing cluster, or act as an application.
 NOT_RUN = ("faults", "workload", "dr drill", "cert", "check-schema")
 WITH_SECOND_CLUSTER = ("migrate", "promote", "standby")
@@ -114,7 +113,7 @@ def statements(ours: Witness, theirs: Witness) -> Iterator[str]:
             ours.session.query(text)
         borrowed = ours.borrowed()
         controls |= borrowed
-        if extra := borrowed - theirs.borrowed() - DIFFERENCES.get(statement, set()):
+        if extra := borrowed - theirs.borrowed():
             yield f"{statement}: {sorted(extra)}"
     ours.session.query("SELECT lower('A')")
     check({"trig", "expression", "shadow"} <= controls | ours.borrowed(), "the planted code notices nothing")
@@ -208,6 +207,9 @@ def run_others(run: Run, node: LoneNode) -> Iterator[tuple[str, str]]:
                 yield view, str(error)
         outside.query("CREATE DATABASE copied TEMPLATE shop")
         yield "TEMPLATE", ""
+        yield "SHOW RANGES", str(admin.rows("SHOW RANGES FROM TABLE shadow"))
+        for words in "'GET', 'public.shadow:1'", "'HSET', 'public.shadow:1', 'v', '4'", "'INCR', 'counter'":
+            yield f"orrery.redis({words})", str(admin.rows(f"SELECT orrery.redis({words})"))
         with resp.Client(node.port + 300) as client:
             for request in "GET public.shadow:1", "HSET public.shadow:1 v 5", "SET new 1", "KEYS *":
                 yield request, str(client(request))

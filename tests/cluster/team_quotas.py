@@ -7,7 +7,7 @@ import json
 import urllib.error
 import urllib.request
 
-from harness import run as run_module
+from harness import resp, run as run_module
 from harness.lone_node import LoneNode, fails, succeeds
 from harness.run import Run, check
 from harness.wire import ServerError, Session, message
@@ -36,6 +36,41 @@ def only_superusers(node: LoneNode) -> None:
     fails(node.psql("ALTER ROLE ann SET orrery.weight = 0"), "outside the valid range")
     fails(node.psql("ALTER ROLE ann IN DATABASE shop SET orrery.weight = 5"), "not supported")
     check(succeeds(node.psql("SELECT name FROM orrery.team_usage", user="bob")) == "bob", "bob sees other teams")
+    fails(node.psql("DO $$BEGIN FOR i IN 1..20 LOOP EXECUTE format('ALTER ROLE ann SET a.b%s = %L', i, "
+                    "repeat('x', 100000)); END LOOP; END$$", user="ann"), "would exceed 1 MB")
+
+
+def demoted_superuser(node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER former SUPERUSER"))
+    with Session(node.port, user="former", timeout=60) as former:
+        succeeds(node.psql("ALTER ROLE former NOSUPERUSER; ALTER ROLE former SET orrery.memory_quota = '10MB'"))
+        for statement, state in (("SET session_replication_role = replica", "42501"),
+                                 ("ALTER ROLE former RESET orrery.memory_quota", "42501"),
+                                 ("SELECT format('%40000000s', 1) = ''", "53200")):
+            try:
+                former.query(statement)
+                check(False, f"{statement} succeeds")
+            except ServerError as error:
+                check(error.sqlstate == state, str(error))
+
+
+def full_queues(run: Run, node: LoneNode) -> None:
+    """A temporary table takes the role that owns the namespace beyond its quota."""
+    with resp.Client(node.port + 300) as client, Session(node.port, timeout=60) as session:
+        for request in "RPUSH l a b c d e", "HSET h a 1 b 2", "SADD s a b", "ZADD z 1 a 2 b", "XADD x 1 a 1", "SET k 1":
+            client(request)
+        session.query("SELECT lo_from_bytea(9, 'abc'); ALTER ROLE postgres SET orrery.storage_quota = '1MB'; "
+                      "CREATE TEMP TABLE t AS SELECT repeat(md5(i::text), 30) FROM generate_series(1, 2000) i")
+        run.wait_until(lambda: "storage_quota" in str(client("RPUSH l f")), 60, "the quota applies", 0.2)
+        for request in ("LPOP l", "BLPOP l 1", "LTRIM l 1 -1", "HDEL h a", "SREM s a", "ZPOPMIN z", "XTRIM x MAXLEN 0",
+                        "EXPIRE k 1000", "GETDEL k", "DEL h s z"):
+            reply = client(request)
+            check(reply and not isinstance(reply, resp.Error), f"{request}: {reply}")
+        check("storage_quota" in client("SET k 1"), "a removal has lifted the quota")
+        script = "redis.call('SET', 'k', 1); redis.call('DEL', 'x')"
+        check("storage_quota" in str(client.request("EVAL", script, "0")), "a removal lifts the quota for its script")
+        session.query("SELECT orrery.redis('LPOP', 'l'), lo_truncate(lo_open(9, 131072), 1)")
+        session.query("ALTER ROLE postgres RESET orrery.storage_quota")
 
 
 def quotas(run: Run, node: LoneNode, kind: str, name: str) -> None:
@@ -112,7 +147,7 @@ def weights(run: Run, node: LoneNode) -> None:
         run.wait_until(lambda: not is_paused(""), 60, "the report has the node to itself")
 
 
-def locked_roles(node: LoneNode) -> None:
+def locked_roles(run: Run, node: LoneNode) -> None:
     succeeds(node.psql("CREATE USER manager CREATEROLE; ALTER ROLE ann CREATEDB"))
     for change in ("ALTER ROLE bob PASSWORD 'new'", "GRANT CONNECT ON DATABASE shop TO bob",
                    "SELECT set_authentication_rules('host all all all trust')"):
@@ -120,6 +155,12 @@ def locked_roles(node: LoneNode) -> None:
             ann.query("BEGIN; ALTER ROLE ann SET work_mem = '5MB'")
             ann.send(message("Q", b"SELECT pg_sleep(1000)\0"))
             succeeds(node.psql(change))
+    for timeout in 0, 1000:  # the client reads nothing
+        with Session(node.port, user="ann", timeout=60) as ann:
+            ann.query("BEGIN; ALTER ROLE ann SET work_mem = '5MB'")
+            ann.send(message("Q", f"SET transaction_timeout = {timeout}; {WIDE.format(100000)}\0".encode()))
+            succeeds(node.psql("ALTER ROLE bob PASSWORD 'newer'", user="manager" if timeout else "postgres"))
+            run.wait_until(lambda: usage(node, "ann", "connections") == 0, 60, "the session ends")
     with Session(node.port, user="manager", timeout=60) as manager:
         manager.query("BEGIN; CREATE ROLE hired")
         fails(node.psql("SET lock_timeout = '3s'; ALTER ROLE bob PASSWORD NULL"), "lock timeout")
@@ -146,15 +187,17 @@ def console_slots(run: Run, node: LoneNode) -> None:
 
 def test(run: Run) -> None:
     node = LoneNode(run, "node")
-    node.start("--max-memory", 512)
+    node.start("--max-memory", 512, "--resp-addr", f"127.0.0.1:{node.port + 300}")
     succeeds(node.psql("CREATE USER ann; CREATE USER bob"))
     succeeds(node.psql("CREATE DATABASE shop OWNER ann"))
     only_superusers(node)
+    demoted_superuser(node)
+    full_queues(run, node)
     quotas(run, node, "role", "ann")
     quotas(run, node, "database", "shop")
     idle_cursors(run, node, "32MB", "ann")
     idle_cursors(run, node, "0", "bob")
-    locked_roles(node)
+    locked_roles(run, node)
     console_slots(run, node)
     weights(run, node)
     node.stop()

@@ -86,7 +86,11 @@ LARGE_STATEMENTS = {
         "{}", "{} ORDER BY 1", "COPY ({}) TO STDOUT", "COPY ({}) TO STDOUT (FORMAT binary)",
         "CREATE TEMP TABLE wide AS {}", "SELECT DISTINCT * FROM ({}) w", "SELECT length(w::text) FROM ({}) w")},
     **{f"quoted row in {use}": use.format(QUOTED_ROW) for use in (
-        "COPY ({}) TO STDOUT", "DO $$BEGIN RAISE DEBUG '%', ({}); END$$")},
+        "COPY ({}) TO STDOUT", "DO $$BEGIN RAISE DEBUG '%', ({}); END$$",
+        "SELECT * FROM crosstab($$SELECT text 'a', ({}), text 'b'$$) t (a text, b text)")},
+    "wide row with a role's name": WIDE_ROW.replace("SELECT ", "SELECT '=r/postgres'::aclitem, ", 1),
+    "initial condition": "CREATE AGGREGATE a (int) (sfunc = array_append, stype = int[], initcond = '{" +
+                         "1," * 7000000 + "1}')",
     "open elements": "SELECT xml_is_well_formed(repeat('<a>', 9000000))",
     "subscript": "DO $$DECLARE a int[]; BEGIN a[1] := 1; a[130000000] := 1; END$$",
     "format": "SELECT length(format('%1000000000s%1000000000s', 'a', 'b'))",
