@@ -29,6 +29,13 @@ std::string_view Trim(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1);
 }
 
+// A lookup cannot be interrupted, and copies the name many times.
+Status CheckLengthOfName(std::string_view text) {
+  constexpr size_t kNameBytesMax = 1 << 20;
+  return text.size() <= kNameBytesMax ? OkStatus()
+                                      : Status(Code::kInvalidArgument, "42622", "name is longer than 1 MB");
+}
+
 Status InvalidName() { return {Code::kInvalidArgument, "42602", "invalid name syntax"}; }
 Status Missing(std::string_view sqlstate, std::string_view kind, std::string_view name) {
   return {Code::kNotFound, sqlstate, std::string(kind) + " \"" + std::string(name) + "\" does not exist"};
@@ -125,6 +132,7 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
 }
 
 StatusOr<std::vector<std::string>> SplitQualifiedName(std::string_view text) {
+  RETURN_IF_ERROR(CheckLengthOfName(text));
   std::vector<std::string> names;
   std::string_view rest = Trim(text);
   while (true) {
@@ -310,6 +318,7 @@ AccessPtr ObjectNames::FindAccess() const {
 }
 
 StatusOr<Oid> ObjectNames::Find(Oid reg_type, std::string_view text) const {
+  RETURN_IF_ERROR(CheckLengthOfName(text));
   switch (reg_type) {
     case oid::kRegclass: return FindRelation(text);
     case oid::kRegcollation: return FindCollationOid(text);

@@ -1,10 +1,10 @@
 // Functions about catalog objects: PostgreSQL documentation, section 9.26.
-#include "orrery/sql/types/catalog_info.h"
-
 #include <algorithm>
 #include <vector>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/relation_names.h"
@@ -155,7 +155,9 @@ Status GetExpr(EvalContext& c, Args a, Datum* out) {
   if (CatalogInfo* const catalog = SessionOf(c).catalog_info()) {
     ASSIGN_OR_RETURN(sql, catalog->WithNames(sql));
   }
-  return SetText(ShowExpression(sql, a.size() > 2 && a[2].as_bool() ? Parentheses::kPretty : Parentheses::kAll), out);
+  const Parentheses parentheses = a.size() > 2 && a[2].as_bool() ? Parentheses::kPretty : Parentheses::kAll;
+  // The call as a whole has used the catalog, and can no longer be unwound.
+  return Interruptibly(0, [&] { return SetText(ShowExpression(sql, parentheses), out); });
 }
 
 Status SerialSequence(EvalContext& c, Args a, Datum* out) {
