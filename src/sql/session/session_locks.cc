@@ -169,6 +169,13 @@ Status SessionLocks::Settle() {
   const auto is_free = [&](const std::string& key) { return held_[key].wanted() == Strength::kNone; };
   const auto free_count = size_t(std::count_if(unsettled_.begin(), unsettled_.end(), is_free));
   if (free_count == held_.size()) {
+    // A rollback removes a limited number of locks itself. pg_locks would show the others until their cleanup.
+    if (txn_ && held_.size() > 1) {
+      std::vector<kv::TakenLock> all;
+      all.reserve(held_.size());
+      for (const std::string& key : unsettled_) all.push_back({key, held_[key].after});
+      IgnoreError(txn_->GiveBack(state_.context.WithTimeout(10s), all), "the rollback releases them too");
+    }
     Drop();
     return OkStatus();
   }
