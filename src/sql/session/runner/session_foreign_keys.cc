@@ -525,14 +525,23 @@ std::vector<ForeignKeyWork> RowByRow(const std::vector<ForeignKeyWork>& all) {
 Status ForeignKeyEnforcer::SettleOneByOne(const std::vector<ForeignKeyWork>& all, ForeignKeyChanges& changes) {
   Status violation;
   uint64_t first = std::numeric_limits<uint64_t>::max();
+  bool is_of_parent = false;
   for (const ForeignKeyWork& work : all) {
-    if (!work.changes.empty() && work.changes[0].number > first) continue;  // it could only wait in vain
+    // PostgreSQL does not get to what follows a violation, and waiting for its locks could end in a deadlock.
+    const auto end = std::ranges::find_if(work.changes, [&](const ForeignKeyChange& change) {
+      return change.number > first || (change.number == first && is_of_parent && !IsOfPrimaryKey(work));
+    });
+    const bool is_whole = end == work.changes.end();
+    if (!is_whole && end == work.changes.begin()) continue;
     uint64_t row = 0;
-    const Status status = Round(*this, changes).Settle(work, row);
+    Round round(*this, changes);
+    const Status status =
+        is_whole ? round.Settle(work, row) : round.Settle({work.use, work.kind, {work.changes.begin(), end}}, row);
     if (status.ok()) continue;
     if (status.sqlstate() != "23503" && status.sqlstate() != "23505") return status;
     if (row > first || (row == first && !IsOfPrimaryKey(work))) continue;
     first = row;
+    is_of_parent = IsOfParent(work);
     violation = status;
   }
   return violation;
