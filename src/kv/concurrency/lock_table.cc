@@ -363,8 +363,13 @@ void LockTable::OnAcquired(const TxnMeta& txn, std::string_view key, LockStrengt
   if (!found) return;
   for (LockHolder& holder : found->holders) {
     if (holder.txn.id == txn.id && holder.durability == durability) {
+      // No write follows from FOR KEY SHARE, so it must not renew a stronger lock that MayWrite counts as replicated.
+      const bool renews = strength != LockStrength::kKeyShared || durability == LockDurability::kReplicated ||
+                          holder.txn.epoch != txn.epoch;
+      const uint32_t sequence = renews ? txn.sequence : holder.txn.sequence;
       holder.strength = storage::Combined(holder.strength, strength);
       holder.txn = txn;
+      holder.txn.sequence = sequence;
       return;
     }
   }
