@@ -25,6 +25,7 @@ def prepare(cluster, node, name, rows, level="READ COMMITTED"):
         session.query(f"UPDATE accounts SET balance = balance - 1 WHERE id = {row}")
         session.query(f"INSERT INTO moves VALUES ('{name}', {row})")
     session.query(f"SELECT id FROM accounts WHERE id = {rows[0] + 50} FOR UPDATE")
+    session.query(f"DELETE FROM accounts WHERE id = {rows[0] + 51}")  # which a trigger skips
     session.query(f"PREPARE TRANSACTION '{name}'")
     return session
 
@@ -54,7 +55,7 @@ def check_held(cluster, node, prepared):
     session = cluster.session(node, timeout=60)
     check(names(session) == sorted(prepared), f"node {node} shows {names(session)}, not {sorted(prepared)}")
     for name, rows in prepared.items():
-        for row in (*rows, rows[0] + 50):
+        for row in (*rows, rows[0] + 50, rows[0] + 51):
             check(is_locked(session, row), f"row {row} of {name} is free")
         check(not takes_advisory_lock(session, rows[0]), f"the advisory lock of {name} is free")
     check(not is_locked(session, 99), "a row that nobody has changed is locked")
@@ -75,7 +76,7 @@ def end(cluster, node, name, rows, commits):
         check(there == [str(rows[0])], f"{name}: its table has other rows")
         session.query(f"DROP TABLE made_{rows[0]}")
     check(takes_advisory_lock(session, rows[0]), f"{name}: its advisory lock is still held")
-    for row in (*rows, rows[0] + 50):
+    for row in (*rows, rows[0] + 50, rows[0] + 51):
         check(not is_locked(session, row), f"row {row} of {name} is still locked")
 
 
@@ -109,6 +110,8 @@ def test(run):
     session.query("CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)")
     session.query("CREATE TABLE moves (name text, account int REFERENCES accounts)")
     session.query("INSERT INTO accounts SELECT n, 100 FROM generate_series(1, 100) n")
+    session.query("CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
+    session.query("CREATE TRIGGER keep BEFORE DELETE ON accounts FOR EACH ROW EXECUTE FUNCTION skip()")
     for number in range(1, (run.options.rounds or 1) + 1):
         one_round(run, cluster, number)
     cluster.down()

@@ -21,6 +21,7 @@ class LockLedger {
   bool Add(std::vector<ClaimedLock>& granted);
   void RollBackTo(uint32_t savepoint);
   std::vector<ClaimedLock> Report(const Span& span);
+  const std::vector<ClaimedLock>& locks() const { return locks_; }
 
  private:
   std::vector<ClaimedLock> locks_;  // oldest first

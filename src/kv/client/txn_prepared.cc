@@ -5,6 +5,7 @@
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/prepared.h"
 
 namespace orrery::kv {
@@ -25,6 +26,20 @@ bool IsPrepared(const TxnRecord& record) {
   return record.status == TxnStatus::kPending && record.meta.priority == kPreparedPriority;
 }
 
+// Requests that replicate the row locks held in memory. A row may have been locked and then not written, for example
+// because a trigger skipped it. The locks of foreign key checks are replicated when the write buffer confirms them.
+Batch ReplicateRowLocks(Heartbeat& heartbeat) {
+  constexpr uint8_t kNewestVersion = 2;  // the value is not used, so this is no read of the snapshot
+  Batch batch;
+  const runtime::MutexLock guard(heartbeat.mutex);
+  for (const ClaimedLock& lock : heartbeat.ledger.locks()) {
+    if (lock.strength == LockStrength::kKeyShared || lock.key < UserDataStart()) continue;
+    batch.Get(lock.key, lock.strength, LockDurability::kReplicated);
+    std::get<GetRequest>(batch.requests.back()).must_exist = kNewestVersion;
+  }
+  return batch;
+}
+
 }  // namespace
 
 Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepared& note) {
@@ -36,6 +51,10 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   // T23: no gateway will claim or confirm a lock that stays in memory.
   const bool has_unconfirmed = buffer_.has_unconfirmed() && !Planted(PlantedBug::kPreparesUnconfirmed);
   if (buffer_.has_unsent() || has_unconfirmed) RETURN_IF_ERROR(Flush(context));
+  if (heartbeat_) {
+    Batch locks = ReplicateRowLocks(*heartbeat_);
+    RETURN_IF_ERROR(Run(context, locks));
+  }
   if (!left_locks_) return FailedPreconditionError("a transaction without locks cannot be prepared");
   if (env_.clock.Now() >= deadline_)  // what the commit relied on is held by locks now, but may have changed before
     return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
