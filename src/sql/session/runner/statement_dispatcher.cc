@@ -20,6 +20,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "orrery/sql/parser/parsed_sessions.h"
@@ -66,6 +67,23 @@ bool IsCostlyToRestart(const PhysicalPlan& plan) {
   constexpr double kCostMin = 100'000;
   const Estimate& estimate = plan.root->estimate;
   return estimate.rows * estimate.width >= kResultBytesMin || estimate.total_cost >= kCostMin;
+}
+
+// Whether the statement scans a whole table or index, and may wait for a row lock before it has read the last page.
+// The lock holder's other rows would then be uncertain, and a restart would change rows that the snapshot lacks.
+bool MayWaitInFullScan(const PhysicalNode& node, bool is_locked) {
+  if (node.kind == PhysicalKind::kScan) {
+    constexpr double kRowsOfPage = 128;
+    const auto& scan = node.As<PhysicalScan>();
+    const KeyBounds& bounds = scan.bounds;
+    const bool is_full = scan.is_one_span() && bounds.equal.empty() && !bounds.lower && !bounds.upper && !bounds.like;
+    return is_locked && is_full && !scan.row_hint && (scan.filter || scan.estimate.rows > kRowsOfPage);
+  }
+  if (node.kind == PhysicalKind::kLockRows) {
+    is_locked = std::ranges::any_of(node.As<PhysicalLockRows>().targets,
+                                    [](const auto& target) { return target.lock.wait == RowWait::kBlock; });
+  }
+  return std::ranges::any_of(node.inputs, [&](const auto& input) { return MayWaitInFullScan(*input, is_locked); });
 }
 
 // T43. Whether a rollback undoes all that this utility statement does itself, and it needs no more input.
@@ -235,7 +253,7 @@ Status StatementDispatcher::RunAttempt(const CompiledStatement& compiled, std::s
     return run();
   // With parameters, the estimates are for no particular values.
   if (&compiled == last_large_ || (parameters.empty() && !plan.direct && IsCostlyToRestart(plan)) ||
-      !sink.BeginHold()) {
+      (!plan.direct && MayWaitInFullScan(*plan.root, false)) || !sink.BeginHold()) {
     RETURN_IF_ERROR(transaction_.MakeCertain());
     return run();
   }
