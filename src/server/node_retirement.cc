@@ -146,17 +146,20 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   RetireNodeRequest request;
   RETURN_IF_ERROR(wire::Decode(bytes, request));
   RetireNodeResponse response;
-  const auto retired = membership_.Retired();
-  response.gone = std::ranges::any_of(retired, [&](const auto& r) { return r.node == request.node && r.gone; });
-  if (response.gone) return wire::Encode(response);
+  const kv::Span all{std::string(kv::kMinKey), std::string(kv::kMaxKey)};
   const std::vector<kv::NodeState> nodes = membership_.Nodes();
+  if (std::ranges::any_of(membership_.Retired(), [&](const auto& r) { return r.node == request.node && r.gone; })) {
+    ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, all));
+    for (const kv::RangeDescriptor& range : ranges) response.replicas_left += range.FindNode(request.node) ? 1 : 0;
+    response.gone = response.replicas_left == 0;
+    return wire::Encode(response);
+  }
   const auto state = std::ranges::find_if(nodes, [&](const auto& n) { return n.descriptor.node == request.node; });
   if (state == nodes.end()) return NotFoundError("the cluster has no node " + ToString(request.node));
   if (!state->retired) RETURN_IF_ERROR(Change(context, wire::Encode(MembershipRequest{{request.node}})));
   const bool shrinks_to_one = std::ranges::count_if(placement_.Nodes(), &kv::PlacementNode::stays) == 1;
   response.live = state->live;
-  ASSIGN_OR_RETURN(const auto ranges,
-                   database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
+  ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, all));
   for (const kv::RangeDescriptor& range : ranges) {
     if (!range.FindNode(request.node)) continue;
     ++response.replicas_left;

@@ -76,6 +76,9 @@ def test(run):
     cluster.kill(5)
     run.wait_until(lambda: of[5] not in members(cluster), 20, "a drained node that was stopped is gone")
 
+    # Its last heartbeat is unlikely to mention this replica. The allocator may be moving the range too.
+    move = [run.bin / "dbctl", "range", "move", max(cluster.ranges(1)), "--to=1,2,4", "--host", cluster.rpc_address(1)]
+    run.wait_until(lambda: attempt(move)[0] == 0, 30, "node 4 receives a replica")
     cluster.kill(4)
     run.wait_until(lambda: not members(cluster)[of[4]]["live"], 20, "the dead node is known to be dead")
     dead = decommission(cluster, of[4], at=1)

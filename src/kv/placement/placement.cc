@@ -198,6 +198,10 @@ void MembershipPlacement::LearnFrom(const PlacementQuestion& question) {
 
 PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
   auto nodes = Nodes();
+  // Gossip forgets a stopped node that last reported no replicas, but one may have arrived after that report.
+  for (const RetiredNode& left : membership_.Retired()) {
+    if (left.gone != 0) nodes.push_back({.node = left.node, .gone = true, .retired = true, .is_decommissioned = true});
+  }
   {
     runtime::MutexLock lock(mutex_);
     LearnFrom(question);
