@@ -31,6 +31,18 @@ Status CheckSlotIsFree(const Slot& slot, const std::string& name, int32_t pid, T
   return {Code::kFailedPrecondition, "55006", SlotSubject(name) + " is active for PID " + std::to_string(slot.holder)};
 }
 
+// The lease of a session outlasts a crash of its node. Returns once the holder has renewed it, or it has ended.
+Status AwaitSignOfHolder(const runtime::Context& context, kv::Database& database, const std::string& name,
+                         int32_t pid) {
+  for (int64_t seen = 0;;) {
+    ASSIGN_OR_RETURN(const Slot slot, services::ReadClusterRecord<Slot>(context, database, SlotRecord(name)));
+    if (slot.holder == pid || !slot.IsActive(database.Now()) || (seen != 0 && seen != slot.held_until_ns))
+      return OkStatus();
+    seen = slot.held_until_ns;
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 100ms));
+  }
+}
+
 }  // namespace
 
 StatusOr<bool> Slots::Protect(const runtime::Context& context, const Slot& slot) const {
@@ -67,6 +79,7 @@ StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::st
 }
 
 Status Slots::Drop(const runtime::Context& context, const std::string& name, int32_t pid) const {
+  RETURN_IF_ERROR(AwaitSignOfHolder(context, sources_.database, name, pid));
   const auto drop = [&](Slot& slot) {
     return CheckSlotIsFree(std::exchange(slot, {}), name, pid, sources_.database.Now());
   };
