@@ -133,6 +133,7 @@ def foreign_fence(pair):
                         "public.queue DEFAULT VALUES; END'; CREATE EVENT TRIGGER audit ON ddl_command_end "
                         "EXECUTE FUNCTION audit()")
     pair.dbctl("promote", "--force", "--fence", name="second")
+    expect(pair.target(), "SELECT state FROM orrery.jobs WHERE kind = 'database fence'", "done")
     expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
     expect(pair.source(), "SET default_transaction_read_only = off; BEGIN READ WRITE; CREATE VIEW v AS SELECT", "25006")
     pair.urls[1] = pair.urls[1][:-1]

@@ -85,8 +85,10 @@ def migration(run, proxy, name, servers):
         lose(run, operator, target, source)
         operator.perform(["promote", "--to", source.via, "--name", f"{name}_back"], [promote], 6, source)
         bring_back(target)
-        run.wait_until(lambda: "stuck_follower" in problems(run, source.node.cluster.rpc_address(1)), 30,
-                       "the doctor reports the prepared transaction", 0.3)
+        # By then the fence's job has ended the sessions that it found.
+        run.wait_until(lambda: source.sql("SELECT job FROM orrery.jobs WHERE phase LIKE '%undecided%'"), 30,
+                       "the fence meets the prepared transaction")
+        check("stuck_follower" in problems(run, source.node.cluster.rpc_address(1)), "the doctor misses the open fence")
         end_prepared(target)
         target.sql(f"SELECT pg_drop_replication_slot('{name}_back')")
     else:

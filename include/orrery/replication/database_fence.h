@@ -29,6 +29,8 @@ StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteSe
 // Whether an error of a connection attempt says that no server has responded. Any other error is a sign of life. libpq
 // has no codes for these, and the text may have passed through a node.
 bool IsSilence(std::string_view error);
+// Whether it says that a server is alive, but serves no client for now.
+bool IsUnreadiness(std::string_view error);
 
 // Not thread-safe. The arguments must outlive it.
 class DatabaseFence {

@@ -179,6 +179,8 @@ Status CompareWhileFollowing(Migration& migration);
 StatusOr<bool> IsReceiving(Migration& migration);
 // What the server at `connection` has responded to a node of `side`; empty if nothing. By default, that is its primary.
 std::string FindSignOfLife(MigrationSide& side, const std::string& connection = "");
+// Waits for the job that fences the former primary of `side`, unless that is down. `job` is a condition on orrery.jobs.
+Status AwaitFence(MigrationSide& side, const std::string& job);
 Status AddSequenceMargin(Migration& migration);
 
 // large_objects.cc

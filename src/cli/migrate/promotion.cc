@@ -93,12 +93,21 @@ Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& 
   return RemoveFence(migration, migration.target);
 }
 
+void PlanCheckOfFence(Migration& migration, Operation& operation) {
+  const auto check = [&migration]() -> Status {
+    ASSIGN_OR_RETURN(const std::string job, ReadDatabaseSetting(migration.target, "dbctl.fence"));
+    return AwaitFence(migration.target, "job = " + replication::QuotedText(job));
+  };
+  operation.Add({"Verify the publisher's fence", check});
+}
+
 }  // namespace
 
 Status PlanPromotion(Migration& migration, Operation& operation) {
   const MigrationOptions& options = migration.options;
   if (migration.report.state == "promoted" && migration.report.was_finished) {
     ASSIGN_OR_RETURN(const std::string job, ReadDatabaseSetting(migration.target, "dbctl.fence"));
+    if (!job.empty() && options.fences.value_or(false)) PlanCheckOfFence(migration, operation);
     if (!job.empty() || !options.fences.value_or(false)) return OkStatus();
     return FailedPreconditionError("the target is already promoted, and can no longer fence the publisher")
         .WithHint("Keep applications away from it.");
@@ -145,6 +154,7 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
        .run = [&migration, start_fence,
                drops_slot = is_receiving && !fences] { return ActivateTarget(migration, drops_slot, start_fence); },
        .is_final = true});
+  if (fences && !sign.empty()) PlanCheckOfFence(migration, operation);
   return OkStatus();
 }
 

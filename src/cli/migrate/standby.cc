@@ -86,6 +86,26 @@ std::string FindSignOfLife(MigrationSide& side, const std::string& connection) {
   return replication::IsSilence(probed.message()) ? "" : std::string(probed.message());
 }
 
+Status AwaitFence(MigrationSide& side, const std::string& job) {
+  constexpr Duration kPatience = 30s;
+  const std::string query = "SELECT job, state, phase FROM orrery.jobs WHERE " + job + " ORDER BY job DESC LIMIT 1";
+  for (const MonoTime begin = NowOf(side.context());;) {
+    ASSIGN_OR_RETURN(const auto rows, side.Query(query, 3));
+    if (rows.empty() || rows[0][1] == "done") return OkStatus();
+    const std::string &state = rows[0][1], &phase = rows[0][2];
+    if (state == "running" && (replication::IsSilence(phase) || replication::IsUnreadiness(phase))) {
+      ReportStep("warning: the former primary is not fenced yet; " + phase);
+      return OkStatus();
+    }
+    if (state != "running" || NowOf(side.context()) - begin > kPatience) {
+      return FailedPreconditionError(absl::StrCat("promoted, but the former primary is not fenced: job ", rows[0][0],
+                                                  " is ", state, "; ", phase))
+          .WithHint("Stop the former primary, or keep applications away from it.");
+    }
+    RETURN_IF_ERROR(Pause(side.context(), 100ms));
+  }
+}
+
 // At most a tenth of the remaining values are skipped, which matters for smallint.
 Status AddSequenceMargin(Migration& migration) {
   return migration.target.RunGenerated(

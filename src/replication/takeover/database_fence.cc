@@ -76,6 +76,16 @@ bool IsSilence(std::string_view error) {
   return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
 }
 
+bool IsUnreadiness(std::string_view error) {
+  constexpr std::string_view kCauses[] = {"the database system is ",
+                                          "could not read the authentication rules",
+                                          "has no majority",
+                                          "too many ",
+                                          "remaining connection slots",
+                                          "is in hot standby mode"};
+  return std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.find(cause) != error.npos; });
+}
+
 std::string ClaimMigrationQuery(std::string_view name) {
   return absl::StrCat("SELECT pg_try_advisory_lock(", Hash64("dbctl migrate " + std::string(name)) >> 1, ")");
 }
