@@ -15,6 +15,9 @@ inline constexpr std::string_view kEmptyArray = "ARRAY[]";
 // function. A stored conversion that names none is older than the cast, and ignores it.
 inline constexpr std::string_view kAlwaysStoredAsCall = "stored";
 
+// The alias of the query of a stored INSERT … SELECT, if it became a subquery below the casts of its results.
+inline constexpr std::string_view kInsertedQuery = "*SELECT*";
+
 // The path that converts the elements of an array; any other path itself.
 inline const CastPath& ScalarPathOf(const CastPath& path) {
   return path.method == CastPath::Method::kArray ? *path.element : path;

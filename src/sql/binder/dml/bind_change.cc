@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/binder/routine_binding.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/dml/assignment_binder.h"
 #include "sql/binder/dml/dml_binder.h"
@@ -13,11 +14,22 @@
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/policy_binder.h"
 #include "sql/binder/query/query_binder.h"
+#include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/table_binder.h"
 #include "sql/binder/rules/rule_rewriter.h"
 #include "sql/binder/rules/rule_rows.h"
 
 namespace orrery::sql {
+namespace {
+
+bool IsOfStoredDefinition(const ParsedSelect& query) {
+  const ParsedSelect* first = &query;
+  while (first->left) first = first->left.get();
+  if (!first->values.empty()) return std::ranges::any_of(first->values[0], &ParsedExpr::is_stored);
+  return std::ranges::any_of(first->targets, [](const ParsedTarget& target) { return target.expr->is_stored; });
+}
+
+}  // namespace
 
 // Of VALUES: DEFAULT alone is right for a generated column.
 Status DmlBinder::CheckGivenValues(const ParsedInsert& insert, const Table& table,
@@ -143,6 +155,10 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
                                                                : output.result[i].type);
   RETURN_IF_ERROR(coercer_.CoerceOutput(output, types, CastContext::kAssignment, "INSERT"));
   ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, InsertDefaults(insert, table));
+  // Nodes before cluster version 26 do not know kInsertedQuery, so a rule stores no casts until then.
+  const RoutineUses* const uses = context_.options().routine_uses;
+  const bool has_older_nodes = uses != nullptr && uses->needs_version_26.has_value();
+  QueryNotes* const notes = context_.DefinesRule() && has_older_nodes ? nullptr : context_.mode().notes;
   for (size_t i = 0; i < output.result.size(); ++i) {
     const RelationColumn& column = output.root->columns[i];
     ASSIGN_OR_RETURN(const bool is_stored, rows_.TakesValue(insert.overriding, table.columns()[columns[i]]));
@@ -152,7 +168,10 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
     if (output.root->kind == Relation::Kind::kProject && RowTypeOfWholeRow(*output.root->exprs[i]) == wanted.oid) {
       ASSIGN_OR_RETURN(value, coercer_.Coerce(value, wanted, CastContext::kAssignment));
     }
-    ASSIGN_OR_RETURN(exprs[columns[i]], coercer_.Assign(value, table.columns()[columns[i]], -1));
+    const ColumnDescriptor& target = table.columns()[columns[i]];
+    ASSIGN_OR_RETURN(exprs[columns[i]], IsOfStoredDefinition(*insert.source) ? coercer_.AssignStored(value, target)
+                                                                             : coercer_.Assign(value, target, -1));
+    if (notes != nullptr) notes->Inserted(*insert.source, i, value, exprs[columns[i]]);
   }
   return rows_.FullRow(table, std::move(output.root), std::move(exprs));
 }

@@ -205,6 +205,11 @@ void QueryNotes::Coerced(const ExprPtr& from, const ExprPtr& to) {
   origins_[to.get()] = origin->second;
 }
 
+void QueryNotes::Inserted(const ParsedSelect& source, size_t result, const ExprPtr& from, const ExprPtr& to) {
+  for (const Expr* e = to.get(); e->kind == Expr::Kind::kCast; e = e->args[0].get())
+    if (!MarkOfCast(*e).empty()) inserted_[&source][result] = {.bound = from, .last = to, .names = {}, .fields = {}};
+}
+
 void QueryNotes::Star(const ParsedExpr& star, const ScopeColumn& column, const Scope& scope) {
   Read(column);
   stars_[&star].push_back(NamesOf(column, scope));
@@ -316,6 +321,7 @@ Status QueryNotes::Insert(ParsedInsert& insert) const {
       if (target.expr->kind == ExprKind::kString || target.expr->kind == ExprKind::kNull)
         assigned_.insert(target.expr.get());
     RETURN_IF_ERROR(Query(*insert.source, true));
+    RETURN_IF_ERROR(CastResults(insert.source));
   } else if (insert.source) {  // each value was bound for its column
     for (std::vector<ParsedExprPtr>& row : insert.source->values)
       for (ParsedExprPtr& value : row) RETURN_IF_ERROR(Assigned(value));
@@ -326,6 +332,35 @@ Status QueryNotes::Insert(ParsedInsert& insert) const {
   if (conflict.target_where) RETURN_IF_ERROR(Expression(conflict.target_where));
   if (conflict.where) RETURN_IF_ERROR(Expression(conflict.where));
   return Assignments(conflict.set);
+}
+
+// Writes out the user-defined assignment casts of INSERT … SELECT. They apply after the query has compared its results,
+// so a query that does so becomes a subquery.
+Status QueryNotes::CastResults(ParsedSelectPtr& source) const {
+  const auto casts = inserted_.find(source.get());
+  if (casts == inserted_.end()) return OkStatus();
+  if (source->targets.empty() || source->distinct || !source->distinct_on.empty() || !source->group_by.empty() ||
+      !source->order_by.empty()) {
+    auto outer = std::make_unique<ParsedSelect>();
+    ParsedFrom& item = *outer->from.emplace_back(std::make_unique<ParsedFrom>());
+    item.kind = ParsedFrom::Kind::kSubquery;
+    item.alias.name = kInsertedQuery;
+    for (size_t i = 0; i < results_.at(&source->targets).size(); ++i) {
+      item.alias.columns.push_back("column" + std::to_string(i + 1));
+      outer->targets.push_back({.expr = ColumnByNames({item.alias.name, item.alias.columns.back()}), .alias = ""});
+      const ParsedExpr* const result = i < source->targets.size() ? source->targets[i].expr.get() : nullptr;
+      if (result != nullptr && (result->kind == ExprKind::kNull || result->kind == ExprKind::kString)) {
+        // A subquery would resolve an untyped literal to text.
+        ASSIGN_OR_RETURN(outer->targets[i].expr, ParseExpression(ExpressionText(*result, {.kept = true})));
+      }
+    }
+    outer->ctes.swap(source->ctes);
+    item.subquery = std::move(source);
+    source = std::move(outer);
+  }
+  for (const auto& [result, note] : casts->second)
+    RETURN_IF_ERROR(WrapInUserCast(source->targets[result].expr, *note.bound, *note.last));
+  return OkStatus();
 }
 
 Status QueryNotes::Assignments(std::span<ParsedAssignment> set) const {

@@ -2,6 +2,7 @@
 // and the same tree with all of that written out. The tree outlives the notes.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -44,6 +45,8 @@ class QueryNotes {
   // It reads the column without being grouped by it, but by its table's primary key.
   void ReadByKey(const ScopeColumn& column) { Need(column.table_oid, kPrimaryKeyPart); }
   void Using(const ParsedFrom& join, std::vector<std::string> names) { using_[&join] = std::move(names); }
+  // INSERT … SELECT converts this result of its query from `from` to `to`.
+  void Inserted(const ParsedSelect& source, size_t result, const ExprPtr& from, const ExprPtr& to);
   // Of a query, or of RETURNING.
   void Results(const std::vector<ParsedTarget>& targets, const std::vector<ResultColumn>& columns);
 
@@ -77,6 +80,7 @@ class QueryNotes {
   Status With(std::vector<ParsedCte>& ctes) const;
   Status Change(const ChangeClauses& change) const;
   Status Insert(ParsedInsert& insert) const;
+  Status CastResults(ParsedSelectPtr& source) const;
   Status Assignments(std::span<ParsedAssignment> set) const;
   Status Steps(std::vector<ParsedStep>& steps) const;
   Status Assigned(ParsedExprPtr& value) const;
@@ -101,6 +105,7 @@ class QueryNotes {
   std::unordered_map<const ParsedFrom*, TableNote> tables_;
   std::unordered_map<const ParsedFrom*, std::vector<std::string>> using_;
   std::unordered_map<const std::vector<ParsedTarget>*, std::vector<std::string>> results_;
+  std::unordered_map<const ParsedSelect*, std::map<size_t, Note>> inserted_;  // results with a user-defined cast
   std::unordered_map<const ParsedTypeName*, Type> defined_;
   std::unordered_map<const ParsedTypeName*, DescriptorId> row_types_;
   std::unordered_map<const ParsedExpr*, const Function*> calls_;

@@ -11,6 +11,7 @@
 
 #include "orrery/sql/binder/routine_binding.h"
 #include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 namespace {
@@ -188,7 +189,11 @@ const std::vector<ParsedFromPtr>* FromOfCommand(const ParsedNode& command) {
   if (const auto* const update = std::get_if<ParsedUpdate>(&command)) return &update->from;
   if (const auto* const deletion = std::get_if<ParsedDelete>(&command)) return &deletion->from;
   const auto* const insert = std::get_if<ParsedInsert>(&command);
-  const ParsedSelect* const query = insert != nullptr ? insert->source.get() : std::get<ParsedSelectPtr>(command).get();
+  const ParsedSelect* query = insert != nullptr ? insert->source.get() : std::get<ParsedSelectPtr>(command).get();
+  if (insert != nullptr && query != nullptr && query->from.size() == 1) {
+    const ParsedFrom& item = *query->from[0];
+    if (item.subquery && !item.subquery->left && item.alias.name == kInsertedQuery) query = item.subquery.get();
+  }
   return query != nullptr && (insert == nullptr || query->values.empty()) ? &query->from : nullptr;
 }
 
