@@ -32,6 +32,11 @@ bool IsSilence(std::string_view error);
 // Whether it says that a server is alive, but serves no client for now.
 bool IsUnreadiness(std::string_view error);
 
+// Whether a connection with that application_name comes from dbctl or from the nodes of a successor.
+inline bool IsPeerApplication(std::string_view name) {
+  return name == "standby" || name == "fence" || name == "dbctl migrate";
+}
+
 // Not thread-safe. The arguments must outlive it.
 class DatabaseFence {
  public:

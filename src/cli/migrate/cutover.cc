@@ -2,6 +2,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
 #include "orrery/sql/catalog/publications.h"
@@ -271,10 +272,14 @@ Status PrepareReverseTarget(Migration& migration) {
 void PlanEndOfCutover(Migration& migration, Operation& operation) {
   const auto subscribe = [&migration] {
     const std::string back = QuotedName(ReverseName(migration));
+    constexpr int kPostgres14 = 140000;
+    std::string url = migration.options.to_for_source;
+    if (migration.source.version() >= kPostgres14)  // --back fences the target, and then drops the slot there
+      absl::StrReplaceAll({{"target_session_attrs=read-write", "target_session_attrs=primary"}}, &url);
     return migration.source.RunUnless(
         FindReverseSubscription(migration),
-        absl::StrCat("CREATE SUBSCRIPTION ", back, " CONNECTION ", QuotedText(migration.options.to_for_source),
-                     " PUBLICATION ", back, " WITH (create_slot = false, copy_data = false, slot_name = ",
+        absl::StrCat("CREATE SUBSCRIPTION ", back, " CONNECTION ", QuotedText(url), " PUBLICATION ", back,
+                     " WITH (create_slot = false, copy_data = false, slot_name = ",
                      QuotedText(migration.report.reverse_slot), ")"));
   };
   const auto clean_up = [&migration] {

@@ -16,19 +16,23 @@ constexpr Duration kCancellationPoll = 100ms;
 
 class LibpqServer final : public replication::RemoteServer {
  public:
-  Status Connect(const runtime::Context& context, const replication::RemoteAddress& address) {
-    // The connection string overrides what precedes it.
+  // Unless it is empty, `kind` replaces the address's target_session_attrs.
+  Status Connect(const runtime::Context& context, const replication::RemoteAddress& address, const char* kind) {
+    // The connection string overrides what precedes it. Empty values are ignored.
     const char* const keys[] = {
-        "connect_timeout", "keepalives_idle", "keepalives_interval", "fallback_application_name",
-        "dbname",          "replication",     "client_encoding",     nullptr};
-    const char* const values[] = {"5",
-                                  "30",
-                                  "5",
-                                  address.application.c_str(),
-                                  address.connection.c_str(),
-                                  address.is_replication ? "database" : "false",
-                                  "UTF8",
-                                  nullptr};
+        "connect_timeout", "keepalives_idle", "keepalives_interval", "fallback_application_name", "dbname",
+        "replication",     "client_encoding", "application_name",    "target_session_attrs",      nullptr};
+    const char* const values[] = {
+        "5",
+        "30",
+        "5",
+        address.application.c_str(),
+        address.connection.c_str(),
+        address.is_replication ? "database" : "false",
+        "UTF8",
+        replication::IsPeerApplication(address.application) ? address.application.c_str() : "",
+        kind,
+        nullptr};
     {
       const runtime::KernelWait waiting;  // only this blocking call moves on from a silent host to the next
       connection_.reset(PQconnectdbParams(keys, values, 1));
@@ -42,6 +46,20 @@ class LibpqServer final : public replication::RemoteServer {
                "SET bytea_output = hex; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
                "SET default_transaction_read_only = off; "
                "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'");
+  }
+
+  // A fence makes a server read-only, and must not hide it from those who finish or undo the switch. A physical replica
+  // of PostgreSQL is another server, and stays excluded.
+  Status ConnectDespiteFence(const runtime::Context& context, const replication::RemoteAddress& address) {
+    Status status = Connect(context, address, "");
+    const auto has_met = [&](std::string_view cause) {
+      return !status.ok() && std::string_view(PQerrorMessage(connection())).find(cause) != std::string_view::npos;
+    };
+    if (has_met("session is read-only")) status = Connect(context, address, "primary");
+    if (!has_met("is in hot standby mode")) return status;
+    RETURN_IF_ERROR(Connect(context, address, "any"));
+    ASSIGN_OR_RETURN(const std::string is_own, Value(context, "SELECT version() LIKE '%OrreryDB%'"));
+    return is_own == "t" ? OkStatus() : status;
   }
 
   StatusOr<Rows> Query(const runtime::Context& context, const std::string& text, size_t columns) override {
@@ -168,7 +186,7 @@ StatusOr<std::unique_ptr<replication::RemoteServer>> ConnectWithLibpq(const runt
   if (address.checks_only) return std::unique_ptr<replication::RemoteServer>();
   if (!PQfinish.IsThere()) return FailedPreconditionError("libpq.so.5 is not installed");
   auto server = std::make_unique<LibpqServer>();
-  RETURN_IF_ERROR(server->Connect(context, address));
+  RETURN_IF_ERROR(server->ConnectDespiteFence(context, address));
   return std::unique_ptr<replication::RemoteServer>(std::move(server));
 }
 
