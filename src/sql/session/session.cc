@@ -128,6 +128,9 @@ Status Session::UseForCommands(const bool& is_removing) {
 }
 
 std::vector<std::pair<std::string, std::string>> Session::TakeReportedParameters() {
+  const bool is_standby = state_.shared.services.catalog.is_standby();
+  if (std::exchange(shows_standby_, is_standby) != is_standby)
+    IgnoreError(state_.settings.SetDefault("in_hot_standby", is_standby ? "on" : "off"), "both values are valid");
   auto changed = state_.settings.TakeReported();
   for (const auto& [name, value] : changed) {
     if (name == "application_name") state_.slot->activity().SetApplicationName(value);

@@ -184,6 +184,7 @@ class Session final : public ClientSession {
       NewRoutineRunner({state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_, current_row_,
                         compiler_, runner_, cursors_, controller_, dispatcher_, audit_});
   uint64_t output_bytes_ = 0;  // charged to the session's memory account
+  bool shows_standby_ = false;  // in_hot_standby
   MonoTime statement_begun_;
   const runtime::Context* request_context_ = nullptr;  // without timeouts
   MonoTime transaction_deadline_ = MonoTime::Infinite();  // transaction_timeout, for the current request
