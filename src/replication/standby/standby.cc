@@ -65,6 +65,13 @@ struct FenceRequest {
 
 Status StandbyRefusal(const std::string& message) { return {Code::kFailedPrecondition, "55000", message}; }
 
+// The time of the primary that the standby has reached, which may be through another standby.
+Timestamp ReachedTime(const StandbyRecord& record, const StandbyDuties& duties) {
+  const bool is_relayed =
+      duties.as_of >= record.position && !duties.upstream_position.IsZero() && duties.upstream != record.own;
+  return is_relayed ? std::min(record.position, duties.upstream_position) : record.position;
+}
+
 // One call of orrery.standby().
 class StandbyCommand {
  public:
@@ -188,8 +195,11 @@ class StandbyCommand {
                                  {"lag_s", double(database_.Now().wall_ns - one.since.wall_ns) / 1e9}});
     }
     DutyList list;
+    Timestamp reached;
     if (record_.role == StandbyRole::kFollowing) {
       ASSIGN_OR_RETURN(const StandbyDuties duties, StoredDuties());
+      reached = ReachedTime(record_, duties);
+      out["upstream"] = duties.upstream;
       ASSIGN_OR_RETURN(list, ListDuties(context_, sources_, duties));
       for (const std::string& other : duties.standbys)
         if (other != StandbyProtection(identity_)) list.left_behind.push_back(other + ", which keeps its primary");
@@ -202,7 +212,7 @@ class StandbyCommand {
       const bool is_running = job.ok() && job->state == jobs::State::kRunning && job->request == jobs::Request::kRun;
       out["state"] = is_running ? job->progress.phase : "stopped";
       if (job.ok()) out["bytes"] = job->progress.bytes_done;
-      if (!record_.position.IsZero()) out["lag_s"] = double(database_.Now().wall_ns - record_.position.wall_ns) / 1e9;
+      if (!reached.IsZero()) out["lag_s"] = double(database_.Now().wall_ns - reached.wall_ns) / 1e9;
     }
     return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   }
@@ -311,10 +321,13 @@ class StandbyCommand {
 
   Status SendFence(const std::string& connection, const FenceRequest& request) const {
     ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(connection, "status"));
+    if (peer["cluster"] == identity_) return StandbyRefusal("the URL of the former primary now leads to this cluster");
     if (peer["cluster"] != request.former) {
       sources_.log.Event("the former primary was replaced", {{"former_primary", request.former}});
       return OkStatus();
     }
+    if (peer["role"] != "primary" && peer["role"] != "frozen" && peer["peer"] != identity_)
+      return StandbyRefusal("cluster " + peer["peer"].dump() + " has replaced the former primary");
     if (peer["role"] == "standby") return OkStatus();
     // An earlier release knows no fence, but its freeze has no deadline.
     if (!peer.contains("duties")) RETURN_IF_ERROR(CallPeer(connection, "freeze", identity_).status());
@@ -639,11 +652,12 @@ StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context)
   } else if (record.role == StandbyRole::kFollowing) {
     const StatusOr<jobs::Record> job = sources_.jobs.Find(context, record.job);
     if (job.status().code() != Code::kNotFound) RETURN_IF_ERROR(job.status());
-    if (!job.ok() || job->state != jobs::State::kRunning || job->request != jobs::Request::kRun ||
-        job->progress.phase.starts_with("retrying") || (!record.position.IsZero() && age(record.position) > kLagMax))
-      troubles.stuck.emplace_back("this standby does not keep up with its primary: see dbctl standby status");
     ASSIGN_OR_RETURN(const auto duties,
                      services::ReadClusterRecord<StandbyDuties>(context, sources_.database, kDutiesRecord));
+    if (!job.ok() || job->state != jobs::State::kRunning || job->request != jobs::Request::kRun ||
+        job->progress.phase.starts_with("retrying") ||
+        (!record.position.IsZero() && age(ReachedTime(record, duties)) > kLagMax))
+      troubles.stuck.emplace_back("this standby does not keep up with its primary: see dbctl standby status");
     if (duties.is_fenced) troubles.stuck.emplace_back("the primary of this standby is fenced, and receives no changes");
   } else if (record.role != StandbyRole::kPrimary) {
     troubles.pauses.emplace_back("a switchover has paused writes: repeat it if it was interrupted");
@@ -656,7 +670,8 @@ StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context)
     const std::string& phase = job.progress.phase;
     if ((job.id == promotion.job || job.kind == kDatabaseFenceJobs) && phase.starts_with("retrying") &&
         !IsSilence(phase) && !phase.ends_with(kAwaitsPromotion))
-      troubles.stuck.push_back("the former primary responds, but job " + std::to_string(job.id) + " cannot fence it");
+      troubles.stuck.push_back("the former primary responds, but job " + std::to_string(job.id) +
+                               " cannot fence it: see orrery.jobs, and use dbctl job cancel if it needs no fence");
   }
   ASSIGN_OR_RETURN(const auto protections, kv::ListProtections(context, sources_.database));
   for (const kv::Protection& protection : protections) {
@@ -694,8 +709,11 @@ StatusOr<std::string> Standby::Call(const runtime::Context& context, std::string
 StatusOr<std::optional<Duration>> Standby::Lag(const runtime::Context& context) const {
   ASSIGN_OR_RETURN(const auto record,
                    services::ReadClusterRecord<StandbyRecord>(context, sources_.database, kStandbyRecord));
-  const Timestamp reached = record.position.IsZero() ? record.target : record.position;
-  if (record.role != StandbyRole::kFollowing || reached.IsZero()) return std::optional<Duration>();
+  if (record.role != StandbyRole::kFollowing) return std::optional<Duration>();
+  ASSIGN_OR_RETURN(const auto duties,
+                   services::ReadClusterRecord<StandbyDuties>(context, sources_.database, kDutiesRecord));
+  const Timestamp reached = record.position.IsZero() ? record.target : ReachedTime(record, duties);
+  if (reached.IsZero()) return std::optional<Duration>();
   return std::optional(Duration(sources_.database.Now().wall_ns - reached.wall_ns));
 }
 

@@ -9,6 +9,7 @@
 #include "orrery/replication/slots.h"
 #include "orrery/services/cluster_records.h"
 #include "replication/standby/standby_source.h"
+#include "replication/takeover/fence_job.h"
 
 namespace orrery::replication {
 namespace {
@@ -77,11 +78,15 @@ StatusOr<StandbyDuties> ReadDuties(const runtime::Context& context, const servic
   for (const Slot& slot : slots)
     if (!slot.is_temporary) duties.immovable.push_back("replication slot " + slot.name);
   ASSIGN_OR_RETURN(const auto running, ScanDuties<jobs::Record>(context, *txn, jobs::kRunningJobs));
-  for (const jobs::Record& job : running)
+  for (const jobs::Record& job : running) {
     if (job.kind == feeds::kFeedJobs) duties.immovable.push_back("change feed of " + job.description);
+    if (job.kind == kDatabaseFenceJobs) duties.immovable.push_back("the unfinished job to " + job.description);
+  }
   StandbyRecord role;
   RETURN_IF_ERROR(GetDuty(context, *txn, kStandbyRecord, role));
   duties.is_fenced = role.is_fenced();
+  if (role.role == StandbyRole::kFollowing || role.role == StandbyRole::kHandedOver) duties.upstream = role.peer;
+  duties.upstream_position = role.position;
   kv::Protections protections;
   RETURN_IF_ERROR(GetDuty(context, *txn, kv::kProtections, protections));
   for (const kv::Protection& one : protections.all)

@@ -24,6 +24,9 @@ struct StandbyDuties {
   std::vector<std::string> immovable;  // descriptions of what depends on the primary's own timestamps
   bool is_fenced = false;
   std::vector<std::string> standbys;
+  // Of a source that is no primary itself: the cluster that accepts its writes, and how far it has followed that one.
+  std::string upstream;
+  Timestamp upstream_position;
   template <class V>
   void Visit(V& v) {
     v(1, as_of);
@@ -35,6 +38,8 @@ struct StandbyDuties {
     v(7, immovable);
     v(8, is_fenced);
     v(9, standbys);
+    v(10, upstream);
+    v(11, upstream_position);
   }
 };
 
