@@ -17,6 +17,10 @@
 namespace orrery::cli {
 namespace {
 
+constexpr char kLongReaders[] =
+    " FROM pg_stat_activity WHERE xact_start < now() - interval '2 s' "
+    "AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation')";
+
 struct StandbyOptions {
   std::string primary, standby;
   std::string peer_url;  // by which the nodes of one cluster reach the other
@@ -106,9 +110,18 @@ class StandbyTool {
     if (of_standby_["role"] == "primary" && options_.fences.value_or(false) && of_standby_.value("former", "").empty())
       return FailedPreconditionError("the cluster is already a primary, and can no longer fence the other one")
           .WithHint("Stop that one's nodes.");
-    if (of_standby_["role"] == "primary")
+    if (of_standby_["role"] == "primary") {
+      if (options_.fences.value_or(false)) PlanCheckOfFence(of_standby_.value("former", ""));
       return Run([&] { return Print(of_standby_, "The cluster is already a primary."); });
-    ASSIGN_OR_RETURN(const std::string sign, FindLifeOfPeer());
+    }
+    const Status probed = of_standby_["role"] == "standby" ? ProbePrimary() : OkStatus();
+    const std::string successor = FindSuccessorOfPrimary();
+    if (!successor.empty() && (!options_.is_forced || options_.fences.value_or(false))) {
+      return FailedPreconditionError("cluster " + successor +
+                                     " has replaced the primary, and cannot be fenced from here")
+          .WithHint("If that cluster is lost too, or to detach this copy, use --force --no-fence.");
+    }
+    ASSIGN_OR_RETURN(const std::string sign, FindLifeOfPeer(probed));
     if (!sign.empty() && !options_.is_forced) {
       return FailedPreconditionError("the other cluster may still accept writes: " + sign)
           .WithHint(of_standby_["role"] != "standby" ? "If it is lost, add --force."
@@ -118,16 +131,17 @@ class StandbyTool {
     const bool is_standby = of_standby_["role"] == "standby", can_fence = is_standby && TakesOptions(of_standby_);
     if (options_.fences.value_or(false) && !can_fence)
       return FailedPreconditionError("--fence needs a standby that runs this release");
-    const bool fences = can_fence && options_.fences.value_or(sign.empty());
+    const bool fences = can_fence && options_.fences.value_or(sign.empty() && successor.empty());
     const std::string margin = std::to_string(options_.sequence_margin), duties = is_standby ? NoteDuties(fences) : "";
     const std::string argument = fences ? Json{{"margin", margin}, {"fences", true}}.dump() : margin;
     if (!fences && of_standby_["role"] != "frozen")
       ReportStep("warning: the other cluster is not fenced: keep applications away from it");
-    if (fences && !sign.empty())
-      operation_.Add({"Fence the primary, and apply its last changes", [&] { return FenceFirst(); }});
+    const bool fences_first = fences && (probed.ok() || !sign.empty());
+    if (fences_first) RETURN_IF_ERROR(PlanFenceFirst(probed, argument));
     operation_.Add({.title = "Take over" + duties + (fences ? ", and fence the primary as soon as it responds" : ""),
                     .run = [&] { return Call(standby_, "promote", argument).status(); },
                     .is_final = true});
+    if (fences_first) PlanCheckOfFence(of_standby_.value("peer", ""));
     return Run([&]() -> Status {
       ASSIGN_OR_RETURN(Json after, Call(standby_, "status"));
       after["lag_s"] = of_standby_["lag_s"];
@@ -231,11 +245,10 @@ class StandbyTool {
 
   // A schema change waits for the transactions that were using its table when it arrived.
   Status ShowLongReaders(Json& status) {
-    ASSIGN_OR_RETURN(const auto readers,
-                     standby_.Query("SELECT pid, format('role %I in database %I', usename, datname) "
-                                    "FROM pg_stat_activity WHERE xact_start < now() - interval '2 s' "
-                                    "AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'relation')",
-                                    2));
+    ASSIGN_OR_RETURN(
+        const auto readers,
+        standby_.Query(absl::StrCat("SELECT pid, format('role %I in database %I', usename, datname)", kLongReaders),
+                       2));
     for (const auto& reader : readers) {
       status["long_readers"].push_back(std::strtoll(reader[0].c_str(), nullptr, 10));
       ReportStep(absl::StrCat("warning: the standby may be waiting for session ", reader[0], " of ", reader[1]));
@@ -278,12 +291,35 @@ class StandbyTool {
     }
   }
 
+  // Reads the primary's status through the standby.
+  Status ProbePrimary() {
+    of_primary_ = Json::object();
+    ASSIGN_OR_RETURN(of_primary_, Call(standby_, "probe"));
+    return OkStatus();
+  }
+
+  // The third cluster that accepts the writes of this standby's source, if there is one.
+  std::string FindSuccessorOfPrimary() {
+    std::string successor = of_standby_.value("upstream", "");
+    if (of_primary_["cluster"] == of_standby_["peer"])
+      successor =
+          of_primary_["role"] == "primary" || of_primary_["role"] == "frozen" ? "" : of_primary_.value("peer", "");
+    return of_standby_["cluster"] == successor ? "" : successor;
+  }
+
+  // The fence of an earlier release is its freeze.
+  bool IsPrimaryFenced() {
+    return of_primary_["peer"] == of_standby_["cluster"] &&
+           of_primary_["role"] == (TakesOptions(of_primary_) ? "fenced" : "frozen");
+  }
+
   // Empty if the other cluster cannot be accepting writes, as far as this one can tell.
-  StatusOr<std::string> FindLifeOfPeer() {
+  StatusOr<std::string> FindLifeOfPeer(const Status& probed) {
     constexpr Duration kWatch = 3s;
     if (of_standby_["role"] == "frozen") return std::string();
     if (of_standby_["role"] != "standby") return std::string("it has taken over from this one");
-    const std::string sign = FindSignOfLife(standby_);
+    if (TakesOptions(of_primary_) && IsPrimaryFenced()) return std::string();
+    const std::string sign = SignOfLife(probed);
     // An established connection can outlast the way to new ones.
     const MonoTime begin = NowOf(context_);
     while (sign.empty() && of_standby_["state"] == "following" && NowOf(context_) - begin < kWatch) {
@@ -296,12 +332,50 @@ class StandbyTool {
     return sign;
   }
 
-  // --force has accepted that this may fail.
-  Status FenceFirst() {
-    const Status fenced = Call(standby_, "fence_first").status();
-    if (fenced.ok()) of_standby_["lag_s"] = 0;
-    else ReportStep("WARNING: the primary may not be fenced, so stop its nodes: " + std::string(fenced.message()));
-    return context_.Check();
+  Status PlanFenceFirst(const Status& probed, const std::string& promotion) {
+    RETURN_IF_ERROR(CheckFenceCanLogIn(probed));
+    if (probed.sqlstate() == "42501")
+      return probed.Annotate("the primary cannot be fenced").WithHint("The stored URL needs a superuser.");
+    if (probed.ok() && of_primary_["cluster"] != of_standby_["peer"])
+      return FailedPreconditionError("the stored URL leads to another cluster")
+          .WithHint("Change it, or use --no-fence.");
+    for (const Json& name : of_primary_["prepared"]) operation_.LeaveBehind("the prepared transaction " + name.dump());
+    operation_.Add({.title = "Fence the primary, and apply its last changes",
+                    .run = [this, promotion] { return FenceFirst(promotion); },
+                    .is_final = true});
+    return OkStatus();
+  }
+
+  void PlanCheckOfFence(const std::string& former) {
+    const std::string job = "description = " + replication::QuotedText("fence cluster " + former);
+    operation_.Add({"Verify the fence", [this, job] { return AwaitFence(standby_, job); }});
+  }
+
+  // A primary that is failing must not prevent its replacement, so the promotion continues if this does not succeed.
+  Status FenceFirst(const std::string& promotion) {
+    constexpr Duration kStandstillMax = 30s;
+    RETURN_IF_ERROR(context_.Check());
+    standby_.set_context(runtime::Context(context_.runtime()));  // a signal would leave both sides read-only
+    Status status = Call(standby_, "fence_first", promotion).status();
+    for (MonoTime advanced = NowOf(context_); !status.ok(); status = Call(standby_, "fence_first").status()) {
+      const Json bytes = of_standby_["bytes"];
+      ASSIGN_OR_RETURN(of_standby_, Call(standby_, "status"));
+      if (of_standby_["role"] == "primary") break;
+      if (of_standby_["bytes"] != bytes) advanced = NowOf(context_);
+      const bool is_fenced = ProbePrimary().ok() && IsPrimaryFenced();
+      if (!is_fenced || NowOf(context_) - advanced > kStandstillMax) {
+        ReportStep(
+            absl::StrCat("WARNING: the primary ",
+                         is_fenced ? "is fenced, but its last changes were not applied: " : "is not fenced yet: ",
+                         std::string(status.message())));
+        return OkStatus();
+      }
+      ReportStep("Waiting for the last changes, and ending the standby's sessions that may delay them");
+      RETURN_IF_ERROR(standby_.Run(absl::StrCat("SELECT pg_terminate_backend(pid)", kLongReaders)));
+      RETURN_IF_ERROR(cli::Pause(standby_.context(), 500ms));
+    }
+    of_standby_["lag_s"] = 0;
+    return OkStatus();
   }
 
   Status Freeze(const std::string& url) {

@@ -177,8 +177,10 @@ StatusOr<bool> IsStandby(Migration& migration);
 Status CompareWhileFollowing(Migration& migration);
 // Whether the subscription is receiving messages. It may take some seconds.
 StatusOr<bool> IsReceiving(Migration& migration);
-// What the server at `connection` has responded to a node of `side`; empty if nothing. By default, that is its primary.
-std::string FindSignOfLife(MigrationSide& side, const std::string& connection = "");
+// What a server has responded to orrery.standby('probe'); empty if nothing.
+std::string SignOfLife(const Status& probed);
+// Fails if the server has rejected the probe's login, because it would reject the fence's too.
+Status CheckFenceCanLogIn(const Status& probed);
 // Waits for the job that fences the former primary of `side`, unless that is down. `job` is a condition on orrery.jobs.
 Status AwaitFence(MigrationSide& side, const std::string& job);
 Status AddSequenceMargin(Migration& migration);

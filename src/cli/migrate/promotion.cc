@@ -126,9 +126,11 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
   if (rows[0][0] != "t" || has_not_begun) return FailedPreconditionError("the initial copy is not complete");
   ASSIGN_OR_RETURN(const std::string connection, ReadSubscription(migration, "subconninfo"));
   ASSIGN_OR_RETURN(const bool is_receiving, IsReceiving(migration));
-  const std::string sign = is_receiving         ? "it is sending changes"
-                           : connection.empty() ? ""
-                                                : FindSignOfLife(migration.target, connection);
+  const Status probed =
+      connection.empty()
+          ? OkStatus()
+          : migration.target.Run("SELECT orrery.standby('probe', " + replication::QuotedText(connection) + ")");
+  const std::string sign = is_receiving ? "it is sending changes" : connection.empty() ? "" : SignOfLife(probed);
   if (!sign.empty() && !options.is_forced) {
     return FailedPreconditionError("the publisher is alive, so both databases would accept writes: " + sign)
         .WithHint("Switch without loss with dbctl migrate --cutover, or add --force and perhaps --fence.");
@@ -138,6 +140,7 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
   RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
   const bool fences = options.fences.value_or(sign.empty());
   ASSIGN_OR_RETURN(const std::string start_fence, ChooseFence(migration, fences));
+  if (fences) RETURN_IF_ERROR(CheckFenceCanLogIn(probed));
   const Status paused =
       fences && is_receiving ? PlanPauseOfPublisher(migration, operation, connection) : UnavailableError(sign);
   if (!paused.ok()) {

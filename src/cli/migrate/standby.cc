@@ -80,10 +80,17 @@ StatusOr<bool> IsReceiving(Migration& migration) {
   return false;
 }
 
-std::string FindSignOfLife(MigrationSide& side, const std::string& connection) {
-  const Status probed = side.Run("SELECT orrery.standby('probe', " + replication::QuotedText(connection) + ")");
+std::string SignOfLife(const Status& probed) {
   if (probed.ok() || probed.sqlstate() == "3F000") return "it accepts connections";  // PostgreSQL lacks the schema
   return replication::IsSilence(probed.message()) ? "" : std::string(probed.message());
+}
+
+Status CheckFenceCanLogIn(const Status& probed) {
+  if (probed.sqlstate() != "08006" || replication::IsSilence(probed.message()) ||
+      replication::IsUnreadiness(probed.message()))
+    return OkStatus();
+  return probed.Annotate("the primary cannot be fenced")
+      .WithHint("Correct the stored URL or its role, stop the primary, or use --no-fence.");
 }
 
 Status AwaitFence(MigrationSide& side, const std::string& job) {

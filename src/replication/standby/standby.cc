@@ -31,7 +31,8 @@ namespace orrery::replication {
 namespace {
 
 constexpr char kStandbyJobs[] = "standby";
-constexpr char kTakeoverJobs[] = "takeover";  // the payload is the number of seconds before it acts
+constexpr char kTakeoverJobs[] = "takeover";    // the payload is the number of seconds before it acts
+constexpr char kPromotionJobs[] = "promotion";  // the payload has the options of `promote`
 
 // The options of a command. An earlier dbctl sends only the value of the first.
 class StandbyArguments {
@@ -95,7 +96,7 @@ class StandbyCommand {
     else if (command == "promote") RETURN_IF_ERROR(Promote({argument, "margin"}));
     else if (command == "hand_over") RETURN_IF_ERROR(HandOver(argument));
     else if (command == "fence") RETURN_IF_ERROR(AcceptFence(argument));
-    else if (command == "fence_first") RETURN_IF_ERROR(FenceFirst());
+    else if (command == "fence_first") RETURN_IF_ERROR(FenceFirst(argument));
     else if (command == "forget") RETURN_IF_ERROR(Forget(argument));
     else if (command == "check_commit") RETURN_IF_ERROR(CheckCommit());
     else if (command == "probe") return Probe(argument);
@@ -120,6 +121,21 @@ class StandbyCommand {
     if (connection.empty()) return OkStatus();
     RETURN_IF_ERROR(CallPeer(connection, "take_over").status());
     return Follow(connection);
+  }
+
+  // A primary that was fenced for this standby cannot resume, so the promotion must not depend on dbctl.
+  Status FinishPromotion(const jobs::Record& job) {
+    constexpr Duration kPatience = 80s;
+    for (;;) {
+      RETURN_IF_ERROR(Load());
+      if (record_.role != StandbyRole::kFollowing || record_.own != identity_) return OkStatus();
+      if (Duration(database_.Now().wall_ns - job.started_wall_ns) > kPatience) break;
+      RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, 1s));
+    }
+    ASSIGN_OR_RETURN(nlohmann::json peer, CallPeer(record_.connection, "status"));
+    if (peer["role"] != "fenced" || peer["peer"] != identity_) return OkStatus();
+    RETURN_IF_ERROR(FenceFirst(""));
+    return Promote({job.payload, "margin"});
   }
 
  private:
@@ -194,6 +210,8 @@ class StandbyCommand {
       out["standbys"].push_back({{"cluster", one.owner.substr(prefix.size())},
                                  {"lag_s", double(database_.Now().wall_ns - one.since.wall_ns) / 1e9}});
     }
+    ASSIGN_OR_RETURN(const auto prepared, sql::PreparedTransactions(database_).List(context_));
+    for (const sql::PreparedTransaction& one : prepared) out["prepared"].push_back(one.identifier);
     DutyList list;
     Timestamp reached;
     if (record_.role == StandbyRole::kFollowing) {
@@ -350,14 +368,22 @@ class StandbyCommand {
     return OkStatus();
   }
 
-  // Before the promotion beside a primary that responds. Afterwards, the standby has all its commits.
-  Status FenceFirst() {
+  // Before the promotion beside a primary that responds. Afterwards, the standby has all its commits. With the options
+  // of the promotion, it starts the job that finishes it.
+  Status FenceFirst(const std::string& promotion) {
     if (record_.role != StandbyRole::kFollowing || record_.position.IsZero())
       return StandbyRefusal("the cluster is not a standby with a complete copy");
+    if (!promotion.empty()) {
+      jobs::Record job{.kind = kPromotionJobs, .description = "replace cluster " + record_.peer, .payload = promotion};
+      RETURN_IF_ERROR(database_.RunTxn(context_, "standby",
+                                       [&](kv::Txn& txn) { return sources_.jobs.Create(context_, txn, job); }));
+      sources_.jobs.Launch(job);
+    }
     // The duties stay until the promotion, because the standby goes on copying them.
     RETURN_IF_ERROR(SendFence(record_.connection, {identity_, record_.peer, database_.Now()}));
     const Timestamp end{database_.Now().wall_ns + 2 * sources_.clock_offset_max.count(), 0};
-    for (const runtime::Context limited = context_.WithTimeout(30s); record_.position < end;) {
+    const runtime::Context limited = context_.WithTimeout(3s + 4 * sources_.clock_offset_max);
+    while (record_.role == StandbyRole::kFollowing && record_.position < end) {
       RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(limited, 100ms).Annotate("waiting for the last changes"));
       RETURN_IF_ERROR(Load());
     }
@@ -623,6 +649,13 @@ Standby::Standby(const services::DataSources& sources, std::string cluster_id, C
     const Status status = PersistInJob(job, [&] { return Supervise(job); });
     if (const auto outcome = job.OutcomeOf(node, status)) job.Conclude(node, *outcome);
   });
+  sources.jobs.SetResumer(kPromotionJobs, [this](const runtime::Context& node, jobs::Job& job) {
+    const Status status = PersistInJob(job, [&]() -> Status {
+      ASSIGN_OR_RETURN(std::string identity, StandbyIdentity(job.context(), sources_.database, cluster_id_));
+      return StandbyCommand(job.context(), sources_, connect_, std::move(identity)).FinishPromotion(job.record());
+    });
+    if (const auto outcome = job.OutcomeOf(node, status)) job.Conclude(node, *outcome);
+  });
   sources.jobs.SetResumer(kDatabaseFenceJobs, [this](const runtime::Context& node, jobs::Job& job) {
     ResumeDatabaseFence(node, sources_, connect_, job);
   });
@@ -648,7 +681,7 @@ StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context)
   ASSIGN_OR_RETURN(const auto record,
                    services::ReadClusterRecord<StandbyRecord>(context, sources_.database, kStandbyRecord));
   if (record.is_fenced()) {
-    troubles.pauses.emplace_back("the cluster is fenced, because its standby was promoted: see dbctl standby rejoin");
+    troubles.pauses.emplace_back("the cluster is fenced for its standby: see dbctl standby promote and rejoin");
   } else if (record.role == StandbyRole::kFollowing) {
     const StatusOr<jobs::Record> job = sources_.jobs.Find(context, record.job);
     if (job.status().code() != Code::kNotFound) RETURN_IF_ERROR(job.status());
@@ -658,7 +691,10 @@ StatusOr<StandbyTroubles> Standby::FindTroubles(const runtime::Context& context)
         job->progress.phase.starts_with("retrying") ||
         (!record.position.IsZero() && age(ReachedTime(record, duties)) > kLagMax))
       troubles.stuck.emplace_back("this standby does not keep up with its primary: see dbctl standby status");
-    if (duties.is_fenced) troubles.stuck.emplace_back("the primary of this standby is fenced, and receives no changes");
+    if (duties.is_fenced && duties.upstream == record.own)
+      troubles.pauses.emplace_back("a promotion has fenced the primary: repeat it if it was interrupted");
+    else if (duties.is_fenced)
+      troubles.stuck.emplace_back("the primary of this standby is fenced, and receives no changes");
   } else if (record.role != StandbyRole::kPrimary) {
     troubles.pauses.emplace_back("a switchover has paused writes: repeat it if it was interrupted");
   }
