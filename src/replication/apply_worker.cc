@@ -59,7 +59,7 @@ Status ApplyWorker::Run(const ConnectToServer& connect, pgoutput::Lsn suspect) {
     ASSIGN_OR_RETURN(subscribed.remote, FindPinnedOid(context_, sources_, subscription_, publisher.server(), *table));
     has_copied_ |= subscribed.remote != 0;
   }
-  RETURN_IF_ERROR(sequences_.Poll(connect));
+  RETURN_IF_ERROR(sequences_.Poll(connect, state_));
   RETURN_IF_ERROR(publisher.StartStream(state_.applied));
   const Status status = Follow(connect, publisher.server(), suspect);
   return is_in_transaction_ || uncommitted_ > 0
@@ -194,7 +194,7 @@ Status ApplyWorker::Follow(const ConnectToServer& connect, RemoteServer& server,
       if (state_.applied > suspect) state_.error.clear();
       RETURN_IF_ERROR(Commit());
       flushed = state_.applied;
-      RETURN_IF_ERROR(sequences_.Poll(connect));
+      RETURN_IF_ERROR(sequences_.Poll(connect, state_));
       committed = Now();
     }
     if (Now() - reported < kApplyHeartbeat) continue;

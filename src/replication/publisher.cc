@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "orrery/replication/database_fence.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::replication {
@@ -40,6 +41,20 @@ StatusOr<std::vector<sql::TableName>> Publisher::ListTables() {
   std::vector<sql::TableName> tables;
   for (const auto& row : rows) tables.push_back({row[0], row[1]});
   return tables;
+}
+
+StatusOr<bool> Publisher::HasUnpublishedTables(const runtime::Context& context) {
+  const std::string own = " WHERE pubname IN (" + PublicationList('\'') + ")";
+  ASSIGN_OR_RETURN(const std::string has_all,
+                   server_->Value(context, "SELECT bool_or(puballtables) FROM pg_publication" + own));
+  if (has_all == "t") return false;
+  const std::string query =
+      absl::StrCat("SELECT 1", kUserRelations,
+                   " AND c.relkind = 'r' AND c.relpersistence = 'p' AND (n.nspname, c.relname) NOT IN "
+                   "(SELECT schemaname, tablename FROM pg_publication_tables",
+                   own, ") LIMIT 1");
+  ASSIGN_OR_RETURN(const std::string found, server_->Value(context, query));
+  return !found.empty();
 }
 
 Status Publisher::CreateSlot() {

@@ -15,6 +15,7 @@ class Publisher {
   Status Connect(const ConnectToServer& connect);
   StatusOr<std::vector<std::string>> MissingPublications();
   StatusOr<std::vector<sql::TableName>> ListTables();
+  StatusOr<bool> HasUnpublishedTables(const runtime::Context& context);
   Status CreateSlot();
   Status DropSlot();
   // The position before which the slot sends nothing; 0 if there is no such slot.

@@ -2,7 +2,7 @@
 
 namespace orrery::replication {
 
-Status SequenceFollower::Poll(const ConnectToServer& connect) {
+Status SequenceFollower::Poll(const ConnectToServer& connect, SubscriptionState& state) {
   constexpr Duration kInterval = 2s;
   runtime::Clock& clock = context_.runtime().clock();
   const MonoTime begin = clock.MonoNow();
@@ -14,7 +14,10 @@ Status SequenceFollower::Poll(const ConnectToServer& connect) {
   if (!publisher_) RETURN_IF_ERROR(publisher_.emplace(context_, subscription_).Connect(connect));
   constexpr char kQuery[] =
       "SELECT format('%I.%I', schemaname, sequencename), last_value FROM pg_sequences WHERE last_value IS NOT NULL";
-  ASSIGN_OR_RETURN(polled_, publisher_->server().Query(context_.WithTimeout(1min), kQuery, 2));
+  const runtime::Context limited = context_.WithTimeout(1min);
+  ASSIGN_OR_RETURN(polled_, publisher_->server().Query(limited, kQuery, 2));
+  ASSIGN_OR_RETURN(state.source, DatabaseFence(limited, publisher_->server()).RoleFor(subscription_.name));
+  ASSIGN_OR_RETURN(state.lacks_tables, publisher_->HasUnpublishedTables(limited));
   due_ = begin + std::max(kInterval, 10 * (clock.MonoNow() - begin));  // the stream waits meanwhile
   return OkStatus();
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "orrery/replication/subscription_state.h"
 #include "orrery/services/data_sources.h"
 #include "orrery/sql/session/local_sql.h"
 #include "replication/publisher.h"
@@ -17,8 +18,9 @@ class SequenceFollower {
                    const sql::SubscriptionDescriptor& subscription)
       : context_(context), sources_(sources), subscription_(subscription) {}
 
-  // Reads the publisher's positions, if the database is a standby and they are due.
-  Status Poll(const ConnectToServer& connect);
+  // Reads the publisher's positions, if the database is a standby and they are due. It then also notes in `state`
+  // whether the stream still has all changes, which its heartbeats do not show.
+  Status Poll(const ConnectToServer& connect, SubscriptionState& state);
   // Sets those that have changed. setval cannot be rolled back, so the caller must have locked out other workers.
   Status Apply(sql::LocalSql& sql);
 

@@ -2,6 +2,7 @@
 // dbctl and the nodes share these steps. Each can be repeated.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -37,6 +38,13 @@ inline bool IsPeerApplication(std::string_view name) {
   return name == "standby" || name == "fence" || name == "dbctl migrate";
 }
 
+// What a follower finds at its source. The values are stored.
+enum class SourceRole : uint8_t {
+  kPrimary = 0,   // writable, or paused for this follower
+  kRelay = 1,     // it follows a third database
+  kReplaced = 2,  // it is fenced for a third database, and receives no changes
+};
+
 // Not thread-safe. The arguments must outlive it.
 class DatabaseFence {
  public:
@@ -44,10 +52,13 @@ class DatabaseFence {
 
   // Makes the database read-only, ends its other sessions and adds the triggers. All its commits are then flushed.
   Status Close(const std::string& owner) const;
-  // The same for a caller that retries: it ends the sessions only once, and fences all tables that it can.
+  // The same for a caller that retries: it ends the sessions only once, and fences all tables that it can. It also
+  // disables the subscriptions.
   Status CloseWhatIsPossible(const std::string& owner) const;
   // Of the latest call of either; empty if there is none. Only the owner should open the fence.
   StatusOr<std::string> Owner() const;
+  // For the follower with the subscription of that name.
+  StatusOr<SourceRole> RoleFor(std::string_view follower) const;
   // Lets new sessions write. The triggers have no effect from then on.
   Status Open() const;
   // The triggers refuse writes whatever a session has set, as long as the database is read-only by default. An

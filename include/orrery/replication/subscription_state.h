@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "orrery/base/ids.h"
+#include "orrery/replication/database_fence.h"
 #include "orrery/replication/pgoutput.h"
 
 namespace orrery::replication {
@@ -51,6 +52,9 @@ struct SubscriptionState {
   std::string error;      // until the next progress
   bool discards = false;  // changes of a table that is not subscribed, since the last refresh
   bool has_gap = false;   // the slot was ahead of `applied` when the stream last started
+  // Of a standby, as of its last poll.
+  SourceRole source = SourceRole::kPrimary;
+  bool lacks_tables = false;  // the source has tables that it does not publish
   std::string name() const { return std::string(kSubscriptionRecords) + ToString(id); }
   template <class V>
   void Visit(V& v) {
@@ -64,6 +68,8 @@ struct SubscriptionState {
     v(8, error);
     v(9, discards);
     v(10, has_gap);
+    v(11, source);
+    v(12, lacks_tables);
   }
 };
 

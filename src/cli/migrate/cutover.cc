@@ -268,6 +268,14 @@ Status PrepareReverseTarget(Migration& migration) {
   return migration.source.Run(is_standby ? standby + source : source);
 }
 
+// An earlier attempt with --reverse may have prepared the source.
+Status UnmarkReverseTarget(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string mark, ReadDatabaseSetting(migration.source, "dbctl.standby"));
+  if (mark != ReverseName(migration)) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string reset, SettingStatement(migration.source, "dbctl.standby", ""));
+  return migration.source.Run(reset);
+}
+
 // The target's subscription is dropped last, so its absence shows that all steps are done.
 void PlanEndOfCutover(Migration& migration, Operation& operation) {
   const auto subscribe = [&migration] {
@@ -285,6 +293,7 @@ void PlanEndOfCutover(Migration& migration, Operation& operation) {
   const auto clean_up = [&migration] {
     const std::string name = QuotedName(migration.options.name);
     RETURN_IF_ERROR(RemoveFence(migration, migration.target));
+    if (migration.report.reverse_slot.empty()) RETURN_IF_ERROR(UnmarkReverseTarget(migration));
     RETURN_IF_ERROR(migration.source.Run("DROP PUBLICATION IF EXISTS " + name));
     return migration.target.Run("DROP SUBSCRIPTION " + name);
   };

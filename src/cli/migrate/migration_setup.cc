@@ -382,8 +382,8 @@ Status StartFollowing(Migration& migration) {
   RETURN_IF_ERROR(source.RunGenerated(
       source, absl::StrCat("SELECT format('ALTER PUBLICATION %I ADD TABLE ONLY %s', ", text, ", c.oid::regclass)",
                            kUserRelations, kPublished,
-                           " AND current_setting('is_superuser') = 'off' "
-                           "AND (n.nspname, c.relname) NOT IN "
+                           " AND NOT (SELECT puballtables FROM pg_publication WHERE pubname = ", text,
+                           ") AND (n.nspname, c.relname) NOT IN "
                            "(SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = ",
                            text, ")")));
   // Each ALTER restarts the worker, and with it the copy of a table.

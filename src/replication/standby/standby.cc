@@ -88,6 +88,7 @@ class StandbyCommand {
       ASSIGN_OR_RETURN(const uint64_t job, StartDatabaseFence(context_, sources_, argument));
       return std::to_string(job);
     }
+    if (command == "source") return DescribeSource(context_, sources_, argument);
     if (command == "rejoin") return Rejoin({argument, "url"});
     if (command == "follow") RETURN_IF_ERROR(Follow(argument));
     else if (command == "freeze") RETURN_IF_ERROR(Freeze({argument, "standby"}));

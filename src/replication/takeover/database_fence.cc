@@ -151,6 +151,19 @@ StatusOr<std::string> DatabaseFence::Owner() const {
                        "SELECT obj_description(oid, 'pg_namespace') FROM pg_namespace WHERE nspname = 'dbctl_fence'");
 }
 
+StatusOr<SourceRole> DatabaseFence::RoleFor(std::string_view follower) const {
+  // An owner ends with the name of its migration, of which the names of settings have only the first 53 bytes.
+  const std::string query = absl::StrCat(
+      "SELECT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription WHERE subenabled AND subdbid = ", kOwnDatabase,
+      ") WHERE pg_is_in_recovery() OR ", IsClosedCondition(),
+      " AND EXISTS (SELECT FROM (SELECT split_part(coalesce(obj_description(oid, 'pg_namespace'), ''), ' ', 2) AS name "
+      "FROM pg_namespace WHERE nspname = 'dbctl_fence') fence WHERE left(",
+      QuotedText(follower), ", 53) NOT IN (left(name, 53), left(name || '_back', 53)))");
+  ASSIGN_OR_RETURN(const std::string follows, server_.Value(context_, query));
+  if (follows.empty()) return SourceRole::kPrimary;
+  return follows == "t" ? SourceRole::kRelay : SourceRole::kReplaced;
+}
+
 Status DatabaseFence::MakeReadOnly(const std::string& owner) const {
   RETURN_IF_ERROR(server_.Run(context_, "SET synchronous_commit = local; SET dbctl_fence.passes = on"));
   RETURN_IF_ERROR(SetNativeFence("on"));
@@ -167,6 +180,9 @@ Status DatabaseFence::CloseWhatIsPossible(const std::string& owner) const {
   RETURN_IF_ERROR(SetReadOnlyDefault("on"));  // a session that has just ended may have been undoing a pause
   RETURN_IF_ERROR(server_.Run(context_, "SET lock_timeout = 1000"));
   const Status added = AddTriggers();
+  RETURN_IF_ERROR(RunGenerated(absl::StrCat(
+      "SELECT format('ALTER SUBSCRIPTION %I DISABLE', subname) FROM pg_subscription WHERE subenabled AND subdbid = ",
+      kOwnDatabase)));
   RETURN_IF_ERROR(CheckNothingPrepared());
   return added;
 }

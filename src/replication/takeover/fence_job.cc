@@ -1,8 +1,10 @@
 #include "replication/takeover/fence_job.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "orrery/replication/database_fence.h"
+#include "orrery/replication/subscription_state.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/services/cluster_records.h"
 
@@ -22,6 +24,22 @@ struct FenceRecord {
   }
 };
 
+// A fence on a source that a third database has replaced would leave that one writable.
+Status FenceSourceOf(const sql::DatabaseDescriptor& promoted, const DatabaseFence& fence, const jobs::Record& job) {
+  constexpr std::string_view kSource = "dbctl.source_";
+  const std::string owner = "promotion at " + std::to_string(job.started_wall_ns);
+  ASSIGN_OR_RETURN(const std::string present, fence.Owner());
+  bool is_own = present == owner;
+  for (const std::string& setting : promoted.settings) {
+    if (is_own || !setting.starts_with(kSource) || !setting.ends_with("=" + job.payload)) continue;
+    ASSIGN_OR_RETURN(const SourceRole role,
+                     fence.RoleFor(setting.substr(kSource.size(), setting.find('=') - kSource.size())));
+    is_own = role == SourceRole::kPrimary;
+  }
+  return is_own ? fence.CloseWhatIsPossible(owner)
+                : FailedPreconditionError("another database has replaced the source");
+}
+
 Status TryDatabaseFence(const services::DataSources& sources, const ConnectToServer& connect, const jobs::Job& job) {
   const runtime::Context context = job.context().WithTimeout(1min);
   const std::string& identity = job.record().payload;
@@ -33,13 +51,13 @@ Status TryDatabaseFence(const services::DataSources& sources, const ConnectToSer
   const auto is_promoted = [&](const auto& database) {
     return std::ranges::count(database.settings, "dbctl.fence=" + id) > 0;
   };
-  if (std::ranges::none_of(access->databases(), is_promoted)) return UnavailableError(kAwaitsPromotion);
+  const auto& databases = access->databases();
+  const auto promoted = std::ranges::find_if(databases, is_promoted);
+  if (promoted == databases.end()) return UnavailableError(kAwaitsPromotion);
   if (!connect) return UnsupportedError("a connection from this node");
   ASSIGN_OR_RETURN(const auto server, connect(context, {record.connection, "fence"}));
   ASSIGN_OR_RETURN(const std::string found, IdentifyDatabase(context, *server, connect, record.connection));
-  if (found == identity)
-    RETURN_IF_ERROR(DatabaseFence(context, *server)
-                        .CloseWhatIsPossible("promotion at " + std::to_string(job.record().started_wall_ns)));
+  if (found == identity) RETURN_IF_ERROR(FenceSourceOf(*promoted, {context, *server}, job.record()));
   sources.log.Event(found == identity ? "the former primary was fenced" : "the former primary was replaced",
                     {{"former_primary", identity}});
   return OkStatus();
@@ -71,6 +89,15 @@ StatusOr<uint64_t> StartDatabaseFence(const runtime::Context& context, const ser
   }));
   sources.jobs.Launch(job);
   return job.id;
+}
+
+StatusOr<std::string> DescribeSource(const runtime::Context& context, const services::DataSources& sources,
+                                     const std::string& subscription) {
+  const std::string record = SubscriptionState{DescriptorId(std::strtoull(subscription.c_str(), nullptr, 10))}.name();
+  ASSIGN_OR_RETURN(const services::Ownership ownership, sources.ownership(context, record));
+  if (ownership != services::Ownership::kOwn) return std::string("inherited");
+  ASSIGN_OR_RETURN(const auto state, services::ReadClusterRecord<SubscriptionState>(context, sources.database, record));
+  return std::string(state.source == SourceRole::kPrimary ? "primary" : "replaced");
 }
 
 void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,

@@ -19,6 +19,10 @@ StatusOr<uint64_t> StartDatabaseFence(const runtime::Context& context, const ser
                                       const std::string& source);
 void ResumeDatabaseFence(const runtime::Context& node, const services::DataSources& sources,
                          const ConnectToServer& connect, jobs::Job& job);
+// What the subscription with that OID last knew of its source: "primary", "replaced" by a third database, or
+// "inherited" from the cluster that this one was recovered from.
+StatusOr<std::string> DescribeSource(const runtime::Context& context, const services::DataSources& sources,
+                                     const std::string& subscription);
 
 // Repeats `attempt` about every second until it succeeds, for at most a week since the job began.
 Status PersistInJob(jobs::Job& job, const std::function<Status()>& attempt);

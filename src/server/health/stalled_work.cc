@@ -1,6 +1,7 @@
 #include "server/health/stalled_work.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "absl/strings/str_join.h"
@@ -11,6 +12,7 @@
 #include "orrery/replication/slots.h"
 #include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
+#include "orrery/sql/catalog/fenced_database.h"
 
 namespace orrery::server {
 namespace {
@@ -21,21 +23,35 @@ Status AddStuckSubscriptions(const runtime::Context& context, const services::Da
   constexpr Duration kSilenceMax = 30s;  // a subscription requests a message twice a second
   ASSIGN_OR_RETURN(const auto states, services::ListClusterRecords<SubscriptionState>(
                                           context, sources.database, replication::kSubscriptionRecords));
-  if (states.empty()) return OkStatus();  // without loading the catalogs of all databases
+  ASSIGN_OR_RETURN(const sql::AccessPtr cluster, sources.catalog.FindAccessIn(context, sql::kDatabaseId));
+  std::set<DescriptorId> orphans;  // standbys, until their subscription is found
+  for (const sql::DatabaseDescriptor& database : cluster->databases()) {
+    const auto is_mark = [](const std::string& setting) { return setting.starts_with("dbctl.standby="); };
+    if (sql::IsFenced(database) && std::ranges::any_of(database.settings, is_mark)) orphans.insert(database.id);
+  }
+  if (states.empty() && orphans.empty()) return OkStatus();  // without loading the catalogs of all databases
   ASSIGN_OR_RETURN(const sql::AccessPtr access, sources.catalog.FindAccess(context));
   const int64_t now = sql::FromUnixUs(sources.database.Now().wall_ns / 1000);
   for (const sql::SubscriptionDescriptor& subscription : access->descriptor().subscriptions) {
     const sql::DatabaseDescriptor* const database = access->FindDatabase(subscription.database);
     const bool is_of_standby =
         database != nullptr && std::ranges::count(database->settings, "dbctl.standby=" + subscription.name) > 0;
+    if (is_of_standby) orphans.erase(subscription.database);
     if (!subscription.enabled && !is_of_standby) continue;
     const auto stored = std::ranges::find(states, subscription.id, &SubscriptionState::id);
     const SubscriptionState state = stored != states.end() ? *stored : SubscriptionState();
     const auto job = std::ranges::find(running, state.job, &jobs::Record::id);
+    const std::string subject = "the subscription with OID " + ToString(subscription.id);
     if (job == running.end() || job->request != jobs::Request::kRun || !state.error.empty() ||
-        (job->progress.phase == "following" && state.heard_at != 0 && now - state.heard_at > kSilenceMax / 1us))
-      stuck.push_back("the subscription with OID " + ToString(subscription.id) + " does not advance");
+        (!job->progress.phase.starts_with("copying") && state.heard_at != 0 &&
+         now - state.heard_at > kSilenceMax / 1us))
+      stuck.push_back(subject + " does not advance");
+    if (is_of_standby && state.source == replication::SourceRole::kReplaced)
+      stuck.push_back(subject + " follows a database that another one has replaced");
+    if (is_of_standby && state.lacks_tables) stuck.push_back(subject + " misses tables: repeat dbctl migrate");
   }
+  for (const DescriptorId database : orphans)
+    stuck.push_back("the database with OID " + ToString(database) + " has dbctl.standby, but no such subscription");
   return OkStatus();
 }
 
