@@ -41,8 +41,9 @@ Status AdvanceSequences(Migration& migration) {
 Status WarnAboutUnfollowedTables(Migration& migration) {
   const std::string query =
       absl::StrCat("SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid)", kUserRelations,
-                   " AND c.relkind = 'r' AND NOT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = c.oid "
-                   "OR srrelid IN (SELECT a.id::oid FROM pg_partition_ancestors(c.oid) a (id)))");
+                   " AND c.relkind = 'r' AND NOT EXISTS (SELECT FROM pg_subscription_rel WHERE srsubstate = 'r' "
+                   "AND (srrelid = c.oid "
+                   "OR srrelid IN (SELECT a.id::oid FROM pg_partition_ancestors(c.oid) a (id))))");
   ASSIGN_OR_RETURN(const std::string tables, migration.target.Value(query));
   WarnAbout(migration, "these tables were not followed, and may lack rows", tables);
   return OkStatus();
@@ -65,9 +66,64 @@ StatusOr<std::string> ChooseFence(Migration& migration, bool is_wanted) {
   return "SELECT orrery.standby('fence_database', " + replication::QuotedText(source + " " + connection) + ")";
 }
 
+struct PublisherFacts {
+  std::string connection;
+  Status probed;
+  std::string sign;  // of life; empty if there is none
+  bool is_receiving = false;
+  bool is_foreign = false;   // the target is a restored or recovered copy of the real subscriber
+  bool is_replaced = false;  // by a third database
+};
+
+StatusOr<PublisherFacts> ExaminePublisher(Migration& migration) {
+  PublisherFacts facts;
+  ASSIGN_OR_RETURN(facts.connection, ReadSubscription(migration, "subconninfo"));
+  if (facts.connection.empty()) return facts;
+  ASSIGN_OR_RETURN(facts.is_receiving, IsReceiving(migration));
+  facts.probed =
+      migration.target.Run("SELECT orrery.standby('probe', " + replication::QuotedText(facts.connection) + ")");
+  facts.sign = facts.is_receiving ? "it is sending changes" : SignOfLife(facts.probed);
+  ASSIGN_OR_RETURN(const std::string slot, ReadSubscription(migration, "subslotname"));
+  const StatusOr<std::string> source = ReadSubscription(migration, "orrery.standby('source', oid::text)");
+  const std::string state(source.status().sqlstate());
+  // An earlier release lacks the command or the function, and refuses it during an upgrade.
+  if (state != "22023" && state != "42883" && state != "55000" && state != "0A000") RETURN_IF_ERROR(source.status());
+  facts.is_foreign = slot.empty() || (source.ok() && *source == "inherited");
+  facts.is_replaced = source.ok() && *source == "replaced";
+  return facts;
+}
+
+Status PublisherIsReplaced() {
+  return FailedPreconditionError("another database has replaced the publisher, and cannot be fenced from here")
+      .WithHint("The target may lack its commits. If it is lost too, or to detach this copy, use --force --no-fence.");
+}
+
+// A table that was added later must not prevent the failover of the others.
+Status CheckCopy(Migration& migration, const PublisherFacts& publisher) {
+  const MigrationOptions& options = migration.options;
+  const std::string query =
+      "SELECT tables_ready, tables, extract(epoch FROM lag) FROM orrery.subscriptions WHERE name = " +
+      replication::QuotedText(options.name);
+  ASSIGN_OR_RETURN(const auto rows, migration.target.Query(query, 3));
+  if (rows.empty()) {
+    return NotFoundError("subscription " + replication::QuotedName(options.name) + " does not exist in this database")
+        .WithHint("See --name.");
+  }
+  const std::string &ready = rows[0][0], &tables = rows[0][1], &lag = rows[0][2];
+  ASSIGN_OR_RETURN(const std::string source,
+                   ReadDatabaseSetting(migration.target, MigrationSetting("source", options.name)));
+  const bool has_not_begun = !source.empty() && tables == "0" && !publisher.is_foreign;
+  if (ready == "0" && tables != "0") return FailedPreconditionError("the initial copy is not complete");
+  if ((ready != tables || has_not_begun) && !options.is_forced)
+    return FailedPreconditionError("the initial copy is not complete").WithHint("To do without it, add --force.");
+  migration.report.tables = std::strtoull(ready.c_str(), nullptr, 10);
+  migration.report.lag_s =
+      lag.empty() || publisher.is_replaced ? std::nullopt : std::optional(std::strtod(lag.c_str(), nullptr));
+  return OkStatus();
+}
+
 // A publisher that dbctl reaches is paused as in a cutover, so that none of its commits is lost.
-Status PlanPauseOfPublisher(Migration& migration, Operation& operation, const std::string& connection) {
-  RETURN_IF_ERROR(migration.source.Connect(connection));
+Status PlanPauseOfPublisher(Migration& migration, Operation& operation) {
   RETURN_IF_ERROR(CheckSlotIsRead(migration));
   const auto pause = [&migration] {
     RETURN_IF_ERROR(PauseWrites(migration, migration.source));
@@ -78,6 +134,20 @@ Status PlanPauseOfPublisher(Migration& migration, Operation& operation, const st
   operation.Add({"Stop writes on the publisher, and apply its last changes", pause,
                  [&migration] { return UndoPause(migration); }});
   return OkStatus();
+}
+
+// Refuses a fence that is bound to fail. Returns whether the publisher is paused before the promotion.
+StatusOr<bool> PlanFenceFirst(Migration& migration, Operation& operation, const PublisherFacts& publisher) {
+  RETURN_IF_ERROR(CheckFenceCanLogIn(publisher.probed));
+  Status paused = migration.source.Connect(publisher.connection);
+  if (paused.ok()) {
+    ASSIGN_OR_RETURN(const replication::SourceRole role, migration.source.fence().RoleFor(migration.options.name));
+    if (role != replication::SourceRole::kPrimary) return PublisherIsReplaced();
+    RETURN_IF_ERROR(CheckCutover(migration));
+    paused = publisher.is_receiving ? PlanPauseOfPublisher(migration, operation) : UnavailableError(publisher.sign);
+  }
+  WarnAbout(migration, "the publisher can commit until a job has fenced it", std::string(paused.message()));
+  return paused.ok();
 }
 
 Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& start_fence) {
@@ -114,49 +184,31 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
   }
   migration.report = {.state = "promoted"};
   const std::string name = replication::QuotedName(options.name);
-  const std::string query =
-      "SELECT tables = tables_ready, tables, extract(epoch FROM lag) FROM orrery.subscriptions WHERE name = " +
-      replication::QuotedText(options.name);
-  ASSIGN_OR_RETURN(const auto rows, migration.target.Query(query, 3));
-  if (rows.empty())
-    return NotFoundError("subscription " + name + " does not exist in this database").WithHint("See --name.");
-  ASSIGN_OR_RETURN(const std::string source,
-                   ReadDatabaseSetting(migration.target, MigrationSetting("source", options.name)));
-  const bool has_not_begun = !source.empty() && rows[0][1] == "0" && !options.is_forced;
-  if (rows[0][0] != "t" || has_not_begun) return FailedPreconditionError("the initial copy is not complete");
-  ASSIGN_OR_RETURN(const std::string connection, ReadSubscription(migration, "subconninfo"));
-  ASSIGN_OR_RETURN(const bool is_receiving, IsReceiving(migration));
-  const Status probed =
-      connection.empty()
-          ? OkStatus()
-          : migration.target.Run("SELECT orrery.standby('probe', " + replication::QuotedText(connection) + ")");
-  const std::string sign = is_receiving ? "it is sending changes" : connection.empty() ? "" : SignOfLife(probed);
+  ASSIGN_OR_RETURN(const PublisherFacts publisher, ExaminePublisher(migration));
+  RETURN_IF_ERROR(CheckCopy(migration, publisher));
+  if (publisher.is_replaced && (!options.is_forced || options.fences.value_or(false))) return PublisherIsReplaced();
+  const std::string& sign = publisher.sign;
   if (!sign.empty() && !options.is_forced) {
     return FailedPreconditionError("the publisher is alive, so both databases would accept writes: " + sign)
         .WithHint("Switch without loss with dbctl migrate --cutover, or add --force and perhaps --fence.");
   }
-  migration.report.tables = std::strtoull(rows[0][1].c_str(), nullptr, 10);
-  migration.report.lag_s = rows[0][2].empty() ? std::nullopt : std::optional(std::strtod(rows[0][2].c_str(), nullptr));
   RETURN_IF_ERROR(WarnAboutUnfollowedTables(migration));
-  const bool fences = options.fences.value_or(sign.empty());
+  const bool fences = options.fences.value_or(sign.empty() && !publisher.is_foreign && !publisher.is_replaced);
   ASSIGN_OR_RETURN(const std::string start_fence, ChooseFence(migration, fences));
-  if (fences) RETURN_IF_ERROR(CheckFenceCanLogIn(probed));
-  const Status paused =
-      fences && is_receiving ? PlanPauseOfPublisher(migration, operation, connection) : UnavailableError(sign);
-  if (!paused.ok()) {
-    if (fences)
-      WarnAbout(migration, "the publisher can commit until a job has fenced it", std::string(paused.message()));
+  ASSIGN_OR_RETURN(const bool is_paused,
+                   fences && !sign.empty() ? PlanFenceFirst(migration, operation, publisher) : false);
+  if (!is_paused) {
     operation.Add({"Disable the subscription",
                    [&migration, name] { return migration.target.Run("ALTER SUBSCRIPTION " + name + " DISABLE"); }});
   }
   operation.Add({"Advance the sequences", [&migration] { return AdvanceSequences(migration); }});
   operation.Add({"Refresh the materialized views", [&migration] { return RefreshViews(migration.target); }});
-  operation.Add(
-      {.title = absl::StrCat("Make the target writable",
-                             start_fence.empty() ? "" : ", and fence the publisher when it responds"),
-       .run = [&migration, start_fence,
-               drops_slot = is_receiving && !fences] { return ActivateTarget(migration, drops_slot, start_fence); },
-       .is_final = true});
+  operation.Add({.title = absl::StrCat("Make the target writable",
+                                       start_fence.empty() ? "" : ", and fence the publisher when it responds"),
+                 .run = [&migration, start_fence,
+                         drops_slot = publisher.is_receiving &&
+                                      !fences] { return ActivateTarget(migration, drops_slot, start_fence); },
+                 .is_final = true});
   if (fences && !sign.empty()) PlanCheckOfFence(migration, operation);
   return OkStatus();
 }
