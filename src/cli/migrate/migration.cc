@@ -62,7 +62,9 @@ Status PlanMigration(Migration& migration, Operation& operation) {
   }
   operation.Add(
       {"Copy the tables that are new, and follow the source", [&migration] { return FollowSource(migration); }});
-  return options.cuts_over ? PlanCutover(migration, operation) : OkStatus();
+  if (options.cuts_over) return PlanCutover(migration, operation);
+  RETURN_IF_ERROR(WarnAboutFailover(migration));
+  return options.is_standby ? ListLeftBehind(migration, operation) : OkStatus();
 }
 
 void PrintMigrationReport(const MigrationReport& report, const Operation& operation, const std::string& format) {

@@ -152,6 +152,8 @@ Status RemoveFence(Migration& migration, MigrationSide& side);
 // migration_checks.cc. These change nothing.
 // That the source's role can stop its writes, and that the source can apply the changes of --reverse.
 Status CheckCutover(Migration& migration);
+// Warns if the source is replaced, or if the nodes could not fence it after the promotion of a standby.
+Status WarnAboutFailover(Migration& migration);
 // That a new subscription would neither add to existing rows nor receive its own changes.
 Status CheckUnusedTarget(Migration& migration);
 Status ListLeftBehind(Migration& migration, Operation& operation);

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/exposures.h"
 
@@ -79,19 +80,39 @@ std::string DefinitionsQuery() {
       "FROM (SELECT to_jsonb(d) j FROM pg_database d WHERE datname = current_database()) d");
 }
 
+// `role` is an expression. Without the first of the roles, the sessions of others look like background processes, and
+// would keep writing.
+StatusOr<std::string> FindRolesNeededToFence(MigrationSide& source, const std::string& role) {
+  return source.Value(
+      "SELECT string_agg(r, ', ') FROM pg_roles u, pg_database, unnest(ARRAY["
+      "'pg_read_all_stats', 'pg_signal_backend', pg_get_userbyid(datdba)::text]) r "
+      "WHERE datname = current_database() AND NOT pg_has_role(u.oid, r::name, 'USAGE') AND rolname = " +
+      role);
+}
+
 }  // namespace
 
 Status CheckCutover(Migration& migration) {
-  // Without the first role, the sessions of others look like background processes, and would keep writing.
-  ASSIGN_OR_RETURN(const std::string missing,
-                   migration.source.Value("SELECT string_agg(r, ', ') FROM pg_database, unnest(ARRAY["
-                                          "'pg_read_all_stats', 'pg_signal_backend', pg_get_userbyid(datdba)::text]) r "
-                                          "WHERE datname = current_database() AND NOT pg_has_role(r::name, 'USAGE')"));
+  ASSIGN_OR_RETURN(const std::string missing, FindRolesNeededToFence(migration.source, "current_user"));
   if (!missing.empty()) {
     return FailedPreconditionError("to stop the source's writes, its role needs the privileges of " + missing)
         .WithHint("Grant these roles, or connect as a superuser.");
   }
   return migration.options.reverses ? CheckReversible(migration.source) : OkStatus();
+}
+
+Status WarnAboutFailover(Migration& migration) {
+  ASSIGN_OR_RETURN(const replication::SourceRole role, migration.source.fence().RoleFor(migration.options.name));
+  if (role == replication::SourceRole::kReplaced)
+    WarnAbout(migration, "another database has replaced the source", "the target does not receive its changes");
+  if (!migration.options.is_standby) return OkStatus();
+  ASSIGN_OR_RETURN(auto url, ParseConnectionString(migration.options.from_for_target));
+  ASSIGN_OR_RETURN(const std::string missing,
+                   FindRolesNeededToFence(migration.source,
+                                          url["user"].empty() ? "current_user" : replication::QuotedText(url["user"])));
+  WarnAbout(migration, "to fence the source after a promotion, the subscription's role needs the privileges of",
+            missing);
+  return OkStatus();
 }
 
 Status CheckUnusedTarget(Migration& migration) {
