@@ -95,8 +95,10 @@ Status RecordFollower(MigrationSide& publisher, const Follower& follower) {
   ASSIGN_OR_RETURN(const std::string statement,
                    SettingStatement(publisher, MigrationSetting("follower", follower.subscription),
                                     follower.subscription + " " + follower.slot));
-  return publisher.RunUnless("SELECT WHERE version() NOT LIKE '%OrreryDB%' OR current_setting('is_superuser') = 'off'",
-                             statement);
+  return publisher.RunUnless(
+      "SELECT WHERE version() NOT LIKE '%OrreryDB%' OR current_setting('is_superuser') = 'off' "
+      "OR pg_is_in_recovery()",
+      statement);
 }
 
 Status RecordSource(Migration& migration) {
