@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/catalog/copy/database_copy.h"
 #include "sql/catalog/restore/cluster_restore.h"
@@ -49,6 +50,12 @@ Status DatabaseRestore::MakeDatabase() {
   DatabaseDescriptor made = *source;
   made.name = command_.to_database;
   made.is_template = made.refuses_connections = false;
+  // The copy is no side of the original's migration.
+  std::erase_if(made.settings, [&](const std::string& setting) {
+    return setting.starts_with("dbctl.") || (IsFenced(*source) && setting == "default_transaction_read_only=on");
+  });
+  if (IsFenced(*source))
+    result_.notices.push_back("database " + source->name + " was fenced, but its copy is writable");
   copy.rights().AddOwner(source->owner);
   made.owner = copy.rights().OwnerNow(source->owner);
   copy.rights().SettleGrants(made.grants);

@@ -12,6 +12,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/publications.h"
@@ -388,6 +389,11 @@ Status TableRestore::PublishTable(const TableDescriptor& source, const Renumberi
 
 Status TableRestore::Make() {
   ASSIGN_OR_RETURN(access_, ddl_.schemas.FindAccess(ddl_.context));
+  const DatabaseDescriptor* const destination = access_->FindDatabase(ddl_.scope.database());
+  if (destination != nullptr && IsFenced(*destination)) {
+    return Status(Code::kFailedPrecondition, "25006", "cannot restore into a database whose writes another one accepts")
+        .WithHint("Check --host, or restore into a new database with --as-database.");
+  }
   ASSIGN_OR_RETURN(const TableDescriptor* const source, FindSource());
   ASSIGN_OR_RETURN(family_, FamilyOf(backup_, *source));
   for (const std::string& notice : family_.notices) Note(notice);
