@@ -89,6 +89,7 @@ Status TwoPhaseCommit::TryPrepare(const std::string& identifier) {
   // Its table locks would outlive the session, and stop the primary's schema changes from being applied.
   if (state_.shared.services.catalog.is_standby())
     return {Code::kFailedPrecondition, "25006", "cannot execute PREPARE TRANSACTION on a standby"};
+  RETURN_IF_ERROR(transaction_.CheckFence(CurrentTransaction::Change::kData));
   if (!transaction.deferred.empty()) {
     RETURN_IF_ERROR(controller_.WithRetries(Commit::kLater, nullptr,
                                             [&](kv::Txn&) { return runner_.foreign_keys().SettleDeferred(); }));
