@@ -49,8 +49,11 @@ constexpr char kVoidTriggersQuery[] =
 // fences the tables that are new or have lost their trigger.
 std::string FenceEventTriggers() {
   const std::string is_refused =
-      absl::StrCat(kIsClient, " AND (current_setting('default_transaction_read_only')::bool OR NOT EXISTS ",
-                   "(SELECT FROM pg_subscription WHERE subdbid = ", kOwnDatabase, "))");
+      absl::StrCat(kIsClient,
+                   " AND NOT EXISTS (SELECT FROM pg_settings, pg_subscription WHERE "
+                   "name = 'default_transaction_read_only' AND setting = 'off' AND source IN ('client', 'session') "
+                   "AND subname ~ '_back$' AND subdbid = ",
+                   kOwnDatabase, ")");
   return absl::StrCat(
       FenceFunction("refuse_definition() RETURNS event_trigger", is_refused,
                     "To change the schema of a subscriber, set default_transaction_read_only to off. "

@@ -10,6 +10,7 @@
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/superuser_settings.h"
@@ -50,6 +51,8 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   }
   AdoptSettings(descriptor.settings);
   AdoptSettings(SettingsIn(descriptor, database));
+  if (const DatabaseDescriptor* const found = held->FindDatabase(database); found != nullptr && IsFenced(*found))
+    AdoptSettings({"default_transaction_read_only=on"});  // whatever the role's default is
 }
 
 // What no longer fits (a role that was dropped since) keeps nobody out.

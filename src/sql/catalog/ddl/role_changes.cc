@@ -269,6 +269,7 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   if (in_database) {
     DatabaseDescriptor changed = *database;
     change(changed.settings);
+    if (IsFenced(*database) && !IsFenced(changed)) std::erase(changed.settings, "dbctl.fenced=on");
     PutDatabase(descriptor, std::move(changed));
   } else {
     change(descriptor.settings);

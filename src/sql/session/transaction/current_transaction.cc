@@ -89,7 +89,7 @@ void CurrentTransaction::AdoptFence(const Access& access) {
   const DatabaseDescriptor* const database = access.FindDatabase(session_state_.slot->database());
   if (database == nullptr || session_state_.is_node || !IsFenced(*database)) return;
   is_of_superuser_ = access.IsSuperuser(session_state_.settings.hot().session_role);
-  const auto is_here = [&](const auto& subscription) { return subscription.database == database->id; };
+  const auto is_here = [&](const SubscriptionDescriptor& one) { return IsOfMigration(one, *database); };
   fence_ = std::ranges::any_of(access.descriptor().subscriptions, is_here) ? Fence::kOfFollower : Fence::kComplete;
 }
 
@@ -97,12 +97,22 @@ Status CurrentTransaction::CheckFence(Change change) const {
   if (fence_ == Fence::kNone) return OkStatus();
   const Settings::Hot& hot = session_state_.settings.hot();
   const bool is_open = change == Change::kDefinition && fence_ == Fence::kOfFollower;
-  if (hot.is_replica || (is_open && !hot.default_read_only)) return OkStatus();
-  if (is_of_superuser_ && session_state_.settings.Get("dbctl_fence.passes") == "on") return OkStatus();
+  const Settings& settings = session_state_.settings;
+  // A session that is older than the fence has the default off without having asked for it.
+  const auto is_choice = [](const Settings::Row& row) {
+    return row.definition->name == "default_transaction_read_only" && row.source != "default";
+  };
+  if (hot.is_replica || (is_open && !hot.default_read_only && std::ranges::any_of(settings.All(), is_choice)))
+    return OkStatus();
+  // An earlier dbctl sets only its name.
+  if (is_of_superuser_ &&
+      (settings.Get("dbctl_fence.passes") == "on" || settings.Get("application_name") == "dbctl migrate"))
+    return OkStatus();
   return Status(Code::kFailedPrecondition, "25006",
                 "this database is read-only, because another one accepts its writes")
       .WithHint(is_open ? "To change the schema here, set default_transaction_read_only to off."
-                        : "To repair it, set session_replication_role to replica.");
+                        : "To repair it, set session_replication_role to replica. To lift the fence, use "
+                          "ALTER DATABASE ... RESET default_transaction_read_only.");
 }
 
 Status CurrentTransaction::CheckWritable(const PhysicalPlan& plan) const {
