@@ -1,5 +1,6 @@
 #include "sql/session/runner/schema_change_runner.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -179,6 +180,26 @@ Status CheckSpaceToDefine(std::string_view text) {
   });
 }
 
+// Whether the statement creates, indexes, empties or drops only temporary tables.
+StatusOr<bool> IsAboutTemporaryTables(const runtime::Context& context, SessionCatalog& catalog,
+                                      const ParsedNode& node) {
+  if (const auto* create = std::get_if<ParsedCreateTable>(&node))
+    return create->table.schema == "pg_temp" && create->parents.empty();
+  if (const auto* view = std::get_if<ViewStatementPtr>(&node)) {
+    const auto* create = std::get_if<CreateTableAs>(&(*view)->what);
+    return create != nullptr && create->table.schema == "pg_temp";
+  }
+  std::vector<ParsedTableName> names;
+  if (const auto* index = std::get_if<ParsedCreateIndex>(&node)) names = {index->table};
+  if (const auto* truncate = std::get_if<ParsedTruncate>(&node)) names = truncate->tables;
+  if (const auto* drop = std::get_if<ParsedDropTable>(&node)) names = drop->tables;
+  for (const ParsedTableName& name : names) {
+    ASSIGN_OR_RETURN(const TableUse use, catalog.Get().FindTable(context, name.schema, name.name));
+    if (use.table && !use.table->descriptor.temporary) return false;
+  }
+  return !names.empty();
+}
+
 // Databases and roles belong to the cluster.
 Status CheckFenceFor(const CurrentTransaction& transaction, std::string_view command) {
   using enum CurrentTransaction::Change;
@@ -199,7 +220,10 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
     return Status(Code::kFailedPrecondition, "25006",
                   "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
   }
-  RETURN_IF_ERROR(CheckFenceFor(transaction_, compiled.command));
+  if (Status fenced = CheckFenceFor(transaction_, compiled.command); !fenced.ok()) {
+    ASSIGN_OR_RETURN(const bool is_temporary, IsAboutTemporaryTables(state_.context, catalog_, compiled.parsed->node));
+    if (!is_temporary) return fenced;
+  }
   RETURN_IF_ERROR(CheckMayRun(compiled.parsed->node));
   const ParsedNode& node = compiled.parsed->node;
   if (CreatedDatabaseOf(node) != nullptr) RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));
