@@ -4,6 +4,7 @@
 
 #include "cache/key_place.h"
 #include "orrery/cache/namespace_sql.h"
+#include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/session/local_sql.h"
 
@@ -34,6 +35,9 @@ void ExpirySweeper::Sweep(const runtime::Context& context) {
 
 // The table's triggers, rules and policies are its owner's code, so the session has no other privileges.
 Status ExpirySweeper::Walk(const runtime::Context& context, const TableShape& table) {
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, state_.services.catalog.FindAccessIn(context, sql::kDatabaseId));
+  const sql::DatabaseDescriptor* const database = access->FindDatabase(table.database);
+  if (database != nullptr && sql::IsFenced(*database)) return OkStatus();
   owner_ = sql::OwnerOf(table.table->descriptor);
   last_.reset();
   const sql::NodeSession wanted{.role = owner_, .database = table.database, .purpose = "key expiry"};
