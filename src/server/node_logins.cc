@@ -65,6 +65,11 @@ Status NodeImpl::BuildGate(const runtime::Context& context, runtime::TaskGroup& 
   if (hooks_.connect && !HasLastingMajority(membership_->Nodes(), self_.node, runtime_.clock().WallNowNs())) {
     const Status begun = returning->Begin(context.WithTimeout(ReturningPrimary::kPatience));
     if (!begun.ok()) log_.Warning("clients do not wait for the standbys", {{"cause", begun}});
+    group.Spawn({.name = "returning primary"}, [this, &primary = *returning](const runtime::Context& c) {
+      const Status heard = primary.Watch(c, health_);
+      if (!heard.ok()) log_.Warning("clients are admitted although a standby has not responded", {{"cause", heard}});
+      return OkStatus();
+    });
   }
   client_sessions_ = std::move(returning);
   group.Spawn({.name = "resets"}, [this](const runtime::Context& c) {

@@ -16,7 +16,7 @@ struct Successor {
   bool operator==(const Successor&) const = default;
 };
 
-// Omits those of a cluster or database that already refuses writes.
+// Omits those of a cluster or database that refuses writes for longer than a pause, and a former primary.
 StatusOr<std::vector<Successor>> ListSuccessors(const runtime::Context& context, kv::Database& database,
                                                 sql::Catalog& catalog);
 

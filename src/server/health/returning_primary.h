@@ -6,7 +6,9 @@
 #include <memory>
 #include <vector>
 
+#include "orrery/observability/health.h"
 #include "orrery/replication/successors.h"
+#include "orrery/runtime/sync.h"
 #include "orrery/sql/session/client_session.h"
 
 namespace orrery::server {
@@ -21,6 +23,8 @@ class ReturningPrimary final : public sql::SessionFactory {
 
   // Just before the node accepts connections. Without it, no session waits.
   Status Begin(const runtime::Context& context);
+  // Runs in a task after Begin, and returns when no session waits any longer. Fails if a successor has stayed silent.
+  Status Watch(const runtime::Context& context, observability::Health& health);
 
   StatusOr<std::unique_ptr<sql::ClientSession>> Open(const runtime::Context& context,
                                                      const sql::SessionStart& start) override;
@@ -36,7 +40,9 @@ class ReturningPrimary final : public sql::SessionFactory {
   sql::Catalog& catalog_;
   sql::SessionFactory& sessions_;
   std::vector<replication::Successor> at_start_;
-  MonoTime until_;
+  runtime::Mutex mutex_{"returning primary"};
+  runtime::CondVar changed_;
+  std::vector<replication::Successor> awaited_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace orrery::server

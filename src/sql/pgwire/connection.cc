@@ -275,6 +275,7 @@ Status Connection::Impl::ReadParameters(StartupPacket packet) {
 }
 
 void Connection::Impl::OpenSession(const runtime::Context& context) {
+  if (visit_) visit_->LeaveGate();  // a session that waits for a standby must not keep that standby out
   auto session = sessions_.Open(context, start_);
   if (session.ok() && wants_replication_) {
     auto sender = (*session)->NewReplicationSender();
@@ -283,7 +284,6 @@ void Connection::Impl::OpenSession(const runtime::Context& context) {
   }
   EndLogin(session.status());
   if (!session.ok()) return;
-  if (visit_) visit_->LeaveGate();
   session_ = std::move(*session);
   start_ = SessionStart();
   sink_.AttachSession(*session_);

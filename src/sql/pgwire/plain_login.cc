@@ -54,8 +54,8 @@ class Attempt {
                        .tls = credentials_.tls,
                        .role = role->id};
     start.parameters.emplace_back("application_name", credentials_.client_name);
-    ASSIGN_OR_RETURN(auto session, sessions_.Open(context, start));
     visit_.LeaveGate();
+    ASSIGN_OR_RETURN(auto session, sessions_.Open(context, start));
     return PlainLoginResult{std::move(session), asks ? Proof() : credentials_.proof, role->id};
   }
 
