@@ -166,7 +166,10 @@ void Monitor::Probe(const runtime::Context& context) {
   if (context.cancelled()) return;
   if (status.ok()) return sources_.health.Clear(kWritesFailing);
   sources_.health.Set(kWritesFailing, observability::Health::Effect::kWarns,
-                      "a test write or read through this node has failed, or has taken over 3 s", {{"error", status}});
+                      status.sqlstate() == "25006"
+                          ? std::string(status.message())
+                          : "a test write or read through this node has failed, or has taken over 3 s",
+                      {{"error", status}});
 }
 
 Diagnosis Monitor::Diagnose(const runtime::Context& context, Duration age_max) {

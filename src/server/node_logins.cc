@@ -16,6 +16,7 @@ constexpr Duration kResetInterval = 2s;  // between looks at the files of LoginS
 constexpr size_t kVisitsMax = 1000;
 // As clients are told that the node is full; a role or a database that is has other words.
 constexpr std::string_view kNodeIsFull = "sorry, too many clients already";
+constexpr std::string_view kOnlyReserveIsLeft = "remaining connection slots are reserved";
 
 Status LoginRequired() {
   return Status(Code::kPermissionDenied, kLoginRequiredState, "this node requires the login of a superuser")
@@ -159,7 +160,8 @@ void NodeImpl::StartApi() {
 void NodeImpl::TellLogin(const sql::pgwire::LoginReport& report) {
   if (!report.method.empty() && report.method != "trust") WarnOfOptionalLogins();
   if (!report.outcome.ok()) {
-    if (report.outcome.message() == kNodeIsFull) crowd_refusals_.fetch_add(1, std::memory_order_relaxed);
+    if (report.outcome.message() == kNodeIsFull || report.outcome.message().starts_with(kOnlyReserveIsLeft))
+      crowd_refusals_.fetch_add(1, std::memory_order_relaxed);
     log_.Info("a client was refused", {{"peer", report.peer},
                                        {"user", report.user},
                                        {"database", report.database},

@@ -40,10 +40,11 @@ Status ProbeSession(const runtime::Context& context, sql::SessionFactory& sessio
   // A single database or role may be read-only on purpose.
   ASSIGN_OR_RETURN(const std::string is_read_only,
                    sql::LocalSql(context, **session)
-                       .Print("SELECT split_part(s, '=', 2)::bool FROM pg_db_role_setting, unnest(setconfig) s "
-                              "WHERE setdatabase = 0 AND setrole = 0 AND s LIKE 'default_transaction_read_only=%'"));
+                       .Print("SELECT bool_or(CASE WHEN s LIKE 'default_transaction_read_only=%' "
+                              "THEN split_part(s, '=', 2)::bool ELSE s ~ '^orrery.(max|exact)_staleness=.*[1-9]' END) "
+                              "FROM pg_db_role_setting, unnest(setconfig) s WHERE setdatabase = 0 AND setrole = 0"));
   if (!is_read_only.starts_with('t')) return OkStatus();
-  return FailedPreconditionError("default_transaction_read_only is on for all roles");
+  return {Code::kFailedPrecondition, "25006", "a setting of ALTER ROLE ALL makes all sessions read-only"};
 }
 
 StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Context& context, kv::Database& database,
