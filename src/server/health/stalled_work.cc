@@ -55,9 +55,10 @@ Status AddStuckSubscriptions(const runtime::Context& context, const services::Da
   return OkStatus();
 }
 
-Status AddStuckConsumers(const runtime::Context& context, kv::Database& database,
+Status AddStuckConsumers(const runtime::Context& context, kv::Database& database, const sql::Access& access,
                          const std::vector<jobs::Record>& running, std::vector<std::string>& stuck) {
   constexpr Duration kFeedLagMax = 30s, kSlotLagMax = 1min;
+  constexpr Duration kUnreadSlotLagMax = 5min;  // a consumer may connect only from time to time
   const Timestamp now = database.Now();
   for (const jobs::Record& job : running) {
     if (job.kind != feeds::kFeedJobs || job.request == jobs::Request::kCancel) continue;
@@ -74,7 +75,13 @@ Status AddStuckConsumers(const runtime::Context& context, kv::Database& database
   ASSIGN_OR_RETURN(const auto slots,
                    services::ListClusterRecords<replication::Slot>(context, database, replication::kSlotRecords));
   for (const replication::Slot& slot : slots) {
-    if (!slot.is_temporary && !slot.IsLost(now) && slot.Lag(now) > kSlotLagMax)
+    const sql::DatabaseDescriptor* const source = access.FindDatabase(slot.database);
+    const auto names_it = [&](const std::string& setting) {
+      return setting.starts_with("dbctl.follower_") && setting.ends_with(" " + slot.name);
+    };
+    const bool is_continuous =
+        slot.IsActive(now) || (source != nullptr && std::ranges::any_of(source->settings, names_it));
+    if (!slot.is_temporary && !slot.IsLost(now) && slot.Lag(now) > (is_continuous ? kSlotLagMax : kUnreadSlotLagMax))
       stuck.push_back("replication slot " + slot.name + " is over a minute behind");
   }
   return OkStatus();
@@ -96,7 +103,7 @@ StatusOr<StalledWork> FindStalledWork(const runtime::Context& context, const ser
                              " has paused writes: repeat it if it was interrupted");
     }
   }
-  RETURN_IF_ERROR(AddStuckConsumers(context, sources.database, running, found.stuck));
+  RETURN_IF_ERROR(AddStuckConsumers(context, sources.database, *access, running, found.stuck));
   ASSIGN_OR_RETURN(const backup::ArchiveSettings archive, backup::FindArchive(context, sources.database));
   if (!archive.url.empty()) {
     ASSIGN_OR_RETURN(const backup::ArchiveStatus status, backup::ReadArchiveStatus(context, sources.database));
