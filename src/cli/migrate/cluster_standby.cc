@@ -423,13 +423,12 @@ class StandbyTool {
 void AddStandbyCommands(CLI::App& app) {
   CLI::App& group = *app.add_subcommand("standby", "Keep a second cluster as a read-only copy")->require_subcommand(1);
   const auto options = std::make_shared<StandbyOptions>();
-  const auto is_given = [](const std::string& url) { return url.empty() ? "must not be empty" : ""; };
   const auto add = [&](const char* name, const char* help, Status (StandbyTool::*run)()) {
     CLI::App* const command = group.add_subcommand(name, help);
     if (run != &StandbyTool::Forget)
       command->add_option("--standby", options->standby, "URL of the standby, as a superuser")
           ->required()
-          ->check(is_given);
+          ->check(RefuseEmpty);
     command->add_option("--format", options->format, "Output format")->check(CLI::IsMember({"table", "json"}));
     return command->callback([options, run] {
       SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
@@ -463,7 +462,7 @@ void AddStandbyCommands(CLI::App& app) {
   for (CLI::App* const command : {create, switchover, rejoin, forget})
     command->add_option("--primary", options->primary, "URL of the primary, as a superuser")
         ->required()
-        ->check(is_given);
+        ->check(RefuseEmpty);
   for (CLI::App* const command : {create, switchover, rejoin})
     command->add_option("--peer-url", options->peer_url, "URL by which the new standby's nodes reach their primary");
   for (CLI::App* const command : {create, switchover, promote, rejoin, forget})
