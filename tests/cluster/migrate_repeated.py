@@ -9,6 +9,7 @@ from harness import run as run_module
 from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_postgres
 from harness.run import check
+from harness.slips import doctor
 from harness.wire import Session
 from harness.zones import expect
 
@@ -118,13 +119,26 @@ def unverified_return(pair):
     expect(pair.source(), "DELETE FROM queue WHERE id = 1 RETURNING id", "1")
 
 
-def foreign_fence(pair):
+def promotions_without_fence(pair, session):
+    alter = f"ALTER SUBSCRIPTION {pair.name}"
+    session.query(f"{alter} DISABLE; {alter} CONNECTION '{pair.urls[0].replace('postgres@', 'stranger@')}'")
+    pair.dbctl("promote", "--force", "--fence", refusal="cannot be fenced")
+    session.query(f"{alter} CONNECTION 'host={pair.run.folder}'")  # no server responds there
+    for slot in "NONE", pair.name:  # a restored subscription has no slot
+        session.query(f"{alter} SET (slot_name = {slot})")
+        plan = str(pair.dbctl("promote", "--dry-run")["steps"])
+        check(("fence the publisher" in plan) == (slot != "NONE"), f"with the slot {slot}: {plan}")
+    session.query(f"{alter} CONNECTION '{pair.urls[0]}'; {alter} ENABLE")
+
+
+def foreign_fence(pair, address):
     """One target returns with a recorded pause, after another has replaced the source."""
     report = pair.migrate("--standby", "--dry-run")
     pair.migrate("--standby")
     first, identity = pair.target(), report["sides"]["target"].split("(")[1][:-1]
     first.query("SET default_transaction_read_only = off")
     first.query("CREATE DATABASE fenced2")
+    promotions_without_fence(pair, first)
     expect(first, "SET ROLE app; ALTER DATABASE standby SET dbctl.pause = 'target x'", "42501")
     pair.dbctl("migrate", "--force", "--from", pair.urls[0].replace("fenced", "standby"), refusal="not the source")
     pair.urls[1] += "2"
@@ -137,9 +151,11 @@ def foreign_fence(pair):
     expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
     expect(pair.source(), "SET default_transaction_read_only = off; BEGIN READ WRITE; CREATE VIEW v AS SELECT", "25006")
     pair.urls[1] = pair.urls[1][:-1]
+    pair.run.wait_until(lambda: "has replaced" in str(doctor(pair.run, address)), 30, "the doctor's finding", 0.3)
+    pair.dbctl("promote", refusal="has replaced the publisher")
     first.query(f"ALTER DATABASE fenced SET dbctl.pause = 'source {identity} fenced'")
     pair.migrate("--cutover", refusal="already replaced")
-    pair.migrate()
+    warns(pair.migrate(), "has replaced the source")
     expect(pair.source(), "BEGIN READ WRITE; DELETE FROM queue", "25006")
 
 
@@ -209,7 +225,7 @@ def test(run):
         failed_comparison(Pair(run, ports, "differing"))
         finished_cutovers(*(Pair(run, ports, database, "orrery_migration") for database in ("first", "shop")))
         unverified_return(Pair(run, ports, "undone"))
-        foreign_fence(Pair(run, ports, "fenced"))
+        foreign_fence(Pair(run, ports, "fenced"), node.cluster.rpc_address(1))
         postgres.down()
 
 

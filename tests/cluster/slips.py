@@ -3,6 +3,7 @@
 login, a step out of order, a repetition, and a signal, a kill or a node's crash at a random step. At most one side
 accepts writes, it has all acknowledged rows, a refusal changes nothing, and the doctor reports each pause."""
 
+import json
 import re
 
 from harness import run as run_module
@@ -49,6 +50,13 @@ def check_owner(server, standby):
         expect(session, "SET SESSION AUTHORIZATION keeper; SELECT lo_create(0)", "25006")
 
 
+def check_restores(proxy, standby, location):
+    words, name = ("restore", "--from", location), standby.database
+    standby.node.refuses("--as-database", *words, "--table", f"{name}.public.log", "--as-table=copy")
+    standby.node.dbctl(*words, "--database", name, "--as-database=copy")
+    check(Side(proxy, standby.port, "copy").accepts("DELETE FROM log"), "the copy of a standby is fenced")
+
+
 def migration(run, proxy, name, servers):
     def create(server, database, template="template0"):
         server.sql(f"CREATE DATABASE {database} TEMPLATE {template}")
@@ -68,10 +76,11 @@ def migration(run, proxy, name, servers):
     right = migrate(source.via, target.via, "--from-for-target", source.url, "--to-for-source", target.url)
     promote = ["promote", "--to", target.via, "--name", name]
     operator.perform([*right, "--standby"], [[*right, "--back"], promote], 19, source)
-    if source.node:
-        check_owner(servers[1], target)
     location = f"file://{run.folder}/backups"
     target.node.dbctl("backup", "create", location)
+    if source.node:
+        check_owner(servers[1], target)
+        check_restores(proxy, target, location)
     cutover = [*right, "--cutover", "--reverse"]
     proxy.change = re.compile(rb"Q....SELECT setval", re.S)  # during the pause
     check(operator.dbctl(cutover, 1, lambda process: process.kill())[0] < 0, "the cutover was not killed")
@@ -90,12 +99,17 @@ def migration(run, proxy, name, servers):
                        "the fence meets the prepared transaction")
         check("stuck_follower" in problems(run, source.node.cluster.rpc_address(1)), "the doctor misses the open fence")
         end_prepared(target)
+        check(target.accepts("CREATE TEMP TABLE report (a int); DROP TABLE report"), "temporary tables are fenced")
         target.sql(f"SELECT pg_drop_replication_slot('{name}_back')")
     else:
         operator.perform([*right, "--back"], [*slips("--back"), right, promote], 15, source)
         target.check_fence(follows=False)
     check(operator.write() is source and staging.accepts("DELETE FROM log"), "the wrong database is read-only")
     operator.await_health()
+
+
+def replace_by(url):
+    return ["standby", "promote", "--standby", url, "--force", "--fence"]
 
 
 def standby(run, proxy, east, west):
@@ -116,6 +130,10 @@ def standby(run, proxy, east, west):
         check(operator.dbctl(command("create", url, west.url))[0] == 0, "the URL cannot be changed")
         east.sql("ALTER ROLE stranger PASSWORD 'second'")
         operator.changes_nothing(["standby", "promote", "--standby", west.url])
+        if url != east.url:
+            for change in "SUPERUSER", "NOSUPERUSER PASSWORD 'first'":
+                east.sql(f"ALTER ROLE stranger {change}")
+                check("cannot be fenced" in operator.changes_nothing(replace_by(west.url)), f"with {change}")
     perform("switchover", east, west, west, [command("rejoin", west.url, east.url)], 9)
     lose(run, operator, west, east)
     operator.perform(["standby", "promote", "--standby", east.via], [switchover, rejoin], 1, east)
@@ -124,12 +142,22 @@ def standby(run, proxy, east, west):
     end_prepared(west)
     perform("rejoin", east, west, east, [switchover, command("create", east.url, west.url)], 2)
     check(operator.dbctl(["standby", "compare", "--standby", west.url])[0] == 0, "the standby differs")
+    with BackupNode(run, "north") as north:  # a standby's standby, as a second one is after a switchover
+        url = north.cluster.nodes[1].url
+        created = operator.dbctl(command("create", west.url, url, "--format=json"))[1]
+        check(json.loads(created.splitlines()[-1])["upstream"], f"the real primary is not recorded: {created}")
+        check("has replaced" in operator.changes_nothing(replace_by(url)), "the real primary would stay writable")
+    status, printed = operator.dbctl(replace_by(west.via), 1, lambda process: process.terminate())
+    check(status == 0 and operator.write() is west, f"a signal has stopped the promotion after its fence: {printed}")
+    shown = [side.sql("SHOW in_hot_standby")[0][0] for side in (east, west)]
+    check(shown == ["on", "off"], f"libpq would choose the wrong host: {shown}")
 
 
 def test(run):
     proxy = Interrupter()
     with BackupNode(run, "east") as one, BackupNode(run, "west") as two:
-        east, west = (Side(proxy, node.cluster.base_port, node=node) for node in (one, two))
+        east, west = (Side(proxy, node.cluster.base_port, node=node, options="&application_name=mine")
+                      for node in (one, two))
         if run.options.of == "standby":
             standby(run, proxy, east, west)
         elif run.options.of == "database":

@@ -58,10 +58,11 @@ def obstacles(run, east, west):
     one.query("ROLLBACK")
     run.wait_until(lambda: suite.dbctl(run, 0, *status).get("long_readers") == [reader], 10, "the reader is named", 0.5)
     two.query("COMMIT")
-    for value in "on", "DEFAULT":
-        one.query(f"ALTER ROLE ALL SET default_transaction_read_only = {value}")
-        found = problems(run, east.cluster.rpc_address(1))
-        check(("writes_failing" in found) == (value == "on"), f"with the read-only default {value}: {found}")
+    for setting, harmful in ("default_transaction_read_only", "on"), ("orrery.max_staleness", "'1s'"):
+        for value in harmful, "DEFAULT":
+            one.query(f"ALTER ROLE ALL SET {setting} = {value}")
+            found = problems(run, east.cluster.rpc_address(1))
+            check(("writes_failing" in found) == (value == harmful), f"with {setting} = {value}: {found}")
 
 
 def failover(run, east, west, postgres):

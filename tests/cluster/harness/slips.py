@@ -68,9 +68,10 @@ class Interrupter(Killer):
 class Side:
     """A database. `node` is its BackupNode, or None on PostgreSQL."""
 
-    def __init__(self, proxy, port, database="postgres", node=None):
+    def __init__(self, proxy, port, database="postgres", node=None, options=""):
         self.port, self.database, self.node = port, database, node
-        self.url, self.via = (f"postgresql://postgres@127.0.0.1:{p}/{database}" for p in (port, proxy.listen(port)))
+        path = f"{database}?target_session_attrs=read-write{options}"  # which a fence makes false
+        self.url, self.via = (f"postgresql://postgres@127.0.0.1:{p}/{path}" for p in (port, proxy.listen(port)))
         self.rejected = self.url.replace("postgres@", "stranger:wrong@")
 
     def sql(self, text):
@@ -94,7 +95,7 @@ class Side:
                    "ALTER TABLE log DISABLE TRIGGER USER; DELETE FROM log",
                    "CREATE TABLE fresh (a int); INSERT INTO fresh VALUES (1)"]
         if self.node:
-            refused += ["SELECT nextval('log_serial_seq')", "SELECT lo_create(0)"]
+            refused += ["SELECT nextval('log_serial_seq')", "SELECT lo_create(0)", "PREPARE TRANSACTION 'reader'"]
         for statement in refused:
             check(not self.accepts(statement), f"{self.url} accepts {statement}")
         check(self.accepts("CREATE VIEW fresh AS SELECT; DROP VIEW fresh") == follows, f"{self.url}: schema changes")
