@@ -212,6 +212,10 @@ def without_superuser(pair):
     source.query("DROP TABLE keyless, scratch; ALTER TABLE queue OWNER TO mover; ALTER DATABASE managed OWNER TO mover;"
                  "GRANT pg_read_all_stats, pg_signal_backend TO mover")
     pair.migrate("--cutover", "--reverse", user="mover", refusal="may subscribe")
+    pair.migrate(user="mover")
+    source.query("ALTER PUBLICATION managed DROP TABLE queue")
+    pair.migrate(user="mover", refusal="has left the publication")
+    pair.target().query("DROP TABLE queue; CREATE TABLE queue (id serial PRIMARY KEY)")
     source.close()
     check(pair.migrate("--cutover", user="mover")["rows_compared"] == 2, "the rows were not compared")
 

@@ -301,6 +301,28 @@ Status AwaitSubscription(Migration& migration, const std::string& condition) {
   }
 }
 
+// Only a superuser's publication includes new tables automatically.
+Status PublishMissingTables(Migration& migration) {
+  const std::string name = replication::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  const std::string query = absl::StrCat(
+      "SELECT c.oid::regclass", kUserRelations, kPublished,
+      " AND NOT (SELECT puballtables FROM pg_publication WHERE pubname = ", text,
+      ") AND (n.nspname, c.relname) NOT IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = ",
+      text, ")");
+  ASSIGN_OR_RETURN(const auto tables, migration.source.Query(query, 1));
+  for (const auto& table : tables) {
+    ASSIGN_OR_RETURN(const std::string is_followed,
+                     migration.target.Value("SELECT 1 FROM pg_subscription_rel WHERE srrelid = to_regclass(" +
+                                            QuotedText(table[0]) + ")"));
+    if (!is_followed.empty()) {
+      return FailedPreconditionError(table[0] + " has left the publication, so the target may lack its changes")
+          .WithHint("Drop and create it on the target, and repeat the command.");
+    }
+    RETURN_IF_ERROR(migration.source.Run(absl::StrCat("ALTER PUBLICATION ", name, " ADD TABLE ONLY ", table[0])));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status CheckSource(Migration& migration) {
@@ -378,14 +400,7 @@ Status StartFollowing(Migration& migration) {
     RETURN_IF_ERROR(source.RunUnless("SELECT FROM pg_replication_slots WHERE slot_name = " + text,
                                      "SELECT FROM pg_create_logical_replication_slot(" + text + ", 'pgoutput')"));
   }
-  // Only a superuser's publication includes new tables automatically.
-  RETURN_IF_ERROR(source.RunGenerated(
-      source, absl::StrCat("SELECT format('ALTER PUBLICATION %I ADD TABLE ONLY %s', ", text, ", c.oid::regclass)",
-                           kUserRelations, kPublished,
-                           " AND NOT (SELECT puballtables FROM pg_publication WHERE pubname = ", text,
-                           ") AND (n.nspname, c.relname) NOT IN "
-                           "(SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = ",
-                           text, ")")));
+  RETURN_IF_ERROR(PublishMissingTables(migration));
   // Each ALTER restarts the worker, and with it the copy of a table.
   const std::string alter = "ALTER SUBSCRIPTION " + name, connection = QuotedText(migration.options.from_for_target);
   const std::string is_working =
