@@ -212,6 +212,16 @@ def foreign_keys(node: LoneNode) -> None:
         fails(node.psql(family.format(call)), "permission denied for function")
 
 
+def owners_without_privileges(node: LoneNode) -> None:
+    """A dump changes the owner of a table before it grants access to the schema."""
+    succeeds(node.psql("""
+        CREATE SCHEMA restored; CREATE FUNCTION restored.same(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1';
+        CREATE FUNCTION via(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN restored.same($1); END';
+        CREATE TABLE restored.t (a int, b int); CREATE INDEX ON restored.t (via(b));
+        ALTER TABLE restored.t OWNER TO team; ALTER TABLE restored.t ADD EXCLUDE USING gist (int4range(a, b) WITH &&);
+        INSERT INTO restored.t VALUES (1, 2); UPDATE restored.t SET b = 3"""), "UPDATE 1")
+
+
 def parallel_builds(node: LoneNode) -> None:
     """The table is large enough for two tasks, which cannot call routines."""
     succeeds(node.psql("""
@@ -247,6 +257,7 @@ def test(run: Run) -> None:
     maintenance(node)
     foreign_keys(node)
     search_paths(node)
+    owners_without_privileges(node)
     parallel_builds(node)
     reused_names(node)
     plain_keys(node)

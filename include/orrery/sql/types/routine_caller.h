@@ -20,8 +20,8 @@ class RoutineCaller {
   virtual Status CallForRows(const RoutineCall& call, std::span<const Datum> args, const EmitRow& emit) = 0;
   // 42501 unless the current role may execute all of them, whether built in or not. The calls above check as well.
   virtual Status CheckMayCall(std::span<const Oid> functions) = 0;
-  // Runs `work` as a security-restricted operation of `owner` if the current role may become that one, and otherwise as
-  // the current role, whose search path must not steer code with other privileges.
+  // Runs `work` as a security-restricted operation of `owner` if the current role is a superuser. Any other role runs
+  // it itself, because its search path must not steer code with other privileges.
   virtual void RunWithLeastPrivileges(Oid owner, absl::FunctionRef<void()> work) = 0;
   virtual StatusOr<Datum> CallLargeObject(LargeObjectCall call, std::span<const Datum> args) = 0;
   // The rows that the running trigger can read.

@@ -68,23 +68,26 @@ Status KeyCameMeanwhile(const ExecEnv& env) {
 
 namespace {
 
+enum class RowFate : uint8_t { kUpdated, kDeleted };
+
 // Runs `compute`, which finds the index entries of a stored row. That row may violate constraints that a domain has
-// gained since, and must remain removable. PostgreSQL computes nothing here, so administrators expect no code to run.
+// gained since, and must remain removable. PostgreSQL runs no code for a deletion, so superusers expect none.
 template <class Compute>
-auto OfStoredRow(const IndexEntries& entries, ExprEnv& expr, const Compute& compute) -> decltype(compute()) {
+auto OfStoredRow(const IndexEntries& entries, ExprEnv& expr, RowFate fate, const Compute& compute)
+    -> decltype(compute()) {
   if (entries.exprs() == nullptr) return compute();
   decltype(compute()) result = std::remove_cvref_t<decltype(*compute())>();
   const auto run = [&] { result = compute(); };
   expr.checks_domains = false;
-  if (expr.eval.routines == nullptr || !IndexCallsUserCode(*entries.exprs())) run();
+  if (fate == RowFate::kUpdated || expr.eval.routines == nullptr || !IndexCallsUserCode(*entries.exprs())) run();
   else expr.eval.routines->RunWithLeastPrivileges(OwnerOf(entries.table().descriptor), run);
   expr.checks_domains = true;
   return result;
 }
 
 StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> row,
-                                             std::string& key) {
-  return OfStoredRow(entries, expr, [&] { return entries.AppendKey(expr, row, key); });
+                                             RowFate fate, std::string& key) {
+  return OfStoredRow(entries, expr, fate, [&] { return entries.AppendKey(expr, row, key); });
 }
 
 Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
@@ -275,7 +278,9 @@ Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, s
   std::string old_value;
   std::string new_value;
   if (!before.empty()) {
-    ASSIGN_OR_RETURN(old_keys, OfStoredRow(entries, expr, [&] { return entries.KeysOf(expr, before, old_value); }));
+    const RowFate fate = after.empty() ? RowFate::kDeleted : RowFate::kUpdated;
+    ASSIGN_OR_RETURN(old_keys,
+                     OfStoredRow(entries, expr, fate, [&] { return entries.KeysOf(expr, before, old_value); }));
   }
   if (!after.empty()) {
     ASSIGN_OR_RETURN(new_keys, entries.KeysOf(expr, after, new_value));
@@ -296,7 +301,7 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
   if (entries.is_inverted()) return UpdateInverted(entries, expr, before, after, batch);
   std::string old_key;
   std::string new_key;
-  ASSIGN_OR_RETURN(const Form old_form, AppendStoredKey(entries, expr, before, old_key));
+  ASSIGN_OR_RETURN(const Form old_form, AppendStoredKey(entries, expr, before, RowFate::kUpdated, old_key));
   ASSIGN_OR_RETURN(const Form new_form, entries.AppendKey(expr, after, new_key));
   std::string value;
   if (new_form != Form::kNone) entries.AppendValue(after, value);
@@ -339,7 +344,7 @@ Status TableWriter::DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::s
   on_key(buffer, false);
   for (const IndexEntries& entries : entries_) {
     buffer.clear();
-    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, buffer));
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, RowFate::kDeleted, buffer));
     if (form != IndexEntries::Form::kNone) on_key(buffer, true);
   }
   return OkStatus();
@@ -353,7 +358,7 @@ Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv:
       continue;
     }
     std::string entry;
-    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, entry));
+    ASSIGN_OR_RETURN(const IndexEntries::Form form, AppendStoredKey(entries, expr, row, RowFate::kDeleted, entry));
     if (form == IndexEntries::Form::kShared) batch.DeleteEntry(entry);
     if (form == IndexEntries::Form::kUnique) DeleteUnique(entries, row, std::move(entry), batch);
   }

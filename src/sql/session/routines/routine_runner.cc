@@ -80,9 +80,8 @@ class RoutineRunner final : public RoutineHost {
   }
 
   void RunWithLeastPrivileges(Oid owner, absl::FunctionRef<void()> work) override {
-    const RoleId role = parts_.roles.acting();
     std::optional<RestrictedOperation> as_owner;
-    if (role != owner && IsOwner(*state_.access, role, owner))
+    if (state_.IsSuperuser() && !state_.access->IsSuperuser(owner))
       as_owner.emplace(state_, parts_.transaction, *state_.access, owner);
     work();
   }

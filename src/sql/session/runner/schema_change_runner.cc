@@ -503,7 +503,7 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
     RETURN_IF_ERROR(RunJob(job, changes, rebuilds ? "REINDEX" : "CREATE INDEX"));
   }
   for (const BoundDdl::Validation& validation : ddl.validations) RETURN_IF_ERROR(Validate(validation));
-  for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(ValidateAsOwner(validation));
+  for (const DdlValidation& validation : ddl_result.validations) RETURN_IF_ERROR(Validate(validation));
   return runner_.foreign_keys().CheckExisting(ddl_result.unchecked);
 }
 
@@ -571,18 +571,6 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   return catalog_.Get().NoteRowsBeside(state_.context, *job.to);
 }
 
-// The expressions of indexes are the code of the owner of the table that the error names.
-Status SchemaChangeRunner::ValidateAsOwner(const DdlValidation& validation) {
-  const ErrorFields& subject = validation.error.fields();
-  if (subject.table.empty()) return Validate(validation);  // it compares plain columns
-  ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTable(state_.context, subject.schema, subject.table));
-  if (!use.table) return InternalError("the table of a validation is missing");
-  const TableDescriptor& table = use.table->descriptor;
-  if (std::ranges::none_of(table.indexes, EvaluatesExpressions)) return Validate(validation);
-  const RestrictedOperation as_owner(state_, transaction_, *roles_.known(), OwnerOf(table));
-  return Validate(validation);
-}
-
 Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, sql::Parse(validation.sql, {.is_stored = true}));
   if (parsed.size() != 1) return InternalError("a validation is one query");
@@ -592,6 +580,9 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
   MemoryAccount memory = state_.NewStatementMemory();
   ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
+  std::optional<RestrictedOperation> as_owner;
+  if (validation.error.sqlstate() == "23P01")  // an exclusion constraint has the expressions of an index
+    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(bound.uses.at(0).table->descriptor));
   Execution execution(CompilePlan(std::move(plan)), env);
   FaultSink rows;
   RETURN_IF_ERROR(execution.Run(state_.context, 1, rows));

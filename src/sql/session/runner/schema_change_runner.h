@@ -73,7 +73,6 @@ class SchemaChangeRunner {
   Status RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes, std::string_view command);
   StatusOr<bool> PostponeReindex(const DdlCommand& command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
-  Status ValidateAsOwner(const DdlValidation& validation);
   Status Validate(const BoundDdl::Validation& validation);
   Status FillTable(const BoundStatement& rows, const RoutineUses& uses, std::span<const Datum> values, ResultSink& sink,
                    uint64_t& row_count);
