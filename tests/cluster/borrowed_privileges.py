@@ -157,7 +157,8 @@ def past_definitions(node: LoneNode) -> None:
     past = f"BEGIN AS OF SYSTEM TIME '{succeeds(node.psql('SELECT now()'))}'; "
     succeeds(node.psql("ALTER VIEW invoked SET (security_invoker); "
                        "GRANT SELECT ON kept, invoked TO viewer; "
-                       "REVOKE ALL ON LARGE OBJECT 5 FROM viewer; SELECT lo_unlink(6), lo_put(7, 0, 'b')"))
+                       "GRANT SELECT ON LARGE OBJECT 7 TO PUBLIC; "
+                       "REVOKE ALL ON LARGE OBJECT 5, 7 FROM viewer; SELECT lo_unlink(6), lo_put(7, 0, 'b')"))
     for query in "TABLE invoked", "SELECT lo_get(5)", "SELECT lo_get(6)":
         fails(node.psql(past + query, user="viewer"), "permission denied")
     succeeds(node.psql(past + "SELECT pin, lo_get(7), 'kept'::regclass FROM kept", user="viewer"), r"1234|\x61|kept")

@@ -27,27 +27,25 @@ void GiveLargeObject(LargeObjectStore::Metadata& metadata, RoleId role) {
 }  // namespace
 
 Status LargeObjectCalls::CheckPrivileges(Oid object, Privileges wanted, RowLock lock) {
-  ASSIGN_OR_RETURN(LargeObjectStore::Metadata metadata, store_.Find(object, lock));
-  // A read of the past needs the present privileges. Only its last owner can read an object that has been removed.
-  if (!parts_.transaction.read_at.IsZero() && !parts_.transaction.is_cut_off() && !parts_.state.IsSuperuser()) {
+  ASSIGN_OR_RETURN(const LargeObjectStore::Metadata metadata, store_.Find(object, lock));
+  const AccessPtr access = parts_.roles.known();
+  const RoleId role = parts_.roles.acting();
+  if (access->IsSuperuser(role)) return OkStatus();
+  const auto permits = [&](const LargeObjectStore::Metadata& version) {
+    Privileges missing = wanted;
+    for (const AclItem& item : version.acl)
+      if (item.grantee == kEverybody || access->Inherits(role, item.grantee)) missing &= ~item.privileges;
+    return missing == 0;
+  };
+  bool is_permitted = permits(metadata);
+  // A read of the past needs the present privileges as well. Only its owner can read an object that has been removed.
+  if (is_permitted && !parts_.transaction.read_at.IsZero() && !parts_.transaction.is_cut_off()) {
     const AsOfScope present(parts_.state, parts_.transaction, parts_.state.shared.services.database.Now());
     const StatusOr<LargeObjectStore::Metadata> latest = store_.Find(object, RowLock::kNone);
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
-    // Any role can create another object with the same OID, so the past privileges are needed as well.
-    const auto is_revoked = [&](const AclItem& then) {
-      if (!latest.ok()) return then.grantee != metadata.owner;
-      return std::ranges::none_of(latest->acl, [&](const AclItem& now) {
-        return now.grantee == then.grantee && (now.privileges & wanted) == wanted;
-      });
-    };
-    std::erase_if(metadata.acl, is_revoked);
+    is_permitted = latest.ok() ? permits(*latest) : IsOwner(*access, role, metadata.owner);
   }
-  const Access& access = *parts_.roles.known();
-  const RoleId role = parts_.roles.acting();
-  for (const AclItem& item : metadata.acl)
-    if (item.grantee == kEverybody || access.Inherits(role, item.grantee)) wanted &= ~item.privileges;
-  return wanted == 0 || access.IsSuperuser(role) ? OkStatus()
-                                                 : PermissionDenied("large object", std::to_string(object));
+  return is_permitted ? OkStatus() : PermissionDenied("large object", std::to_string(object));
 }
 
 StatusOr<LargeObjectStore::Metadata> LargeObjectCalls::LockOwned(Oid object) {
