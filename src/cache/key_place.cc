@@ -4,6 +4,7 @@
 
 #include "cache/commands.h"
 #include "cache/row_keys.h"
+#include "orrery/cache/namespace_sql.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/team_settings.h"
 
@@ -50,7 +51,7 @@ StatusOr<bool> NamesRow(const runtime::Context& context, const ServerState& stat
 }
 
 // Any role with CREATE on the schema can take the name of a numbered database. Clients use that table only if its owner
-// could already see their keys and run its code in database 0, or if they share its role.
+// can already read and change their keys in database 0, or if they share its role.
 Status CheckOwnerOfNumbered(const runtime::Context& context, const ServerState& state, TableDirectory& directory,
                             const TableShape& numbered) {
   const sql::RoleId owner = sql::OwnerOf(numbered.table->descriptor), client = directory.client();
@@ -58,11 +59,12 @@ Status CheckOwnerOfNumbered(const runtime::Context& context, const ServerState& 
   ASSIGN_OR_RETURN(const TableShapePtr first, FindNamespace(context, state, directory, 0));
   const sql::Access& access = directory.access();
   if (first->is_absent || (!access.IsSuperuser(client) && access.IsMember(client, owner))) return OkStatus();
-  if ((sql::TablePrivileges(access, owner, *first->table).held & sql::privilege::kTrigger) != 0) return OkStatus();
+  constexpr sql::Privileges kNeeded = sql::privilege::kSelect | sql::privilege::kUpdate;
+  if ((sql::TablePrivileges(access, owner, *first->table).held & kNeeded) == kNeeded) return OkStatus();
   const sql::SchemaDescriptor* const schema = access.FindSchema(numbered.table->descriptor.schema);
   if (schema != nullptr && sql::IsOwner(access, owner, schema->owner)) return OkStatus();
   return Refusal("NOPERM table " + numbered.from + " belongs to role \"" + std::string(access.NameOf(owner)) +
-                 "\": change its owner, or grant that role TRIGGER on " + first->from);
+                 "\": change its owner, or grant that role SELECT and UPDATE on " + first->from);
 }
 
 }  // namespace
@@ -92,7 +94,13 @@ StatusOr<TableShapePtr> FindNamespace(const runtime::Context& context, const Ser
     return Refusal("ERR table \"" + state.namespace_schema + "." + name +
                    "\", the default for keys that name no table, is not a namespace (dbctl cache namespace)");
   }
-  if (table.ok() && number > 0) RETURN_IF_ERROR(CheckOwnerOfNumbered(context, state, directory, **table));
+  if (!table.ok() || number == 0) return table;
+  RETURN_IF_ERROR(CheckOwnerOfNumbered(context, state, directory, **table));
+  if (!(*table)->has_types) return table;
+  const auto items = directory.Find(context, database, state.namespace_schema, ItemsName(name), "");
+  if (items.status().sqlstate() == "42P01") return table;  // strings still work
+  RETURN_IF_ERROR(items.status());
+  RETURN_IF_ERROR(CheckOwnerOfNumbered(context, state, directory, **items));
   return table;
 }
 

@@ -96,7 +96,10 @@ def numbered_databases(node: LoneNode) -> None:
             client("SELECT 1")
         check(squatter("SET own 1") == "OK", "a role cannot use its own database")
         check("belongs to role" in admin("SET token secret"), "a role receives the keys of another")
-        succeeds(node.psql("GRANT TRIGGER ON cache TO squatter", database="shop"))
+        check(squatter("RPUSH list 1") == 1, "a role cannot add lists to its own database")
+        succeeds(node.psql("ALTER TABLE cache_db1 OWNER TO postgres", database="shop"))
+        check("belongs to role" in str(admin("RPUSH tokens secret")), "a role receives the elements of another")
+        succeeds(node.psql("GRANT SELECT, UPDATE ON cache TO squatter", database="shop"))
         check(admin("GET own") == b"1", "the advice of the error does not help")
 
 
