@@ -334,9 +334,13 @@ class Judge(NamedTuple):
         return condition == known.SERIAL and any(_all_alike(ours, serial) for serial in self._serially(order))
 
     def _has_serial_rows(self, ours: list[str]) -> bool:
-        """An error after a savepoint undoes one statement, and any other its whole transaction."""
-        failed = {step.session for k, step in enumerate(self.steps)
-                  if ours[k][:1].isdigit() and self.steps[k - 1].text != "SAVEPOINT s"}
+        """An error undoes its whole transaction, unless a rollback to a savepoint follows."""
+        failed: set[str] = set()
+        for step, found in zip(self.steps, ours):
+            if found[:1].isdigit():
+                failed.add(step.session)
+            elif step.text == "ROLLBACK TO s":
+                failed.discard(step.session)
         chosen = [k for k, step in enumerate(self.steps) if step.session not in failed]
         return any(serial[len(chosen):] == ours[len(self.steps):] for serial in self._serially(chosen))
 
