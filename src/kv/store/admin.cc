@@ -356,7 +356,9 @@ Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const 
   RETURN_IF_ERROR(apply());
   for (const ReplicaDescriptor& victim : removed) {
     std::erase_if(next.replicas, [&](const auto& r) { return r.node == victim.node; });
-    RETURN_IF_ERROR(apply());
+    const Status applied = apply();
+    store().rest_survey().AnnounceRemoval(context, now.range, victim.node);  // an error may hide a commit
+    RETURN_IF_ERROR(applied);
   }
   return OkStatus();
 }

@@ -294,6 +294,7 @@ void ReplicaGcQueue::Suspect(RangeId range) {
 // be made before the older replica in its place is gone.
 void ReplicaGcQueue::Run(const runtime::Context& context) {
   while (Sleep(context, options().queue_interval).ok()) {
+    store().rest_survey().SendRemovals();
     std::set<RangeId> ranges;
     {
       MutexLock lock(mutex_);
@@ -301,7 +302,7 @@ void ReplicaGcQueue::Run(const runtime::Context& context) {
     }
     for (const RangeId range : ranges) {
       const ReplicaPtr replica = store().Find(range);
-      if (replica && replica->initialised()) (void)RemoveUnlessMember(context, replica).ok();  // or at the next message
+      if (replica && replica->initialised() && !RemoveUnlessMember(context, replica).ok()) Suspect(range);
     }
   }
 }

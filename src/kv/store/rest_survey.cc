@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/replica/at_rest.h"
+#include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 
@@ -59,9 +60,38 @@ void RestSurvey::KeepConfirmed(const runtime::Context& context, Timestamp to, st
   under_way_.erase(survey);
 }
 
+void RestSurvey::AnnounceRemoval(const runtime::Context& context, RangeId range, NodeId node) {
+  const Removal removal{range, node, Now()};
+  const uint64_t survey = context.runtime().random().Next();
+  const MutexLock lock(mutex_);
+  removals_.emplace(survey, removal);
+  may_have_removals_ = true;
+}
+
+// The question names a newer replica, so it binds nobody, also on a node of an older release.
+void RestSurvey::SendRemovals() {
+  // A node that is unreachable for longer has restarted or takes the leader for dead, and checks anyway.
+  constexpr Duration kRepeatedFor = 60s;
+  if (!may_have_removals_) return;
+  const MonoTime now = Now();
+  std::map<NodeId, RaftMessageBatch> batches;
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(removals_, [&](const auto& entry) { return now - entry.second.since > kRepeatedFor; });
+    may_have_removals_ = !removals_.empty();
+    for (const auto& [survey, removal] : removals_) {
+      RestQuestion& question = batches[removal.node].rest_questions.emplace_back();
+      question.survey = survey;
+      question.members.push_back({removal.range, kNoMoreReplicas, RaftTerm()});
+    }
+  }
+  for (auto& [node, batch] : batches) store().Transmit(node, std::move(batch));
+}
+
 void RestSurvey::Hear(NodeId from, const RaftMessageBatch& batch) {
   for (const RestAnswer& answer : batch.rest_answers) {
     const MutexLock lock(mutex_);
+    removals_.erase(answer.survey);
     const auto survey = under_way_.find(answer.survey);
     if (survey == under_way_.end()) continue;  // late
     survey->second.try_emplace(from, answer.awake.begin(), answer.awake.end());
@@ -72,6 +102,8 @@ void RestSurvey::Hear(NodeId from, const RaftMessageBatch& batch) {
       RestAnswer answer{question.survey, {}};
       for (const RestQuestion::Member& member : question.members) {
         const ReplicaPtr replica = store().Find(member.range);
+        if (replica && replica->id() < member.replica && replica->rest().quiet)
+          store().replica_gc().Suspect(member.range);
         const bool is_at_rest = replica && replica->id() == member.replica &&
                                 Replica::AtRest(*replica).BindLaterLeaders(member.term, question.to, out);
         if (!is_at_rest) answer.awake.push_back(member.range);

@@ -1,7 +1,9 @@
 // RestSurvey ends the writes of quiesced ranges up to a timestamp without waking them: the leader ends its own, and a
-// majority of the voters binds later leaders. Thread-safe.
+// majority of the voters binds later leaders. Its questions also reach a quiesced replica that has missed its removal.
+// Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <set>
 
@@ -26,12 +28,24 @@ class RestSurvey : public StorePart {
   void KeepConfirmed(const runtime::Context& context, Timestamp to, std::vector<LedAtRest>& ranges);
   void Hear(NodeId from, const RaftMessageBatch& batch);
 
+  // Makes the node's replica check whether it still belongs to its range (R12). It gets no more Raft messages.
+  void AnnounceRemoval(const runtime::Context& context, RangeId range, NodeId node);
+  // Sends the announcements that have no response yet. Called periodically.
+  void SendRemovals();
+
  private:
   using Answers = std::map<NodeId, std::set<RangeId>>;  // which ranges are awake there; silent nodes are missing
+  struct Removal {
+    RangeId range;
+    NodeId node;
+    MonoTime since;
+  };
 
+  std::atomic<bool> may_have_removals_{false};  // written under the mutex
   runtime::Mutex mutex_{"rest_survey"};
   runtime::CondVar answered_;
   std::map<uint64_t, Answers> under_way_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint64_t, Removal> removals_ ABSL_GUARDED_BY(mutex_);  // by survey
 };
 
 }  // namespace orrery::kv

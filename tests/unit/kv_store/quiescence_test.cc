@@ -285,6 +285,37 @@ TEST(Quiescence, ADrainHandsOverQuietRanges) {
   });
 }
 
+TEST(Quiescence, AReplicaThatMissedItsRemovalIsDeleted) {
+  Quiescence q({.nodes = 4});
+  Expect(q, [&](const Context& context) -> Status {
+    RETURN_IF_ERROR(q.FallQuiet(context));
+    const RangeDescriptor range = q.Leader().value_or(RangeStatus()).descriptor;
+    const NodeId leader = q.cluster.LeaseholderOf(kKey);
+    AdminChangeReplicasRequest change;
+    NodeId removed;
+    for (const NodeId node : q.cluster.nodes()) {
+      if (!range.FindNode(node)) change.add = ReplicaDescriptor{node, q.cluster.StoreOf(node), {}, {}};
+      else if (node != leader) removed = node;
+    }
+    change.remove = *range.FindNode(removed);
+    BatchRequest batch;
+    batch.header.range = range.range;
+    batch.requests.emplace_back(change);
+    const auto is_there = [&] {
+      return std::ranges::any_of(q.cluster.store(removed)->ListRanges(),
+                                 [&](const RangeStatus& one) { return one.descriptor.range == range.range; });
+    };
+    q.cluster.sim().Isolate(removed);
+    runtime::Transport& transport = context.runtime().transport();
+    RETURN_IF_ERROR(transport.Call(context, leader, runtime::Method::kKvBatch, wire::Encode(batch)).status());
+    CLUSTER_CHECK(q.cluster.Eventually(context, 20s, [&] { return q.Leader().value_or(RangeStatus()).raft.quiet; }));
+    CLUSTER_CHECK(is_there());
+    q.cluster.sim().HealAll();
+    CLUSTER_CHECK(q.cluster.Eventually(context, 30s, [&] { return !is_there(); }));
+    return OkStatus();
+  });
+}
+
 TEST(Quiescence, QuietRangesAreAdministered) {
   Quiescence q({.nodes = 4});
   Expect(q, [&](const Context& context) -> Status {
