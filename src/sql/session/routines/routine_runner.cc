@@ -252,7 +252,9 @@ class RoutineRunner final : public RoutineHost {
   // Null if there is none.
   EntryPtr FindEntry(const void* key) {
     const auto& routines = parts_.roles.known()->descriptor().routines;
-    if (routines != routines_ || entries_.size() > kEntriesMax || sql_.TakeExcessOfPlans()) {
+    // A running routine keeps its plans, so a recursion would hold a copy at each level.
+    const bool frees_plans = state_.routine_depth == 0 && sql_.TakeExcessOfPlans();
+    if (routines != routines_ || entries_.size() > kEntriesMax || frees_plans) {
       entries_.clear();
       routines_ = routines;
     }
