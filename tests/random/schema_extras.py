@@ -192,6 +192,8 @@ def rules(rng: Random, steps: int) -> Iterator[str]:
             f"UPDATE {to} SET b = {k} WHERE {to}.a = {row}.a", f"DELETE FROM {to} WHERE {to}.b = {row}.a",
         ], rng.randrange(3))
         where, name = rng.choice(["", f"WHERE {row}.a < {k}"]), f"r{rng.randrange(3)}"
+        if (event, on) == ("UPDATE", "x"):  # through the view, PostgreSQL negates the condition with NEW for OLD
+            where = where.replace("old.", "new.")
         yield rng.choice([
             *3 * [f"CREATE OR REPLACE RULE {name} AS ON {event} TO {on} {where} "
                   f"DO {rng.choice(['ALSO', 'ALSO', 'INSTEAD'])} ({'; '.join(commands)})"],
