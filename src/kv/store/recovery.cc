@@ -8,6 +8,7 @@
 #include "kv/replica/records.h"
 #include "kv/store/offline_meta.h"
 #include "orrery/base/hash.h"
+#include "orrery/raft/types.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"
 
@@ -49,6 +50,20 @@ Status CheckCover(const std::map<std::string, RangeDescriptor>& ranges) {
   return FailedPreconditionError("the store has not all ranges: none of its replicas begins with the key " +
                                  Printable(reached))
       .WithHint("Other nodes' stores have the rest. Try one that was in use for longer.");
+}
+
+// A change of membership that has not been applied would make the lost stores voters again. It becomes an empty entry.
+Status StageCancelledChanges(const storage::Engine& engine, RangeId range, storage::WriteBatch& batch) {
+  AppliedStateRecord state;
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::AppliedState(range), state).status());
+  for (RaftIndex index = state.index.Next();; index = index.Next()) {
+    const std::string key = local_keys::LogEntry(range, index);
+    raft::Entry entry;
+    ASSIGN_OR_RETURN(const bool found, ReadRecord(engine, ColumnFamily::kRaft, key, entry));
+    if (!found) return OkStatus();
+    if (entry.kind != raft::EntryKind::kConfChange) continue;
+    PutRecord(batch, ColumnFamily::kRaft, key, raft::Entry{entry.term, entry.index, raft::EntryKind::kNormal, {}});
+  }
 }
 
 // The operator accepts what is left of a damaged replica, so it is counted again and can be copied (B67).
@@ -128,6 +143,8 @@ StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, Stor
   for (const auto& [start, range] : ranges) {
     PutRecord(batch, ColumnFamily::kState, local_keys::Descriptor(range.range), range);
     PutRecord(batch, ColumnFamily::kState, local_keys::Membership(range.range), ConfStateOf(range));
+    const Status cancelled = StageCancelledChanges(engine, range.range, batch);
+    if (cancelled.code() != Code::kDataLoss) RETURN_IF_ERROR(cancelled);  // the node reports a damaged log
   }
   RETURN_IF_ERROR(engine.Write(batch, storage::SyncMode::kSync));
   for (const auto& [start, range] : ranges) RETURN_IF_ERROR(AcceptRemainingRows(engine, range.range));
