@@ -132,7 +132,7 @@ void TxnCoordinator::Reset() {
   txn_has_read_ = false;
   statement_has_read_ = false;
   newer_.clear();
-  newest_seen_ = {};
+  newest_seen_ = latest_response_ = {};
   deadline_ = Timestamp::Max();
 }
 
@@ -471,6 +471,9 @@ void TxnCoordinator::TakeTxn(const BatchResponse& response) {
   if (!response.txn || response.txn->meta.id != txn().meta.id) return;
   if (!Planted(PlantedBug::kForgetsForwardedWrite)) txn().meta.write_ts.Forward(response.txn->meta.write_ts);
   AddObserved(txn(), *response.txn);
+  // T42: nested statements have no uncertainty interval either, and must see the commits that this request waited for.
+  // The clock usually ensures that, but refuses the response's reading while it is far behind.
+  if (is_certain_ && isolation_ == IsolationLevel::kReadCommitted) latest_response_.Forward(response.now);
   if (response.txn->read_ts > txn().read_ts && MayMoveReads()) MoveTo(response.txn->read_ts);
 }
 
@@ -618,7 +621,7 @@ Status TxnCoordinator::Failed(const std::vector<Request>& requests, uint32_t fir
 void TxnCoordinator::BeginStatement() {
   if (isolation_ != IsolationLevel::kReadCommitted || state_ != State::kOpen) return;
   statement_has_read_ = false;
-  MoveTo(std::max(env_.clock.Now(), newest_seen_));  // what one statement has seen, the next one sees
+  MoveTo(std::max({env_.clock.Now(), newest_seen_, latest_response_}));  // a statement sees what earlier ones have
   newer_.clear();
   txn().uncertainty_limit = UncertaintyLimit();
   txn().started = txn().read_ts;
@@ -632,7 +635,7 @@ Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& r
   RETURN_IF_ERROR(CheckUsable());
   if (retry->aborted()) return retry_error;
   statement_has_read_ = false;
-  MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newest_seen_}));
+  MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newest_seen_, latest_response_}));
   if (is_certain_) txn().uncertainty_limit = txn().read_ts;
   newer_.clear();
   return OkStatus();

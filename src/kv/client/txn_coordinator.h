@@ -238,6 +238,7 @@ class TxnCoordinator : public Txn {
   // READ COMMITTED: versions above the statement's read timestamp that it has locked, by key (T24).
   absl::flat_hash_map<std::string, Timestamp> newer_;
   Timestamp newest_seen_;
+  Timestamp latest_response_;  // the highest clock reading that a certain statement has received
   std::shared_ptr<Heartbeat> heartbeat_;
   Timestamp confirmed_at_;  // the record has a heartbeat of this time or later
   Timestamp deadline_ = Timestamp::Max();
