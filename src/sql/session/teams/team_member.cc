@@ -18,6 +18,7 @@ constexpr Duration kTimeSlice = 4ms;
 constexpr Duration kChargeMax = 500ms;      // of one slice, which may have waited for the client
 constexpr Duration kRequestDemand = 250us;  // includes the network and the wait for a thread, which are not measured
 constexpr Duration kPauseStep = 50ms;
+constexpr int kCostOfWriting = 3;  // a large write also delays the commits of others, and causes compaction later
 
 }  // namespace
 
@@ -101,7 +102,7 @@ void TeamMember::Settle(const runtime::Context& context) {
   teams_.NoteDemand(paced_team(), std::max(bounded(wanted), kRequestDemand), settled_.time);
   running_ += ran;
   // Other threads work while a write is replicated. The limit excludes the latency of distant replicas.
-  unpaid_ += ran + std::min(bounded(writing), 2 * running_);
+  unpaid_ += ran + kCostOfWriting * std::min(bounded(writing), 2 * running_);
   if (running_ >= kLongStatement) turn_ = teams_.TakeTurn(paced_team(), std::exchange(unpaid_, {}), settled_.time);
 }
 
