@@ -2,12 +2,14 @@
 """Runs the simulations and random generators of the test suite with fresh seeds, each for an equal share of the time.
 
 Prints a command that repeats each finding, and the marks of rare branches that no simulation has reached. The exit
-status is 1 if there is a finding.
+status is 1 if there is a finding. While a build, a test run or a benchmark runs on the machine, the search starts no
+seed and its time does not count.
 """
 
 import argparse
 import concurrent.futures
 import dataclasses
+import fcntl
 import json
 import os
 import pathlib
@@ -23,9 +25,10 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RUN_SECONDS_MAX = 1800
-# Beside a build, a server at the lowest priority gets about a hundredth of a CPU. That is not a hang.
+# A seed that is running when a build begins continues with about a tenth of a CPU. That is not a hang.
 STATEMENT_SECONDS_MAX = 240
 PROGRESS_SECONDS = 30
+POLL_SECONDS = 0.5
 # Linux may schedule each session as a group, so that niceness alone would not yield to a build in another terminal.
 AT_LOW_PRIORITY = ("sh", "-c", 'nice 2>/dev/null >/proc/self/autogroup; exec "$@"', "sh")
 
@@ -71,6 +74,19 @@ def list_marks() -> set[str]:
     return {name for path in (ROOT / "src").rglob("*.cc") for name in mark.findall(path.read_text(encoding="utf-8"))}
 
 
+def is_machine_busy() -> bool:
+    """Whether another command holds the machine's lock (`locked` in lib.sh)."""
+    path = os.environ.get("DEV_LOCK_FILE", "/tmp/orrery-dev.lock")
+    if os.environ.get("DEV_LOCK_HELD") == path or not os.path.exists(path):
+        return False
+    with open(path, "rb") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+    return False
+
+
 class Hunt:
     def __init__(self, searches: list[Search], built: pathlib.Path, copied: pathlib.Path) -> None:
         self.searches, self.built, self.copied = searches, built, copied
@@ -78,9 +94,11 @@ class Hunt:
         self.unreached = list_marks()
         self.lock = threading.Lock()
         self.stop = threading.Event()
+        self.may_start = threading.Event()
+        self.seconds = 0.0  # while the machine was free
 
     def work(self) -> None:
-        while not self.stop.is_set():
+        while self.may_start.wait() and not self.stop.is_set():
             with self.lock:
                 search = min(self.searches, key=lambda one: (one.seconds, one.runs))
                 search.runs += 1
@@ -105,19 +123,33 @@ class Hunt:
 
     def summary(self) -> str:
         return (f"{sum(one.runs for one in self.searches)} seeds of {sum(one.runs > 0 for one in self.searches)} of "
-                f"{len(self.searches)} tests, {len(self.findings)} findings")
+                f"{len(self.searches)} tests in {self.seconds / 60:.1f} minutes, {len(self.findings)} findings")
+
+    def pass_time(self, seconds: float, workers: list[concurrent.futures.Future[None]]) -> None:
+        reported = -float(PROGRESS_SECONDS)
+        while self.seconds < seconds and not any(worker.done() for worker in workers):
+            began, is_busy = time.monotonic(), is_machine_busy()
+            if is_busy:
+                self.may_start.clear()
+            else:
+                self.may_start.set()
+            if began - reported >= PROGRESS_SECONDS:
+                reported = began
+                print(self.summary() + ("; waiting for the machine" if is_busy else ""), file=sys.stderr, flush=True)
+            time.sleep(POLL_SECONDS)
+            if not is_busy:
+                self.seconds += time.monotonic() - began
 
     def run(self, seconds: float, jobs: int) -> None:
-        end = time.monotonic() + seconds
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
             workers = [pool.submit(self.work) for _ in range(jobs)]
             try:
-                while (left := end - time.monotonic()) > 0 and not any(worker.done() for worker in workers):
-                    print(f"{left / 60:.1f} minutes left: {self.summary()}", file=sys.stderr, flush=True)
-                    time.sleep(min(left, PROGRESS_SECONDS))
+                self.pass_time(seconds, workers)
             except KeyboardInterrupt:
                 print("Finishing the seeds that are running.", file=sys.stderr, flush=True)
-            self.stop.set()
+            finally:
+                self.stop.set()
+                self.may_start.set()
             for worker in workers:
                 worker.result()
 

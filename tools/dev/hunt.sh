@@ -5,5 +5,5 @@ if [[ ! " $* " =~ \ (-h|--help)\  ]]; then
   ensure_packages "${HARNESS_PACKAGES[@]}"
   build "$PRESET" dbserver dbctl
 fi
-# It takes no turn, because it uses only the CPU time that builds and tests leave.
-exec nice -n 19 "$ROOT/tools/dev/hunt.py" --build "$ROOT/build/$PRESET" "$@"
+# It takes no turn, because it pauses for the commands that do.
+exec nice -n 10 "$ROOT/tools/dev/hunt.py" --build "$ROOT/build/$PRESET" "$@"
