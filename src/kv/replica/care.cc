@@ -29,8 +29,7 @@ void Replica::Care::NoteDamage(const Status& why) {
     care.Condemn(ReplicaHealth::kUnreadable, why);
     care.Look(out.now);
   });
-  replica_.host_.driver().Enqueue(replica_.shared_from_this());
-  replica_.host_.driver().Nudge();
+  replica_.inbox_.Schedule(ReplicaInbox::Urgency::kNow);
 }
 
 Status Replica::Care::FailOver(const runtime::Context& context, const Status& why) {
@@ -42,8 +41,7 @@ Status Replica::Care::FailOver(const runtime::Context& context, const Status& wh
     care.Condemn(ReplicaHealth::kUnreadable, why);
     leaves->Set(care.LeaveLead(out.now));
   });
-  replica_.host_.driver().Enqueue(replica_.shared_from_this());
-  replica_.host_.driver().Nudge();
+  replica_.inbox_.Schedule(ReplicaInbox::Urgency::kNow);
   const StatusOr<bool> elsewhere = leaves->Take(context);
   if (!elsewhere.ok() || !*elsewhere) {
     replica_.host_.counters().damage_told.fetch_add(1, std::memory_order_relaxed);

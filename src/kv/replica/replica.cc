@@ -101,6 +101,10 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
     : host_(host),
       range_(range),
       id_(id),
+      inbox_([this](ReplicaInbox::Urgency urgency) {
+        host_.driver().Enqueue(shared_from_this());
+        if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
+      }),
       concurrency_(ConcurrencyOptions{.push_delay = host.limits().push_delay}),
       reads_(Timestamp()),
       log_(host.engine(), range, host.counters().log_cache) {}
@@ -155,14 +159,8 @@ bool Replica::IsPromised(int64_t wall_ns) const {
 Status Replica::WaitForPromise(const runtime::Context& context, Timestamp ts) {
   const int64_t wanted = ts.wall_ns + 1;
   if (IsPromised(ts.wall_ns)) return OkStatus();
-  Post([wanted](Replica& self, CycleOutput&) {
-    if (!self.raft_) return;
-    const int64_t ahead = self.host_.clock().PhysicalNowNs() + PromiseAhead(self.host_.clock().max_offset()).count();
-    self.raft_->SetReadPromise({std::max(wanted, ahead), 0});
-    (void)self.raft_->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
-  });
-  host_.driver().Enqueue(shared_from_this());
-  host_.driver().Nudge();
+  inbox_.Post(PromiseWanted{wanted});
+  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
   const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
   MutexLock lock(mutex_);
   while (own_lease_.promised_ns() < wanted) {

@@ -6,7 +6,7 @@
 //
 // Thread safety: Send and the const accessors by many tasks; DrivenRange methods inside a cycle of the driver.
 // State is in three parts: `mutex_` guards what requests share; raft state belongs to the driver's cycle;
-// `inbox_mutex_` guards what waits for it. Mutex order: none is held while another is taken.
+// the inbox has what waits for it. Mutex order: none is held while another is taken.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,6 @@
 #include "kv/replica/commit_part.h"
 #include "kv/replica/fitness.h"
 #include "kv/replica/host.h"
-#include "kv/replica/inbox.h"
 #include "kv/replica/joint_state.h"
 #include "kv/replica/lease_state.h"
 #include "kv/replica/leaving.h"
@@ -31,6 +30,7 @@
 #include "kv/replica/read_loans.h"
 #include "kv/replica/recent_commits.h"
 #include "kv/replica/replica_applier.h"
+#include "kv/replica/requests/replica_inbox.h"
 #include "kv/replica/rest.h"
 #include "orrery/kv/concurrency/concurrency_manager.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
@@ -76,12 +76,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   const Fitness& fitness() const { return fitness_; }
   class AtRest; class Care; class Joint;  // at_rest.h; care.h: damage; joint.h: commits over several ranges
   // ---- Work for the driver; the caller lets it drive.
-  void PostMessage(RaftEnvelope envelope);
-  std::vector<RaftEnvelope> TakeMessages();  // posted and not looked at yet
-  void PostTick();
-  void Post(std::function<void(Replica&, CycleOutput&)> action);  // runs in the next cycle, before messages and proposals
-  void Submit(std::shared_ptr<Proposal> proposal);
-  void PostWake(WakeReason reason);
+  ReplicaInbox& inbox() { return inbox_; }
+  void Post(std::function<void(Replica&, CycleOutput&)> action) {
+    inbox_.Post([this, action = std::move(action)](CycleOutput& out) { action(*this, out); });
+  }
   // Proposes and waits: OK once applied (a commit: T32); NotLeaseholder: certainly not executed; Ambiguous.
   Status ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal);
   void MaybeStall(const runtime::Context& context);
@@ -168,6 +166,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool MayReadLent(const BatchRequest& batch, Timestamp ts, MonoTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   class ActiveRequest;  // active_request.h; replica_quiet.cc
   void WakeForRequest();
+  void OnWake(WakeReason reason, MonoTime now);
   Status AwaitLease(const runtime::Context& context);
   bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);  // inside a cycle, from here on
   void MaybeQuiesce(MonoTime now);
@@ -191,6 +190,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void MaybeProposeLease(CycleOutput& out);
   void MaybeTruncate();
   void RaisePromise();
+  void ExtendPromise(int64_t wanted_ns);
+  void RunErrand(const Errand& errand, CycleOutput& out);
   void TakeReady(CycleOutput& out);
   void Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMessageBatch>& out);
   std::optional<ReplicaDescriptor> PeerOf(ReplicaId peer) const;
@@ -226,6 +227,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   const RangeId range_;
   const ReplicaId id_;
   Fitness fitness_;
+  ReplicaInbox inbox_;
   // Read on every request without a mutex; written inside cycles.
   LeaseState own_lease_;
   RecoveryState recovery_;
@@ -259,8 +261,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool rows_in_flux_ ABSL_GUARDED_BY(mutex_) = false;  // a snapshot is replacing them
   Rest rest_ ABSL_GUARDED_BY(mutex_);  // what raft_status_ does not say of it
 
-  mutable runtime::Mutex inbox_mutex_{"replica.inbox"};
-  Inbox inbox_ ABSL_GUARDED_BY(inbox_mutex_);
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
   std::unique_ptr<raft::RawNode> raft_;
   RaftLog log_;

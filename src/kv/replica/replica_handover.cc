@@ -204,8 +204,7 @@ Status Replica::WaitForAdmission(const runtime::Context& context) {
 // A request has left its latches: it may have been the last that a hand-over waits for.
 void Replica::NudgeHandOver() {
   if (!closed_.load(std::memory_order_acquire)) return;
-  host_.driver().Enqueue(shared_from_this());
-  host_.driver().Nudge();
+  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
 }
 
 }  // namespace orrery::kv

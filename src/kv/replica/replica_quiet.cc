@@ -39,11 +39,8 @@ bool Replica::ActiveRequest::IsLook(const BatchRequest& batch) {
 void Replica::WakeForRequest() {
   if (!quiet_.exchange(false)) return;  // somebody else does
   own_lease_.BeginRenewal();
-  Post([](Replica& self, CycleOutput& out) {
-    if (!self.LivesAreUnchanged() || !self.LeaderLives()) self.CampaignAsFollower(out.now);
-  });
-  host_.driver().Enqueue(shared_from_this());
-  host_.driver().Nudge();
+  inbox_.Post(WakeReason::kRequest);
+  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
 }
 
 // A lease that lapsed because the range was quiet is good again as soon as a quorum answers.
@@ -90,16 +87,14 @@ void Replica::NoteMembershipConfirmed() {
   rest_.in_doubt = false;
 }
 
-void Replica::PostWake(WakeReason reason) {
-  Post([reason](Replica& self, CycleOutput& out) {
-    const bool campaign = reason == WakeReason::kNobodyLeads ||
-                          (reason == WakeReason::kLeaderIsGone && self.IsFirstToCampaign());
-    if (campaign) self.CampaignAsFollower(out.now);
-  });
-  host_.driver().Enqueue(shared_from_this());
-}
-
 // ---- Inside a cycle. What is posted wakes the raft group before it is looked at (Collect).
+
+void Replica::OnWake(WakeReason reason, MonoTime now) {
+  const bool campaign = reason == WakeReason::kNobodyLeads ||
+                        (reason == WakeReason::kLeaderIsGone && IsFirstToCampaign()) ||
+                        (reason == WakeReason::kRequest && (!LivesAreUnchanged() || !LeaderLives()));
+  if (campaign) CampaignAsFollower(now);
+}
 
 // Whether the nodes that the quiet rests on are as they were: the leader's, for a follower (nobody needs another
 // leader); for the leader those of all members (nobody needs to be told or brought up to date).

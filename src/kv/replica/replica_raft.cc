@@ -133,42 +133,20 @@ MonoTime Replica::last_leader_contact() const {
   MutexLock lock(mutex_);
   return leader_contact_;
 }
-void Replica::PostMessage(RaftEnvelope envelope) {
-  MutexLock lock(inbox_mutex_);
-  inbox_.has_snapshot = inbox_.has_snapshot || envelope.message.type == raft::MessageType::kSnap;
-  inbox_.messages.push_back(std::move(envelope));
-}
-std::vector<RaftEnvelope> Replica::TakeMessages() {
-  MutexLock lock(inbox_mutex_);
-  return std::exchange(inbox_.messages, {});
-}
-void Replica::PostTick() {
-  MutexLock lock(inbox_mutex_);
-  inbox_.tick = true;
-}
-void Replica::Post(std::function<void(Replica&, CycleOutput&)> action) {
-  MutexLock lock(inbox_mutex_);
-  inbox_.actions.push_back(std::move(action));
-}
-void Replica::Submit(std::shared_ptr<Proposal> proposal) {
-  {
-    MutexLock lock(inbox_mutex_);
-    inbox_.proposals.push_back(std::move(proposal));
-  }
-  host_.driver().Enqueue(shared_from_this());
-}
 
 // ---- Inside a cycle.
 
+void Replica::RunErrand(const Errand& errand, CycleOutput& out) {
+  if (const auto* action = std::get_if<CycleAction>(&errand)) return (*action)(out);
+  if (const auto* reason = std::get_if<WakeReason>(&errand)) return OnWake(*reason, out.now);
+  ExtendPromise(std::get<PromiseWanted>(errand).wall_ns);
+}
+
 void Replica::Collect(CycleOutput& out) {
   if (installing_) return TakeReady(out);
-  Inbox inbox;
-  {
-    MutexLock lock(inbox_mutex_);
-    if (out.is_exclusive || !inbox_.has_snapshot) inbox = std::exchange(inbox_, {});
-  }
-  if (raft_ && !(inbox.actions.empty() && inbox.proposals.empty())) raft_->Wake(out.now);
-  for (auto& action : inbox.actions) action(*this, out);
+  Inbox inbox = inbox_.TakeFor(out);
+  if (raft_ && !(inbox.errands.empty() && inbox.proposals.empty())) raft_->Wake(out.now);
+  for (const Errand& errand : inbox.errands) RunErrand(errand, out);
   if (dead_ || quarantined_) {
     for (auto& proposal : inbox.proposals) {
       Complete(proposal, ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt}), out);
@@ -357,10 +335,10 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   UpdateServing(out.now);
   MaybeOpenAdmission(out.now);
   const bool woken = NoteQuiet(out);
-  MutexLock lock(inbox_mutex_);
-  if (std::exchange(needs_exclusive_, false) || inbox_.has_snapshot) return Next::kExclusive;
-  const bool has_work =
-      woken || raft_->HasReady() || !inbox_.empty() || WaitingMayGoOn() || leaving_may_go_on || LeaseIsDue(out.now);
+  const Next posted = inbox_.Needs();
+  if (std::exchange(needs_exclusive_, false) || posted == Next::kExclusive) return Next::kExclusive;
+  const bool has_work = woken || raft_->HasReady() || posted != Next::kNone || WaitingMayGoOn() || leaving_may_go_on ||
+                        LeaseIsDue(out.now);
   return has_work ? Next::kShared : Next::kNone;
 }
 
@@ -606,6 +584,13 @@ void Replica::RaisePromise() {
   if (soft_state_.role != raft::Role::kLeader) return;
   if (requests_since_tick_.exchange(0, std::memory_order_relaxed) == 0) return;
   raft_->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
+}
+
+void Replica::ExtendPromise(int64_t wanted_ns) {
+  if (!raft_) return;
+  const int64_t ahead = host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
+  raft_->SetReadPromise({std::max(wanted_ns, ahead), 0});
+  (void)raft_->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
 }
 
 void Replica::UpdateServing(MonoTime now) {

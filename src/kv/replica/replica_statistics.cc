@@ -27,8 +27,7 @@ Status Replica::Recount(const runtime::Context& context) {
   Post([taken](Replica& self, CycleOutput&) {  // in a cycle: a load's rows are written apart from the rest of its effects
     taken->Set({self.applied_state(), self.descriptor(), self.host_.engine().NewSnapshot()});
   });
-  host_.driver().Enqueue(shared_from_this());
-  host_.driver().Nudge();
+  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
   ASSIGN_OR_RETURN(const Instant at, taken->Take(context));
   host_.counters().recounts.fetch_add(1, std::memory_order_relaxed);
   ASSIGN_OR_RETURN(storage::MvccStats difference, storage::MvccComputeStats(*at.data, at.descriptor->start, at.descriptor->end));

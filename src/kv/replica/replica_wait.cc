@@ -529,7 +529,8 @@ void Replica::MaybeStall(const runtime::Context& context) {
 
 Status Replica::ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal) {
   MaybeStall(context);
-  Submit(proposal);
+  inbox_.PostProposal(proposal);
+  inbox_.Schedule(ReplicaInbox::Urgency::kLater);
   if (Planted(PlantedBug::kAcknowledgesProposals)) {
     host_.driver().Nudge();
     return OkStatus();

@@ -11,6 +11,7 @@ namespace orrery::kv {
 enum class LoadAs : uint8_t { kAwake, kAsleep };
 
 enum class WakeReason : uint8_t {
+  kRequest,  // a follower campaigns if its leader is dead or has restarted
   kMemberIsBack,
   kLeaderIsGone,  // the first of the remaining followers campaigns at once
   kNobodyLeads,   // this replica campaigns

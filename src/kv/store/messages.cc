@@ -65,13 +65,13 @@ void StoreImpl::HandleRaftMessages(const runtime::Context&, NodeId from, std::st
         NoteSuperseded(replica, envelope.to.replica);
         continue;
       }
-      replica->PostMessage(std::move(envelope));
+      replica->inbox().PostMessage(std::move(envelope));
       driver_->Enqueue(replica);
       continue;
     }
     RunInCycle([this, envelope = std::move(envelope)](CycleOutput& out) mutable {
       if (const auto made = MakeUninitialised(envelope, out)) {
-        made->PostMessage(std::move(envelope));
+        made->inbox().PostMessage(std::move(envelope));
         driver_->Enqueue(made);
       }
     });

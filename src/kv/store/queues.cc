@@ -30,7 +30,7 @@ void StoreImpl::RunTicks(const runtime::Context& context) {
     waker_.WatchNodes();
     waker_.WakeSome();
     for (const auto& replica : replicas_.Awake()) {
-      replica->PostTick();
+      replica->inbox().PostTick();
       driver_->Enqueue(replica);
     }
     driver_->Nudge();
@@ -79,7 +79,8 @@ void StoreImpl::LookAfterFollower(const runtime::Context& context, const Replica
   const bool silent =
       mono_clock().MonoNow() - replica->last_leader_contact() >= KnobTime("store.membership_check_silence");
   if (rest.since_start && (rest.without_leader || (silent && !LifeOf(rest.leader).live))) {
-    replica->PostWake(WakeReason::kNobodyLeads);
+    replica->inbox().Post(WakeReason::kNobodyLeads);
+    replica->inbox().Schedule(ReplicaInbox::Urgency::kLater);
     driver_->Nudge();
   } else if (!rest.quiet || rest.since_start) {
     (void)replica_gc_.MaybeRemoveReplica(context, replica).ok();

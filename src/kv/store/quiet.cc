@@ -68,7 +68,9 @@ void QuietWaker::OnNodeChanged(NodeId node, Heard heard, NodeLife before, NodeLi
 // Thousands of elections at one instant would hold up each other, and everything else.
 void QuietWaker::WakeSome() {
   for (size_t i = 0; i < wakes_per_tick_ && !to_wake_.empty(); ++i) {
-    to_wake_.front().first->PostWake(to_wake_.front().second);
+    ReplicaInbox& inbox = to_wake_.front().first->inbox();
+    inbox.Post(to_wake_.front().second);
+    inbox.Schedule(ReplicaInbox::Urgency::kLater);
     to_wake_.pop_front();
   }
 }

@@ -396,7 +396,7 @@ void SnapshotTransfer::Offer(const ReplicaPtr& replica, const RangeDescriptor& d
     incoming_[range].reserved = true;
     snapshot = incoming_[range].snapshot;
   }
-  replica->PostMessage(std::move(envelope));
+  replica->inbox().PostMessage(std::move(envelope));
   replica->Post([this, range, snapshot](Replica&, CycleOutput& out) {
     out.after.push_back([this, range, snapshot] {
       MutexLock lock(mutex_);

@@ -407,7 +407,7 @@ void RepeatProbe(const Replica& before, Replica& replica) {
   probe.message.index = kInitialIndex;
   probe.message.log_term = kInitialTerm;
   probe.message.sent_at = MonoTime{INT64_MAX};  // no echo, so it extends no lease
-  replica.PostMessage(std::move(probe));
+  replica.inbox().PostMessage(std::move(probe));
 }
 
 }  // namespace
@@ -457,7 +457,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
         replica->Load(promised ? raft::StartMode::kRestarted : raft::StartMode::kFresh, read_promise);
     if (!loaded.ok()) return;  // removed here, or its state is damaged: it takes no part
     if (before) {
-      for (RaftEnvelope& envelope : before->TakeMessages()) replica->PostMessage(std::move(envelope));
+      for (RaftEnvelope& envelope : before->inbox().TakeMessages()) replica->inbox().PostMessage(std::move(envelope));
       RepeatProbe(*before, *replica);
       before->Retire(out);
     }
