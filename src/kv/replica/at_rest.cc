@@ -4,8 +4,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 // A request counts itself before it looks at the timestamp cache (ActiveRequest). So whoever is not counted here finds
 // this read there, and writes above it.
 std::optional<Closing> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
@@ -15,11 +13,11 @@ std::optional<Closing> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, 
   if (range.applier_.state().write_ts_max > from || range.applier_.state().stats.lock_count != 0) return std::nullopt;
   if (!BindLaterLeaders(range.soft_state_.term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *range.current_descriptor_;
-  MutexLock lock(range.mutex_);
+  const StateLock lock(range.state_);
   if (!range.Planted(PlantedBug::kForgetsExports))
     range.reads_.AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
   if (range.requests_active_.load() > 0) return std::nullopt;
-  return Closing{{range.range_, range.applied_.index, to}, range.soft_state_.term};
+  return Closing{{range.range_, lock->applied.index, to}, range.soft_state_.term};
 }
 
 // A write chooses its timestamp under the mutex, at or above its latches, and holds them until it is applied.
@@ -37,11 +35,11 @@ std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
     out.read_promise.Forward(promise);
     to = std::min(to, Timestamp{range.own_lease_.promised_ns() - 1, 0});
   }
-  MutexLock lock(range.mutex_);
+  const StateLock lock(range.state_);
   const Timestamp writing = range.concurrency_.OldestWrite(kMetaPrefix);
   if (writing.IsZero() || to.wall_ns <= 0) return std::nullopt;
   if (!range.Planted(PlantedBug::kWritesBelowClosed)) range.reads_.Close(to);
-  closing.closed = {range.range_, range.applied_.index, std::min(to, writing.Prev())};
+  closing.closed = {range.range_, lock->applied.index, std::min(to, writing.Prev())};
   return closing;
 }
 

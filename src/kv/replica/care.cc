@@ -10,7 +10,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::ColumnFamily;
 
 namespace {
@@ -49,7 +48,7 @@ Status Replica::Care::FailOver(const runtime::Context& context, const Status& wh
                         " is damaged here, and no other replica can serve it now");
   }
   if (replica_.IsLeaving()) RETURN_IF_ERROR(replica_.WaitForAdmission(context));
-  return replica_.NotLeaseholder();
+  return replica_.state_.NotLeaseholder();
 }
 
 // ---- Audits (kv/store/audit.cc).
@@ -141,7 +140,7 @@ void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
             LocalReplicaRecord{replica_.id_, health});
   IgnoreError(replica_.host_.engine().Write(batch, storage::SyncMode::kSync), "a failing disk ends the node");
   {
-    MutexLock lock(replica_.mutex_);
+    const StateLock lock(replica_.state_);
     replica_.borrowed_until_ns_.store(0, std::memory_order_release);
   }
   replica_.host_.OnFitnessChanged(replica_, why);
@@ -158,9 +157,9 @@ void Replica::Care::StartWithoutLog(const Status& why) {
   const auto& range = replica_.current_descriptor_;
   if (range && range->replicas.size() == 1) replica_.fitness_.SetLast(true);
   Condemn(ReplicaHealth::kLogLost, why);
-  MutexLock lock(replica_.mutex_);
-  replica_.PublishState();
-  replica_.leader_contact_ = replica_.host_.mono_clock().MonoNow();
+  const StateLock lock(replica_.state_);
+  replica_.PublishState(lock);
+  replica_.state_.NoteLeaderContact(lock, replica_.host_.mono_clock().MonoNow());
 }
 
 void Replica::Care::Look(MonoTime now) {
@@ -200,8 +199,8 @@ void Replica::Care::TellLoss(const Inbox& inbox, CycleOutput& out) {
     const raft::Message& message = envelope.message;
     if (message.type != raft::MessageType::kApp && message.type != raft::MessageType::kHeartbeat) continue;
     {
-      MutexLock lock(replica_.mutex_);
-      replica_.leader_contact_ = out.now;
+      const StateLock lock(replica_.state_);
+      replica_.state_.NoteLeaderContact(lock, out.now);
     }
     TellLossTo(envelope.from, message.term, out);
   }
@@ -210,8 +209,8 @@ void Replica::Care::TellLoss(const Inbox& inbox, CycleOutput& out) {
   for (const ReplicaDescriptor& peer : replica_.current_descriptor_->replicas) {
     if (peer.replica != replica_.id_) TellLossTo(peer, replica_.log_.hard_state().term, out);
   }
-  MutexLock lock(replica_.mutex_);
-  replica_.rest_.in_doubt = true;  // nor does anybody say that it is removed
+  const StateLock lock(replica_.state_);
+  replica_.state_.mutable_rest(lock).in_doubt = true;  // nor does anybody say that it is removed
 }
 
 // Releases that do not know of this see a pre-vote that is refused, which means nothing to a leader.

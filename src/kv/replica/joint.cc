@@ -8,7 +8,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::ColumnFamily;
 
 // ---- From outside a cycle.
@@ -23,8 +22,8 @@ void Replica::Joint::DropPart(CommitPart& part) {
 // readers (B29), and then looks for what refers to the row: above the commit, whose latch he meets until it is applied.
 bool Replica::Joint::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
   {
-    MutexLock lock(replica_.mutex_);
-    if (replica_.lease_.sequence != sequence || replica_.applied_.freeze) return false;
+    const StateLock lock(replica_.state_);
+    if (lock->lease.sequence != sequence || lock->applied.freeze) return false;
   }
   return replica_.IsPromised(commit_ts.wall_ns) && replica_.IsLeaseholder();
 }
@@ -34,8 +33,8 @@ void Replica::Joint::DropLocks(const Transaction& committed, const std::vector<S
   effects.record =
       TxnRecord{committed.meta, TxnStatus::kCommitted, replica_.host_.clock().Peek(), spans, committed.ignored};
   ToWake to_wake;
-  MutexLock lock(replica_.mutex_);
-  replica_.ApplyLocalEffects(effects, committed.meta, nullptr, to_wake);
+  const StateLock lock(replica_.state_);
+  replica_.ApplyLocalEffects(lock, effects, committed.meta, nullptr, to_wake);
 }
 
 // ---- Inside a cycle.

@@ -36,22 +36,22 @@ StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, con
       return LeaseSequence();
     RETURN_IF_ERROR(replica_.AwaitLease(context));
     {
-      const runtime::MutexLock lock(replica_.mutex_);
-      RETURN_IF_ERROR(replica_.CheckRouting(batch));
+      const StateLock lock(replica_.state_);
+      RETURN_IF_ERROR(replica_.state_.CheckRouting(lock, batch));
       if (state.recovered == state.lease) continue;
       if (std::exchange(state.is_running, true)) {
-        RETURN_IF_ERROR(state.ended.Wait(context, replica_.mutex_));
+        RETURN_IF_ERROR(lock.Wait(context, state.ended));
         continue;
       }
     }
     const Status status = Run(context);
     {
-      const runtime::MutexLock lock(replica_.mutex_);
+      const StateLock lock(replica_.state_);
       state.is_running = false;
       state.ended.NotifyAll();
     }
     RETURN_IF_ERROR(context.Check());
-    if (!status.ok()) return status.code() == Code::kAmbiguous ? replica_.NotLeaseholder() : status;
+    if (!status.ok()) return status.code() == Code::kAmbiguous ? replica_.state_.NotLeaseholder() : status;
   }
 }
 
@@ -63,7 +63,7 @@ bool LockRecovery::SeemsAbandoned(const TxnMeta& txn) const {
   const auto stored = eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id);
   if (!stored.ok()) return false;
   TxnRecord record = stored->value_or(TxnRecord{.meta = txn, .status = TxnStatus::kPending});
-  const runtime::MutexLock lock(replica_.mutex_);
+  const StateLock lock(replica_.state_);
   const RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
   record.last_heartbeat.Forward(mark.alive_at);
   return record.status == TxnStatus::kPending && (*stored || CanCreateRecord(txn, mark)) && IsAbandoned(record, soon);
@@ -82,7 +82,7 @@ void LockRecovery::ConfirmPushees(const runtime::Context& context, const BatchRe
     const auto claims_it = [&](const auto& answer) { return std::ranges::any_of(answer.second.txns, is_pushee); };
     if (std::ranges::none_of(answers, claims_it)) continue;
     ORRERY_PROBE(context.runtime(), "replica: a gateway vouches for late heartbeats");
-    const runtime::MutexLock lock(replica_.mutex_);
+    const StateLock lock(replica_.state_);
     if (StillHolds(lease)) replica_.reads_.MarkAlive(push->pushee.id, now);
   }
 }
@@ -91,7 +91,7 @@ Status LockRecovery::Run(const runtime::Context& context) {
   const Lease lease = replica_.lease();
   const auto range = replica_.descriptor();
   if (lease.sequence.value() != replica_.recovery_.lease)
-    return replica_.NotLeaseholder();  // lost, or not yet published
+    return replica_.state_.NotLeaseholder();  // lost, or not yet published
   const ClaimsByNode answers =
       replica_.host_.limits().collect_claims(context, {{range->start, range->end}, lease.start});
   RETURN_IF_ERROR(context.Check());
@@ -131,7 +131,7 @@ Status LockRecovery::Run(const runtime::Context& context) {
 StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const {
   const TxnMeta& txn = claims.txn;
   ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id));
-  const runtime::MutexLock lock(replica_.mutex_);
+  const StateLock lock(replica_.state_);
   RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
   if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
     return true;
@@ -146,7 +146,7 @@ StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& le
 
 void LockRecovery::Install(const Lease& lease, const Plan& plan) {
   const Timestamp now = replica_.host_.clock().Peek();
-  const runtime::MutexLock lock(replica_.mutex_);
+  const StateLock lock(replica_.state_);
   if (!StillHolds(lease.sequence)) return;
   ORRERY_ASSERT(replica_.recovery_.is_running, "T40: only the task that runs the recovery installs its locks");
   if (!replica_.Planted(PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
@@ -160,7 +160,7 @@ void LockRecovery::Install(const Lease& lease, const Plan& plan) {
 }
 
 std::vector<ToldCommit> LockRecovery::CommitsOf(const Replica& replica) {
-  const runtime::MutexLock lock(replica.mutex_);
+  const StateLock lock(replica.state_);
   std::vector<ToldCommit> commits = replica.recent_commits_.Export();
   commits.insert(commits.end(), replica.told_commits_.begin(), replica.told_commits_.end());
   return commits;
@@ -168,7 +168,7 @@ std::vector<ToldCommit> LockRecovery::CommitsOf(const Replica& replica) {
 
 void LockRecovery::InheritCommits(const Replica& left) {
   std::vector<ToldCommit> commits = CommitsOf(left);
-  const runtime::MutexLock lock(replica_.mutex_);
+  const StateLock lock(replica_.state_);
   replica_.recent_commits_ = {};
   replica_.recent_commits_.Learn(commits);
 }

@@ -19,7 +19,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::SpaceLevel;
 
 namespace {
@@ -105,6 +104,7 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
         host_.driver().Enqueue(shared_from_this());
         if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
       }),
+      state_(range, id, host.limits().planted),
       concurrency_(ConcurrencyOptions{.push_delay = host.limits().push_delay}),
       reads_(Timestamp()),
       log_(host.engine(), range, host.counters().log_cache) {}
@@ -147,7 +147,7 @@ BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
 // T27, B12: by the monotonic clock; a leader that lost its quorum's support has no lease soon after.
 Status Replica::CheckLease(MonoTime now) const {
   if (own_lease_.IsValidAt(now)) return OkStatus();
-  return NotLeaseholder();
+  return state_.NotLeaseholder();
 }
 
 // B29: a quorum has promised that nothing will be written at or below it any more.
@@ -162,10 +162,10 @@ Status Replica::WaitForPromise(const runtime::Context& context, Timestamp ts) {
   inbox_.Post(PromiseWanted{wanted});
   inbox_.Schedule(ReplicaInbox::Urgency::kNow);
   const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   while (own_lease_.promised_ns() < wanted) {
     if (!own_lease_.is_serving()) break;
-    RETURN_IF_ERROR(promise_cv_.Wait(limited, mutex_));
+    RETURN_IF_ERROR(lock.Wait(limited, promise_cv_));
   }
   return OkStatus();  // the lease is checked by the caller
 }
@@ -274,8 +274,8 @@ Status Replica::CheckMayLock(const BatchRequest& batch) const {
   if (txn.min_ts.wall_ns > own_lease_.start_ns()) return OkStatus();  // nearly always
   if (!TakesLocks(batch)) return OkStatus();
   {
-    MutexLock lock(mutex_);
-    if (!descriptor_ || !descriptor_->ContainsKey(txn.anchor_key)) return OkStatus();
+    const StateLock lock(state_);
+    if (!lock->descriptor || !lock->descriptor->ContainsKey(txn.anchor_key)) return OkStatus();
     const RecordMark mark = reads_.GetRecordMark(txn.id);
     if (mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark)) return OkStatus();
   }
@@ -286,29 +286,18 @@ Status Replica::CheckMayLock(const BatchRequest& batch) const {
                           std::nullopt});
 }
 
-Status Replica::CheckRouting(const BatchRequest& batch) const {
-  if (retired_ || !descriptor_) return ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt});
-  const bool is_frozen = applied_.freeze && !Planted(PlantedBug::kServesWhileFrozen);  // R4
-  for (const auto& request : batch.requests) {
-    if (is_frozen || !Contains(*descriptor_, request, batch.header)) {
-      return ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
-    }
-  }
-  return OkStatus();
-}
-
 // Whether a commit in one phase takes the time at which it is evaluated.
 bool Replica::CommitsLater(const BatchRequest& batch, const Attempt& attempt) {
   return attempt.one_phase && !attempt.part && batch.header.txn &&
          IsolationLevel(batch.header.txn->meta.isolation) != IsolationLevel::kSerializable;
 }
 
-void Replica::ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) {
-  attempt.lease_sequence = lease_.sequence;
-  attempt.lease_start = lease_.start;
-  attempt.gc_threshold = applied_.gc_threshold;
-  attempt.write_ts_max = applied_.write_ts_max;
-  attempt.descriptor = descriptor_;
+void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch, Attempt& attempt) {
+  attempt.lease_sequence = lock->lease.sequence;
+  attempt.lease_start = lock->lease.start;
+  attempt.gc_threshold = lock->applied.gc_threshold;
+  attempt.write_ts_max = lock->applied.write_ts_max;
+  attempt.descriptor = lock->descriptor;
   const auto& txn = batch.header.txn;
   Timestamp write_ts = attempt.base_ts;
   if (txn) {
@@ -343,7 +332,7 @@ void Replica::ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) {
     attempt.read_ts = std::max(attempt.request->spec().read_ts, attempt.read_floor);
     // B35: an earlier leaseholder's clock may have been ahead of ours until our lease began.
     attempt.local_limit = ObservedAt(*txn, host_.node()).value_or(attempt.arrived);
-    if (!Planted(PlantedBug::kObservesAcrossLeases)) attempt.local_limit.Forward(lease_.start);
+    if (!Planted(PlantedBug::kObservesAcrossLeases)) attempt.local_limit.Forward(lock->lease.start);
   } else {
     attempt.read_ts = attempt.local_limit = write_ts;
   }
@@ -365,27 +354,27 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
   const bool is_planted = Planted(PlantedBug::kAcceptsLateWrites) || Planted(PlantedBug::kCommitsLateWrites);
   if (batch.header.gateway != host_.node()) {
     if (batch.header.txn && !is_planted) attempt.request->maybe_late = &batch;
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     first_horizon = concurrency_.fence().horizon();
   }
   Status status = Admit(context, *attempt.request, nullptr);
   while (status.ok()) {
     bool lent = false;
     {
-      MutexLock lock(mutex_);
-      status = CheckRouting(batch);  // R1: under latches
+      const StateLock lock(state_);
+      status = state_.CheckRouting(lock, batch);  // R1: under latches
       // Latches that were chosen before a merge do not cover the absorbed keys.
-      if (descriptor_ != before && descriptor_->end > before->end) {
-        status = ToStatus(KvError{RangeKeyMismatchError{{*descriptor_}}, std::nullopt});
+      if (lock->descriptor != before && lock->descriptor->end > before->end) {
+        status = ToStatus(KvError{RangeKeyMismatchError{{*lock->descriptor}}, std::nullopt});
       }
       if (status.ok() && !attempt.part && !is_planted) {
         const RequestFence& fence = concurrency_.fence();
         const bool has_queued = attempt.request->waited == PendingRequest::Waited::kForLocks;
-        status = CheckNotLate(fence, has_queued ? first_horizon : fence.horizon(), lease_, batch);
+        status = CheckNotLate(fence, has_queued ? first_horizon : fence.horizon(), lock->lease, batch);
         if (GetError<TxnRetryError>(status)) ORRERY_PROBE(context.runtime(), "replica: a late request is refused");
       }
-      lent = status.ok() && attempt.writes && MustRecall(*attempt.request, host_.mono_clock().MonoNow());
-      if (status.ok() && !lent) ChooseTimestamps(batch, attempt);
+      lent = status.ok() && attempt.writes && MustRecall(lock, *attempt.request, host_.mono_clock().MonoNow());
+      if (status.ok() && !lent) ChooseTimestamps(lock, batch, attempt);
     }
     if (lent) status = RecallLoans(context);
     if (!status.ok()) break;
@@ -407,23 +396,23 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.stats = [this] { return applied_state().stats; };
     view.record_mark = [this, &attempt](std::string_view id) {
       if (attempt.one_phase && id == attempt.txn.id) return attempt.record_mark;
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       return reads_.GetRecordMark(id);
     };
     view.remember = [this, &context](const Transaction& txn, RecordMark& mark) {
       if (Planted(PlantedBug::kUnknownAsAborted)) return;
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       recent_commits_.Complete(txn.meta.id, txn.read_ts, mark);
       if (mark.outcome == TxnStatus::kCommitted) ORRERY_PROBE(context.runtime(), "replica: a commit is remembered");
       if (mark.outcome == TxnStatus::kAborted) ORRERY_PROBE(context.runtime(), "replica: no commit is remembered");
     };
     PendingRequest* request = attempt.request.get();
     view.would_wait_at = [this, request](std::string_view key, LockStrength strength) {
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       return concurrency_.WouldWaitAt(*request, key, strength);
     };
     view.tracks_locks_in = [this](const Span& span) {
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       return concurrency_.TracksLocksIn(SpanRef(span));
     };
     view.has_older_coordinators = !host_.HasFeature(Feature::kZones);
@@ -431,7 +420,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.abbreviates_locks = attempt.writes && host_.HasFeature(kCompressedEffects);
     view.lease_start = attempt.lease_start;
     view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       return concurrency_.WasLostToAnother(attempt.txn, key, strength, locked_at);
     };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
@@ -456,7 +445,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     if (attempt.part || !(attempt.one_phase && eval::AnswerReplay(e, batch))) status = eval::EvaluateBatch(e, batch, failed);
     // T40: it has seen an empty lock table if the lease has ended meanwhile, so even its errors are void.
     if (attempt.recovered && (!own_lease_.is_serving() || !LockRecovery(*this).StillHolds(attempt.recovered))) {
-      status = NotLeaseholder();
+      status = state_.NotLeaseholder();
       break;
     }
     if (status.ok() && e.push_must_wait) MaybeLosePatience(context, e);
@@ -520,8 +509,8 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       KvError error = FromStatus(status);
       error.request_index = uint32_t(failed);
       status = ToStatus(error);
-      MutexLock lock(mutex_);
-      RememberReads(batch, attempt, {});
+      const StateLock lock(state_);
+      RememberReads(lock, batch, attempt, {});
     }
     status = TranslateError(status, batch);
     break;
@@ -531,7 +520,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
 }
 
 // T6: what was read, at which timestamp, before the latches go. A scan that hit a limit read only so far.
-void Replica::RememberReads(const BatchRequest& batch, const Attempt& attempt,
+void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, const Attempt& attempt,
                             const std::vector<Response>& responses) {
   // It promises nothing about what is locked.
   if (batch.header.wait == WaitPolicy::kReadCommitted && !batch.header.txn) return;
@@ -602,16 +591,16 @@ std::shared_ptr<Proposal> NewProposal(eval::Evaluation& e) {
 
 }  // namespace
 
-void Replica::ApplyLocalEffects(Proposal& proposal, ToWake& to_wake) {
-  ApplyLocalEffects(proposal.local, proposal.txn, proposal.request.get(), to_wake);
+void Replica::ApplyLocalEffects(const StateLock& lock, Proposal& proposal, ToWake& to_wake) {
+  ApplyLocalEffects(lock, proposal.local, proposal.txn, proposal.request.get(), to_wake);
 }
 
 // Locks and marks become known to later requests while the latches are still held.
-void Replica::ApplyLocalEffects(const eval::LocalEffects& effects, const TxnMeta& txn, PendingRequest* request,
-                                ToWake& to_wake) {
+void Replica::ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,
+                                PendingRequest* request, ToWake& to_wake) {
   Woken woken;
-  for (const auto& lock : effects.acquired) {
-    concurrency_.OnLockAcquired(txn, lock.key, lock.strength, lock.durability);
+  for (const auto& taken : effects.acquired) {
+    concurrency_.OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
   }
   for (const auto& mark : effects.marks) {
     if (mark.change.kind == RecordMarkChange::Kind::kFinished) {
@@ -630,7 +619,7 @@ void Replica::ApplyLocalEffects(const eval::LocalEffects& effects, const TxnMeta
   }
   const auto tell = [&](const TxnRecord& record) {
     concurrency_.OnTxnRecord(record, woken);
-    WakePushers(pushes_.OnRecord(record));
+    WakePushers(lock, pushes_.OnRecord(record));
   };
   if (effects.record) tell(*effects.record);
   for (const TxnRecord& record : effects.recovered) tell(record);
@@ -643,12 +632,12 @@ Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Ev
   const auto* push = batch.requests.empty() ? nullptr : std::get_if<PushTxnRequest>(&batch.requests.back());
   {
     ToWake to_wake;
-    MutexLock lock(mutex_);
-    RememberReads(batch, attempt, e.responses);
+    const StateLock lock(state_);
+    RememberReads(lock, batch, attempt, e.responses);
     if (push) {
       std::get<PushTxnResponse>(e.responses.back()).waiters = pushes_.Edges(push->pushee.id);
     }
-    ApplyLocalEffects(e.local, attempt.txn, attempt.request.get(), to_wake);
+    ApplyLocalEffects(lock, e.local, attempt.txn, attempt.request.get(), to_wake);
   }
   NudgeHandOver();
   // A locking read has seen a version above our clock: what the transaction reads next must not lie below it.
@@ -694,8 +683,8 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
   }
   SetEffects(host_, std::move(effects), *proposal);
   {
-    MutexLock lock(mutex_);
-    RememberReads(batch, attempt, e.responses);
+    const StateLock lock(state_);
+    RememberReads(lock, batch, attempt, e.responses);
   }
   // Causality: what we acknowledge lies below everything our clock says from now on.
   host_.clock().Forward(command.write_ts);
@@ -739,9 +728,9 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
   Status status = Admit(context, *request, nullptr);
   auto proposal = std::make_shared<Proposal>();
   if (status.ok()) {
-    MutexLock lock(mutex_);
-    status = CheckRouting(batch);
-    proposal->command.lease_sequence = lease_.sequence;
+    const StateLock lock(state_);
+    status = state_.CheckRouting(lock, batch);
+    proposal->command.lease_sequence = lock->lease.sequence;
   }
   storage::OverlayBatch overlay(host_.engine());  // a record is no row: nobody was lent it
   if (status.ok()) {

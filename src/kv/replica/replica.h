@@ -5,7 +5,7 @@
 //   write: proposal → [driver: log, sync, commit, apply] → latches released → answer (a commit's: ahead, T32)
 //
 // Thread safety: Send and the const accessors by many tasks; DrivenRange methods inside a cycle of the driver.
-// State is in three parts: `mutex_` guards what requests share; raft state belongs to the driver's cycle;
+// State is in three parts: a StateLock guards what requests share; raft state belongs to the driver's cycle;
 // the inbox has what waits for it. Mutex order: none is held while another is taken.
 #pragma once
 
@@ -30,6 +30,7 @@
 #include "kv/replica/read_loans.h"
 #include "kv/replica/recent_commits.h"
 #include "kv/replica/replica_applier.h"
+#include "kv/replica/requests/published_state.h"
 #include "kv/replica/requests/replica_inbox.h"
 #include "kv/replica/rest.h"
 #include "orrery/kv/concurrency/concurrency_manager.h"
@@ -57,22 +58,24 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   RequestSampler& load() { return load_; }
   RangeId range() const { return range_; }
   ReplicaId id() const { return id_; }
-  bool initialised() const { return initialised_.load(std::memory_order_acquire); }  // once it is, it stays so
-  std::shared_ptr<const RangeDescriptor> descriptor() const;                         // null before
-  Lease lease() const;
+  bool initialised() const { return state_.initialised(); }                                  // once it is, it stays so
+  std::shared_ptr<const RangeDescriptor> descriptor() const { return state_.descriptor(); }  // null before
+  Lease lease() const { return state_.lease(); }
   bool IsLeaseholder() const;  // the lease is ours and valid now
   bool OwnsLease() const;      // or lapsed only because the range is quiet: a request is served after a round to a quorum
   void ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const;  // adds them, up to so many in all
   std::shared_ptr<const void> KeepAwake();  // wakes a quiet range, which does not go quiet again while the result lives
   Status EnsureLease(const runtime::Context& context);  // wakes a quiet range. OK: the lease is valid; NotLeaseholder
-  Rest rest() const;
+  Rest rest() const { return state_.rest(); }
   // Its range may have left it behind. Not while it sleeps, once the meta record named it: who removes it later wakes it.
   bool MembershipIsInDoubt() const;
-  void NoteMembershipConfirmed();
-  AppliedStateRecord applied_state() const;
-  raft::GroupStatus raft_status() const;  // as of the end of the last cycle that touched the range
-  uint64_t raft_log_bytes() const;
-  MonoTime last_leader_contact() const;
+  void NoteMembershipConfirmed() { state_.NoteMembershipConfirmed(); }
+  AppliedStateRecord applied_state() const { return state_.applied(); }
+  raft::GroupStatus raft_status() const {
+    return StateLock(state_)->raft_status;
+  }  // as of the end of the last cycle that touched the range
+  uint64_t raft_log_bytes() const { return StateLock(state_)->log_bytes; }
+  MonoTime last_leader_contact() const { return StateLock(state_)->leader_contact; }
   const Fitness& fitness() const { return fitness_; }
   class AtRest; class Care; class Joint;  // at_rest.h; care.h: damage; joint.h: commits over several ranges
   // ---- Work for the driver; the caller lets it drive.
@@ -118,7 +121,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool Planted(PlantedBug bug) const { return host_.limits().planted == bug; }
   bool IsPromised(int64_t wall_ns) const;
   Status CheckLease(MonoTime now) const;
-  Status NotLeaseholder() const;
   Status WaitForPromise(const runtime::Context& context, Timestamp ts);
   bool MayServeAt(Timestamp ts);
   bool ReadAtOnce(const BatchRequest& batch, BatchResponse& response);
@@ -130,23 +132,22 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status Execute(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response);
   Status CheckMayLock(const BatchRequest& batch) const;
   Status ExecuteOnce(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt, BatchResponse& out);
-  Status CheckRouting(const BatchRequest& batch) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   static bool CommitsLater(const BatchRequest& batch, const Attempt& attempt);
-  void ChooseTimestamps(const BatchRequest& batch, Attempt& attempt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void RememberReads(const BatchRequest& batch, const Attempt& attempt, const std::vector<Response>& responses)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ChooseTimestamps(const StateLock& lock, const BatchRequest& batch, Attempt& attempt);
+  void RememberReads(const StateLock& lock, const BatchRequest& batch, const Attempt& attempt,
+                     const std::vector<Response>& responses);
   Status FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
   Status FinishWrite(const runtime::Context&, const BatchRequest&, Attempt&, eval::Evaluation&, BatchResponse&);
   Status CheckSpaceFor(const BatchRequest& batch) const;
   void FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
-  void ApplyLocalEffects(Proposal& proposal, ToWake& to_wake) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ApplyLocalEffects(const eval::LocalEffects& effects, const TxnMeta& txn, PendingRequest* request,
-                         ToWake& to_wake) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ApplyLocalEffects(const StateLock& lock, Proposal& proposal, ToWake& to_wake);
+  void ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,
+                         PendingRequest* request, ToWake& to_wake);
   // replica_wait.cc: waiting for latches, locks and other transactions.
   Status Admit(const runtime::Context&, PendingRequest&, const std::vector<storage::LockConflict>* conflicts);
   Status WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until);
   Status WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait);
-  bool IsOutdated(const PendingRequest& request, const LockWait& target) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const;
   Status PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target);
   Status NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response);
   Status AskHolders(const runtime::Context&, const std::vector<storage::LockConflict>&, std::vector<std::string>& seen);
@@ -155,15 +156,15 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   struct WaitingPush;
   Status AskPusher(const runtime::Context& context, WaitingPush& waiter);
   void Abandon(PendingRequest& request);
-  void Wake(const Woken& woken) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void WakePushers(const std::vector<PushWaiter*>& waiters) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Wake(const StateLock& lock, const Woken& woken);
+  void WakePushers(const StateLock& lock, const std::vector<PushWaiter*>& waiters);
   // replica_loans.cc
-  std::optional<ReadLoan> Lend(const BatchRequest& read, MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  bool MustRecall(const PendingRequest& write, MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::optional<ReadLoan> Lend(const StateLock& lock, const BatchRequest& read, MonoTime now);
+  bool MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now);
   Status RecallLoans(const runtime::Context& context);
   StatusOr<Timestamp> RecallFrom(const runtime::Context& context, NodeId node, MonoTime until, Timestamp read_max);
   BatchResponse GiveBackLoan();
-  bool MayReadLent(const BatchRequest& batch, Timestamp ts, MonoTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const;
   class ActiveRequest;  // active_request.h; replica_quiet.cc
   void WakeForRequest();
   void OnWake(WakeReason reason, MonoTime now);
@@ -202,7 +203,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now);
   void ContinueHandOver(MonoTime now);
   Status TransferNow(ReplicaId target, MonoTime now);
-  LockTable::Exported ExportLocks(std::string_view start, size_t bytes_max) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  LockTable::Exported ExportLocks(const StateLock& lock, std::string_view start, size_t bytes_max) const;
   enum class Holder : uint8_t { kThisReplica, kAnother };
   void TakeOver(const Lease& lease, Holder holder);
   void OpenAdmission();
@@ -220,7 +221,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
-  void PublishState() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void PublishState(const StateLock& lock);
   void StageLoad(const Command& command, storage::WriteBatch& effects, Proposal* own, CycleOutput& out);
 
   ReplicaHost& host_;
@@ -228,10 +229,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   const ReplicaId id_;
   Fitness fitness_;
   ReplicaInbox inbox_;
+  PublishedState state_;
   // Read on every request without a mutex; written inside cycles.
   LeaseState own_lease_;
   RecoveryState recovery_;
-  std::atomic<bool> initialised_{false};  // written with descriptor_
   std::atomic<int64_t> requests_since_tick_{0};
   RequestSampler load_;
   std::atomic<bool> closed_{false};  // the lease is leaving: nothing is admitted; written under mutex_
@@ -242,24 +243,15 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic: without a look at borrowed_, whether there is any use in it
   std::atomic<bool> lends_{true};              // the lease is not about to leave; false is written under mutex_
 
-  mutable runtime::Mutex mutex_{"replica"};
-  std::shared_ptr<const RangeDescriptor> descriptor_ ABSL_GUARDED_BY(mutex_);
-  Lease lease_ ABSL_GUARDED_BY(mutex_);
-  AppliedStateRecord applied_ ABSL_GUARDED_BY(mutex_);
-  ConcurrencyManager concurrency_ ABSL_GUARDED_BY(mutex_);
-  TimestampCache reads_ ABSL_GUARDED_BY(mutex_);
-  RecentCommits recent_commits_ ABSL_GUARDED_BY(mutex_);
-  TxnWaitQueue pushes_ ABSL_GUARDED_BY(mutex_);
-  Loans loans_ ABSL_GUARDED_BY(mutex_);
+  // Guarded by a StateLock.
+  ConcurrencyManager concurrency_;
+  TimestampCache reads_;
+  RecentCommits recent_commits_;
+  TxnWaitQueue pushes_;
+  Loans loans_;
   runtime::CondVar promise_cv_;
-  MonoTime closed_until_ ABSL_GUARDED_BY(mutex_);  // at most
+  MonoTime closed_until_;  // at most
   runtime::CondVar closed_cv_;
-  raft::GroupStatus raft_status_ ABSL_GUARDED_BY(mutex_);
-  MonoTime leader_contact_ ABSL_GUARDED_BY(mutex_);
-  uint64_t log_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool retired_ ABSL_GUARDED_BY(mutex_) = false;
-  bool rows_in_flux_ ABSL_GUARDED_BY(mutex_) = false;  // a snapshot is replacing them
-  Rest rest_ ABSL_GUARDED_BY(mutex_);  // what raft_status_ does not say of it
 
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
   std::unique_ptr<raft::RawNode> raft_;

@@ -12,7 +12,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::ColumnFamily;
 
 namespace {
@@ -87,7 +86,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
   applier_.Advance({entry.term, entry.index});
   host_.counters().commands_applied.fetch_add(1, std::memory_order_relaxed);
   if (command.truncate.index) truncation_proposed_ = false;
-  if (own && in_flight_.erase(own->entry) != 0) Complete(own, accepted ? OkStatus() : NotLeaseholder(), out);
+  if (own && in_flight_.erase(own->entry) != 0) Complete(own, accepted ? OkStatus() : state_.NotLeaseholder(), out);
   return true;
 }
 
@@ -166,7 +165,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
     const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, applier_.state().index.Next()};
     return p.command.lease_sequence < lease.sequence && !p.command.lease && !is_this_merge;
   };
-  FailInFlight(is_void, NotLeaseholder(), out);
+  FailInFlight(is_void, state_.NotLeaseholder(), out);
   out.after.push_back([this, descriptor = current_descriptor_, holder = lease.holder.node] {
     host_.OnLeaseChanged(*descriptor, holder);
   });
@@ -182,13 +181,13 @@ void Replica::ApplySplit(const Command& command, CycleOutput& out) {
   current_descriptor_ = std::make_shared<const RangeDescriptor>(split.left);
   PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), split.left);
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     // Exact: the split has latched the whole range.
-    if (ours) right_locks = ExportLocks(split.right.start, ~size_t{0}).locks;
-    descriptor_ = current_descriptor_;  // B33: at once, no request of the right half is let in any more
+    if (ours) right_locks = ExportLocks(lock, split.right.start, ~size_t{0}).locks;
+    state_.PublishSplit(lock, current_descriptor_);  // B33: at once, no request of the right half is let in any more
     Woken woken;
     concurrency_.OnSplit(split.right.start, woken);
-    Wake(woken);
+    Wake(lock, woken);
   }
   host_.counters().splits.fetch_add(1, std::memory_order_relaxed);
   // Of the right half: later leaseholders of this range serve none of it.

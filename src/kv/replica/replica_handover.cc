@@ -8,8 +8,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 namespace {
 
 // HeldLock::since is a field of commands from the version on that brought this feature.
@@ -41,7 +39,7 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
   }
   const bool serving = own_lease_.is_serving();
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     lends_.store(false, std::memory_order_relaxed);  // until the lease turns out to stay
     if ((serving && concurrency_.lock_count() > 0) || loans_.lent.over_at() > now) {
       const Duration patience = host_.limits().election_timeout / (move == LeaseMove::kRequired ? 2 : 10);
@@ -60,7 +58,7 @@ Status Replica::TransferNow(ReplicaId target, MonoTime now) {
   leaving_.reset();
   Timestamp lent_until;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     ORRERY_ASSERT(loans_.lent.over_at() <= now, "I26: a lease leaves when nobody reads on its behalf any more");
     lent_until = loans_.lent.read_max();
   }
@@ -89,10 +87,10 @@ void Replica::ContinueHandOver(MonoTime now) {
   LockTable::Exported locks;
   bool idle = false;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     if (loans_.lent.over_at() > now) return;  // soon, and nothing is lent any more
     idle = concurrency_.idle();
-    if (idle) locks = ExportLocks("", Knob("locks.handover_bytes_max"));
+    if (idle) locks = ExportLocks(lock, "", Knob("locks.handover_bytes_max"));
   }
   if (!idle && now < leaving_->patience) return;
   // Requests that take their time, or more locks than a command carries.
@@ -115,10 +113,10 @@ void Replica::ContinueHandOver(MonoTime now) {
   UpdateServing(now);
 }
 
-LockTable::Exported Replica::ExportLocks(std::string_view start, size_t bytes_max) const {
+LockTable::Exported Replica::ExportLocks(const StateLock& lock, std::string_view start, size_t bytes_max) const {
   LockTable::Exported out = concurrency_.ExportLocks(start, bytes_max);
   for (TxnLocks& of : out.locks.txns) {
-    if (of.txn.anchor_key < start || !descriptor_->ContainsKey(of.txn.anchor_key)) continue;
+    if (of.txn.anchor_key < start || !lock->descriptor->ContainsKey(of.txn.anchor_key)) continue;
     const RecordMark mark = reads_.GetRecordMark(of.txn.id);
     if (CanCreateRecord(of.txn, mark)) of.record = UnwrittenRecord{mark.low_water, mark.pushed_to};
   }
@@ -135,7 +133,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   }
   if (holder == Holder::kAnother) return;
   own_lease_.Begin(lease.start);
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
   concurrency_.OnLeaseAcquired(current_lease_.start);
@@ -152,7 +150,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
     }
     host_.counters().locks_inherited.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
   }
-  Wake(woken);
+  Wake(lock, woken);
 }
 
 void Replica::InheritFromLeftHalf(LockHandover locks) {
@@ -161,19 +159,9 @@ void Replica::InheritFromLeftHalf(LockHandover locks) {
 
 // ---- Admission.
 
-Status Replica::NotLeaseholder() const {
-  NotLeaseholderError error;
-  error.range = range_;
-  MutexLock lock(mutex_);
-  if (descriptor_ && raft_status_.leader && raft_status_.leader != id_) {
-    if (const auto* holder = descriptor_->FindReplica(raft_status_.leader)) error.lease_holder = *holder;
-  }
-  return ToStatus(KvError{error, std::nullopt});
-}
-
 void Replica::OpenAdmission() {
   leaving_.reset();
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   closed_.store(false, std::memory_order_release);
   closed_cv_.NotifyAll();
 }
@@ -185,7 +173,7 @@ void Replica::MaybeOpenAdmission(MonoTime now) {
   const bool elsewhere = soft_state_.leader && soft_state_.leader != id_;
   bool late = false;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     late = now >= closed_until_;
   }
   if (serves || elsewhere || late) OpenAdmission();
@@ -193,10 +181,10 @@ void Replica::MaybeOpenAdmission(MonoTime now) {
 
 // OK when the lease stays or is gone: the caller checks it.
 Status Replica::WaitForAdmission(const runtime::Context& context) {
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   const runtime::Context limited = context.WithDeadline(closed_until_);
   while (closed_.load(std::memory_order_relaxed)) {
-    if (!closed_cv_.Wait(limited, mutex_).ok()) return context.Check();
+    if (!lock.Wait(limited, closed_cv_).ok()) return context.Check();
   }
   return OkStatus();
 }

@@ -10,13 +10,11 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 // ---- The leaseholder's side.
 
 // With a read that was just answered under the lease. As nobody holds a latch to write its part of the range, no write of it is
 // under way: what is applied here is all there is to be seen, until the next one, which will take back what is lent (I26).
-std::optional<ReadLoan> Replica::Lend(const BatchRequest& read, MonoTime now) {
+std::optional<ReadLoan> Replica::Lend(const StateLock& lock, const BatchRequest& read, MonoTime now) {
   const Borrower borrower{read.header.may_borrow};
   if (borrower != Borrower::kReplica && borrower != Borrower::kRowKeeper) return std::nullopt;
   const LentPart part = LentPartOf(read);
@@ -24,7 +22,7 @@ std::optional<ReadLoan> Replica::Lend(const BatchRequest& read, MonoTime now) {
   if (!lends_.load(std::memory_order_relaxed) || loans_.recalling) return std::nullopt;
   if (loans_.lent.SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
   const NodeId node = read.header.gateway;
-  if (borrower == Borrower::kReplica && !descriptor_->FindNode(node)) return std::nullopt;
+  if (borrower == Borrower::kReplica && !lock->descriptor->FindNode(node)) return std::nullopt;
   const bool is_written =
       concurrency_.IsWritten([part](const SpanRef& span) { return LentPartOf(span.start, span.end).value_or(part) == part; });
   if (is_written) return std::nullopt;
@@ -37,12 +35,12 @@ std::optional<ReadLoan> Replica::Lend(const BatchRequest& read, MonoTime now) {
   const Timestamp read_max{read_max_ns, 0};
   loans_.lent.Add(part, node, until, read_max);
   host_.counters().loans_made.fetch_add(1, std::memory_order_relaxed);
-  const RaftIndex applied = loans_.lent.StateOf(part, lease_.sequence, applied_.index);
-  return ReadLoan{lease_.sequence, applied, read_max, uint64_t((until - now).count())};
+  const RaftIndex applied = loans_.lent.StateOf(part, lock->lease.sequence, lock->applied.index);
+  return ReadLoan{lock->lease.sequence, applied, read_max, uint64_t((until - now).count())};
 }
 
 // Of a write that holds its latches: before it chooses its timestamps. It changes nothing that it has not latched.
-bool Replica::MustRecall(const PendingRequest& write, MonoTime now) {
+bool Replica::MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now) {
   bool is_lent = false;
   std::optional<LentPart> last = kNeverLent;  // most writes are of one index
   for (const LatchSpan& latch : write.spec().latches) {
@@ -61,8 +59,8 @@ bool Replica::MustRecall(const PendingRequest& write, MonoTime now) {
 Status Replica::RecallLoans(const runtime::Context& context) {
   LentReads lent;
   {
-    MutexLock lock(mutex_);
-    while (loans_.recalling) RETURN_IF_ERROR(loans_.recalled_cv.Wait(context, mutex_));
+    const StateLock lock(state_);
+    while (loans_.recalling) RETURN_IF_ERROR(lock.Wait(context, loans_.recalled_cv));
     if (!loans_.lent.any()) return OkStatus();
     loans_.recalling = true;
     lent = loans_.lent;
@@ -76,10 +74,10 @@ Status Replica::RecallLoans(const runtime::Context& context) {
     read_max.Forward(*read);
   }
   host_.clock().Forward(read_max);  // as all that is read under our lease is at or below our clock (R6)
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   loans_.recalling = false;
   if (status.ok()) {
-    if (descriptor_) reads_.AddRead(SpanRef(descriptor_->start, descriptor_->end), read_max, {});
+    if (lock->descriptor) reads_.AddRead(SpanRef(lock->descriptor->start, lock->descriptor->end), read_max, {});
     loans_.lent.Clear();
   }
   loans_.recalled_cv.NotifyAll();
@@ -110,7 +108,7 @@ BatchResponse Replica::GiveBackLoan() {
   BatchResponse response;
   response.responses.emplace_back(EmptyResponse{});
   if (!Planted(PlantedBug::kKeepsLoans)) {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     loans_.borrowed.GiveBack(host_.mono_clock().MonoNow());
     borrowed_until_ns_.store(0, std::memory_order_release);
   }
@@ -121,17 +119,23 @@ BatchResponse Replica::GiveBackLoan() {
 }
 
 void Replica::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
-  MutexLock lock(mutex_);
-  if (retired_ || !descriptor_ || MustBeReplaced(fitness_.own()) || !loans_.borrowed.Take(part, loan, asked_at)) return;
+  const StateLock lock(state_);
+  if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) ||
+      !loans_.borrowed.Take(part, loan, asked_at))
+    return;
   borrowed_until_ns_.store(loans_.borrowed.until().ns, std::memory_order_release);
 }
 
-bool Replica::MayReadLent(const BatchRequest& batch, Timestamp ts, MonoTime now) const {
-  if (retired_ || rows_in_flux_ || !descriptor_ || batch.header.generation < descriptor_->generation) return false;
+bool Replica::MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const {
+  if (lock->retired || lock->rows_in_flux || !lock->descriptor ||
+      batch.header.generation < lock->descriptor->generation)
+    return false;
   const LentPart part = LentPartOf(batch);
-  if (ts <= applied_.gc_threshold || !loans_.borrowed.Allows(part, ts, now, lease_.sequence, applied_.index)) return false;
-  return std::all_of(batch.requests.begin(), batch.requests.end(), [this](const Request& request) {
-    return descriptor_->ContainsKey(std::get<GetRequest>(request).key);  // R1
+  if (ts <= lock->applied.gc_threshold ||
+      !loans_.borrowed.Allows(part, ts, now, lock->lease.sequence, lock->applied.index))
+    return false;
+  return std::all_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
+    return lock->descriptor->ContainsKey(std::get<GetRequest>(request).key);  // R1
   });
 }
 
@@ -144,14 +148,14 @@ bool Replica::ReadLent(const BatchRequest& batch, BatchResponse& response) {
   if (!host_.clock().Update(batch.header.now).ok()) return false;
   const Timestamp ts = host_.clock().Now();
   {
-    MutexLock lock(mutex_);
-    if (!MayReadLent(batch, ts, now)) return false;
+    const StateLock lock(state_);
+    if (!MayReadLent(lock, batch, ts, now)) return false;
   }
   if (!GetAll(batch, ts, Timestamp::Max(), response)) return false;
   now = host_.mono_clock().MonoNow();
   {
-    MutexLock lock(mutex_);
-    if (!MayReadLent(batch, ts, now)) response.responses.clear();
+    const StateLock lock(state_);
+    if (!MayReadLent(lock, batch, ts, now)) response.responses.clear();
     else if (loans_.borrowed.IsNextDue(LentPartOf(batch), now)) response.loan.emplace();
   }
   if (response.responses.empty()) return false;

@@ -50,8 +50,8 @@ Status ReplicaMerge::Propose(const runtime::Context& context, Command command) {
 }
 
 bool ReplicaMerge::HasLocks() const {
-  const runtime::MutexLock lock(replica_.mutex_);
-  return replica_.concurrency_.lock_count() > 0 || replica_.applied_.stats.lock_count > 0;
+  const StateLock lock(replica_.state_);
+  return replica_.concurrency_.lock_count() > 0 || lock->applied.stats.lock_count > 0;
 }
 
 bool ReplicaMerge::Admits(const Command& command) const {

@@ -7,8 +7,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 // ---- From outside a cycle.
 
 // Counts the request before it looks whether the range is quiet; the cycle says that the range is quiet before it
@@ -49,8 +47,8 @@ Status Replica::AwaitLease(const runtime::Context& context) {
   if (status.ok() || !own_lease_.is_renewing()) return status;
   const runtime::Context limited = context.WithTimeout(host_.limits().election_timeout);
   {
-    MutexLock lock(mutex_);
-    while (own_lease_.is_renewing() && !IsLeaseholder() && promise_cv_.Wait(limited, mutex_).ok()) {
+    const StateLock lock(state_);
+    while (own_lease_.is_renewing() && !IsLeaseholder() && lock.Wait(limited, promise_cv_).ok()) {
     }
   }
   return CheckLease(host_.mono_clock().MonoNow());
@@ -65,26 +63,9 @@ Status Replica::EnsureLease(const runtime::Context& context) {
 
 bool Replica::OwnsLease() const { return IsLeaseholder() || (quiet_.load() && own_lease_.is_owned()); }
 
-Rest Replica::rest() const {
-  MutexLock lock(mutex_);
-  Rest rest = rest_;
-  rest.quiet = raft_status_.quiet;
-  rest.leads = raft_status_.role == raft::Role::kLeader;
-  const auto* leader = descriptor_ ? descriptor_->FindReplica(raft_status_.leader) : nullptr;
-  if (leader) rest.leader = leader->node;
-  rest.since_start = rest.quiet && rest.since_start;
-  rest.without_leader = rest.since_start && !rest.leader;
-  return rest;
-}
-
 bool Replica::MembershipIsInDoubt() const {
-  MutexLock lock(mutex_);
-  return rest_.in_doubt || !(raft_status_.quiet || fitness_.own() == ReplicaHealth::kLogLost);
-}
-
-void Replica::NoteMembershipConfirmed() {
-  MutexLock lock(mutex_);
-  rest_.in_doubt = false;
+  const StateLock lock(state_);
+  return lock->rest.in_doubt || !(lock->raft_status.quiet || fitness_.own() == ReplicaHealth::kLogLost);
 }
 
 // ---- Inside a cycle. What is posted wakes the raft group before it is looked at (Collect).
@@ -187,8 +168,8 @@ void Replica::MaybeQuiesce(MonoTime now) {
   }
   if (raft_->Quiesce(absent, now)) {
     lives_ = std::move(lives);
-    MutexLock lock(mutex_);
-    rest_.member_missing = !absent.empty();
+    const StateLock lock(state_);
+    state_.mutable_rest(lock).member_missing = !absent.empty();
   }
   last_work_ = now;  // if nothing comes of it, it is tried again after as long a time
 }
@@ -202,7 +183,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
       log_.ForgetCache();
       (void)own_lease_.NoteLapse(out.now, false);
       {
-        MutexLock lock(mutex_);
+        const StateLock lock(state_);
         recent_commits_.Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
       }
       host_.counters().times_quiet.fetch_add(1, std::memory_order_relaxed);
@@ -219,9 +200,10 @@ bool Replica::NoteQuiet(CycleOutput& out) {
   if (soft_state_.role == raft::Role::kLeader) own_lease_.BeginRenewal();
   quiet_.store(false);
   {
-    MutexLock lock(mutex_);
-    leader_contact_ = out.now;
-    rest_.since_start = rest_.in_doubt = false;
+    const StateLock lock(state_);
+    state_.NoteLeaderContact(lock, out.now);
+    Rest& rest = state_.mutable_rest(lock);
+    rest.since_start = rest.in_doubt = false;
   }
   host_.OnQuietChanged(*this, ReplicaHost::Quiet::kNo);
   return raft_->HasReady();

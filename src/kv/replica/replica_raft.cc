@@ -11,7 +11,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
 using storage::ColumnFamily;
 using storage::SpaceLevel;
 
@@ -66,14 +65,14 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   host_.clock().Forward(current_lease_.start);
   host_.clock().Forward(applier_.state().write_ts_max);
   host_.recent_writes().Forget(range_);
-  MutexLock lock(mutex_);
-  PublishState();
+  const StateLock lock(state_);
+  PublishState(lock);
   recent_commits_.Forget(applier_.state().write_ts_max);
-  raft_status_ = raft_->GetStatus();
-  leader_contact_ = config.start_time;
+  state_.PublishRaft(lock, raft_->GetStatus(), log_.bytes());
+  state_.NoteLeaderContact(lock, config.start_time);
   last_work_ = config.start_time;
-  log_bytes_ = log_.bytes();
-  rest_.since_start = rest_.in_doubt = was_quiet_;
+  Rest& rest = state_.mutable_rest(lock);
+  rest.since_start = rest.in_doubt = was_quiet_;
   return OkStatus();
 }
 
@@ -99,42 +98,13 @@ Status Replica::ReloadAfterInstall() {
     fitness_.OnRowsReplaced();
     host_.OnFitnessChanged(*this, OkStatus());
   }
-  MutexLock lock(mutex_);
-  PublishState();
+  const StateLock lock(state_);
+  PublishState(lock);
   recent_commits_.Forget(applier_.state().write_ts_max);
-  rows_in_flux_ = false;
+  state_.NoteRowsReplaced(lock);
   inherited_.reset();
   return OkStatus();
 }
-
-// ---- From outside a cycle.
-
-std::shared_ptr<const RangeDescriptor> Replica::descriptor() const {
-  MutexLock lock(mutex_);
-  return descriptor_;
-}
-Lease Replica::lease() const {
-  MutexLock lock(mutex_);
-  return lease_;
-}
-AppliedStateRecord Replica::applied_state() const {
-  MutexLock lock(mutex_);
-  return applied_;
-}
-raft::GroupStatus Replica::raft_status() const {
-  MutexLock lock(mutex_);
-  return raft_status_;
-}
-uint64_t Replica::raft_log_bytes() const {
-  MutexLock lock(mutex_);
-  return log_bytes_;
-}
-MonoTime Replica::last_leader_contact() const {
-  MutexLock lock(mutex_);
-  return leader_contact_;
-}
-
-// ---- Inside a cycle.
 
 void Replica::RunErrand(const Errand& errand, CycleOutput& out) {
   if (const auto* action = std::get_if<CycleAction>(&errand)) return (*action)(out);
@@ -162,8 +132,8 @@ void Replica::Collect(CycleOutput& out) {
     const bool from_leader = envelope.message.type == raft::MessageType::kApp ||
                              envelope.message.type == raft::MessageType::kHeartbeat;
     if (from_leader) {
-      MutexLock lock(mutex_);
-      leader_contact_ = out.now;
+      const StateLock lock(state_);
+      state_.NoteLeaderContact(lock, out.now);
     }
     if (!AdmitWhileQuiet(envelope, out)) continue;
     const Status status = raft_->Step(std::move(envelope.message), out.now);
@@ -208,8 +178,8 @@ void Replica::TakeReady(CycleOutput& out) {
   Route(std::exchange(ready.messages, {}), out.messages);
   if (ready.snapshot) {
     {
-      MutexLock lock(mutex_);
-      rows_in_flux_ = true;
+      const StateLock lock(state_);
+      state_.NoteRowsInFlux(lock);
     }
     // A7: its chunks are staged on this store. Nothing else happens until they are in, so that Readys stay in order.
     const StatusOr<bool> installed = host_.InstallStagedSnapshot(*this, *ready.snapshot, out);
@@ -272,12 +242,8 @@ void Replica::ApplyCommitted(CycleOutput& out) {
   log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
 }
 
-void Replica::PublishState() {
-  ORRERY_ASSERT(current_descriptor_ || !descriptor_, "a replica that has its data keeps it until it goes");
-  descriptor_ = current_descriptor_;
-  lease_ = current_lease_;
-  applied_ = applier_.state();
-  initialised_.store(descriptor_ != nullptr, std::memory_order_release);
+void Replica::PublishState(const StateLock& lock) {
+  state_.Publish(lock, current_descriptor_, current_lease_, applier_.state());
 }
 
 // T32. Commits alone: a client waits for them, and has nothing more to say in that transaction.
@@ -294,12 +260,12 @@ void Replica::AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) {
 void Replica::PublishApplied(CycleOutput& out) {
   {
     ToWake to_wake;
-    MutexLock lock(mutex_);
-    if (!committed_.empty()) PublishState();
+    const StateLock lock(state_);
+    if (!committed_.empty()) PublishState(lock);
     recent_commits_.Learn(told_commits_);
     for (auto& [proposal, status] : completed_) {
       if (status.ok()) {
-        ApplyLocalEffects(*proposal, to_wake);
+        ApplyLocalEffects(lock, *proposal, to_wake);
       } else if (proposal->request) {
         Woken woken;
         concurrency_.Finish(*proposal->request, woken);
@@ -324,9 +290,8 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   raft::GroupStatus raft_status = raft_->GetStatus();
   Joint(*this).Publish();
   {
-    MutexLock lock(mutex_);
-    raft_status_ = std::move(raft_status);
-    log_bytes_ = log_.bytes();
+    const StateLock lock(state_);
+    state_.PublishRaft(lock, std::move(raft_status), log_.bytes());
     if (leaving_) {
       leaving_may_go_on = leaving_->proposed ? inherited_ && inherited_->sequence == ended_lease_
                                              : concurrency_.idle() && loans_.lent.over_at() <= out.now;
@@ -346,12 +311,12 @@ void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
   StopServing();
   FailInFlight([](const Proposal&) { return true; }, AmbiguousError("the store failed: " + status.ToString()), out);
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     for (auto& [proposal, result] : completed_) {
       if (!proposal->request) continue;
       Woken woken;
       concurrency_.Finish(*proposal->request, woken);
-      Wake(woken);
+      Wake(lock, woken);
       proposal->request.reset();
     }
   }
@@ -367,11 +332,11 @@ void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
 
 void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status, CycleOutput& out) {
   if (dead_ || quarantined_) {  // no Finish will follow
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     if (proposal->request) {
       Woken woken;
       concurrency_.Finish(*proposal->request, woken);
-      Wake(woken);
+      Wake(lock, woken);
       proposal->request.reset();
     }
     return out.Finish(proposal, std::move(status));
@@ -383,7 +348,7 @@ void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status,
 void Replica::FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status,
                            CycleOutput& out) {
   const auto stays = std::stable_partition(waiting_.begin(), waiting_.end(), [&](const auto& proposal) { return !which(*proposal); });
-  for (auto it = stays; it != waiting_.end(); ++it) Complete(*it, NotLeaseholder(), out);
+  for (auto it = stays; it != waiting_.end(); ++it) Complete(*it, state_.NotLeaseholder(), out);
   waiting_.erase(stays, waiting_.end());
   for (auto it = in_flight_.begin(); it != in_flight_.end();) {
     if (!which(*it->second)) {
@@ -408,7 +373,7 @@ void Replica::ProposeAll(std::vector<std::shared_ptr<Proposal>> proposals, Cycle
       continue;
     }
     // It never entered the log: certainly not executed.
-    if (!proposal->command.change_replicas) status = NotLeaseholder();
+    if (!proposal->command.change_replicas) status = state_.NotLeaseholder();
     Complete(proposal, std::move(status), out);
   }
 }
@@ -437,7 +402,7 @@ bool Replica::IsLeased(const Command& command) const {
 Status Replica::ProposeOne(Proposal& proposal) {
   Command& command = proposal.command;
   if (Planted(PlantedBug::kSequenceAtProposal) && !command.lease) command.lease_sequence = current_lease_.sequence;
-  if (!command.lease && !IsLeased(command)) return NotLeaseholder();
+  if (!command.lease && !IsLeased(command)) return state_.NotLeaseholder();
   command.lease_applied_index = max_lease_applied_index_ + 1;
   if (host_.HasFeature(kToldCommits)) TellCommits(proposal.local, command);
   if (command.change_replicas) {
@@ -610,7 +575,7 @@ void Replica::UpdateServing(MonoTime now) {
   }
   if (!leaving_) lends_.store(true, std::memory_order_relaxed);
   if (own_lease_.Extend(now, status.valid_until, status.promised_read_ts)) {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     promise_cv_.NotifyAll();
   }
 }
@@ -618,7 +583,7 @@ void Replica::UpdateServing(MonoTime now) {
 void Replica::NoteOwnership(bool owns) {
   if (own_lease_.SetOwned(owns)) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
   if (owns || !own_lease_.EndRenewal()) return;
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   promise_cv_.NotifyAll();  // the lease that was waited for is lost
 }
 
@@ -626,14 +591,14 @@ void Replica::StopServing() {
   if (own_lease_.NoteLapse(host_.mono_clock().MonoNow(), !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(false);
   own_lease_.Stop();
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   const size_t held = CountLocks(concurrency_.ExportLocks("", SIZE_MAX).locks);
   const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;
   host_.counters().locks_lost.fetch_add(held - carried, std::memory_order_relaxed);
   Woken woken;
   concurrency_.OnLeaseLost(woken);
-  Wake(woken);
-  WakePushers(pushes_.Clear());
+  Wake(lock, woken);
+  WakePushers(lock, pushes_.Clear());
   promise_cv_.NotifyAll();
 }
 
@@ -714,8 +679,8 @@ void Replica::Retire(CycleOutput& out) {
   auto rest = std::move(completed_);
   completed_.clear();
   for (auto& [proposal, result] : rest) Complete(proposal, result, out);
-  MutexLock lock(mutex_);
-  retired_ = true;
+  const StateLock lock(state_);
+  state_.Retire(lock);
 }
 
 }  // namespace orrery::kv

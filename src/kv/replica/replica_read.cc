@@ -9,8 +9,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 // Looks the keys up. False: something is in the way, and the response is empty.
 bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_limit, BatchResponse& response) const {
   response.responses.reserve(batch.requests.size());
@@ -45,14 +43,14 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   if (!IsPromised(ts.wall_ns)) return false;  // B29
   RangeGeneration generation;
   {
-    MutexLock lock(mutex_);
-    if (retired_ || !descriptor_ || header.generation < descriptor_->generation) return false;
-    if (ts <= applied_.gc_threshold || applied_.freeze) return false;
-    generation = descriptor_->generation;
+    const StateLock lock(state_);
+    if (lock->retired || !lock->descriptor || header.generation < lock->descriptor->generation) return false;
+    if (ts <= lock->applied.gc_threshold || lock->applied.freeze) return false;
+    generation = lock->descriptor->generation;
     for (const Request& request : batch.requests) {
       const std::string& key = std::get<GetRequest>(request).key;
       reads_.Expect(key);
-      if (!descriptor_->ContainsKey(key)) return false;  // R1
+      if (!lock->descriptor->ContainsKey(key)) return false;  // R1
       if (!concurrency_.MayReadAtOnce(key, ts) && !Planted(PlantedBug::kReadsPastLatches)) return false;
     }
     for (const Request& request : batch.requests) reads_.AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
@@ -62,9 +60,10 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   bool stands = own_lease_.IsValidAt(now);  // T27
   {
     // No latch has kept a split from giving keys away, nor the collector (B52) from its work.
-    MutexLock lock(mutex_);
-    stands = stands && descriptor_->generation == generation && applied_.gc_threshold < ts && !applied_.freeze;
-    if (stands && header.may_borrow != 0) response.loan = Lend(batch, now);
+    const StateLock lock(state_);
+    stands = stands && lock->descriptor->generation == generation && lock->applied.gc_threshold < ts &&
+             !lock->applied.freeze;
+    if (stands && header.may_borrow != 0) response.loan = Lend(lock, batch, now);
   }
   if (!stands) {
     response.responses.clear();

@@ -7,8 +7,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 // SKIP LOCKED with a limit of keys: many may be next, and the first that are free are wanted.
 bool Replica::WantsSomeOf(const BatchRequest& batch) {
   const BatchHeader& header = batch.header;
@@ -66,21 +64,22 @@ bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStr
   eval::RangeView view;
   std::optional<LockWait> wait;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     // Most holders have just begun: whatever had become of a record on this range, the lock table would have heard.
     const TxnMeta* const holder = concurrency_.UnheardHolder(header.txn->meta, key, strength);
-    if (holder && descriptor_ && descriptor_->ContainsKey(holder->anchor_key) && holder->min_ts > lease_.start &&
+    if (holder && lock->descriptor && lock->descriptor->ContainsKey(holder->anchor_key) &&
+        holder->min_ts > lock->lease.start &&
         holder->min_ts.wall_ns + KnobTime("replica.young_transaction_age").count() > host_.clock().Peek().wall_ns) {
       return true;
     }
-    view.range = descriptor_;
+    view.range = lock->descriptor;
     wait = concurrency_.WouldWaitAt(header.txn->meta, key, strength);
   }
   if (wait && wait->is_claim) return true;
   if (!view.range) return false;
   view.now = host_.clock().Peek();
   view.record_mark = [this](std::string_view id) {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     return reads_.GetRecordMark(id);
   };
   const auto is_at_work = [&](const TxnMeta& holder) {

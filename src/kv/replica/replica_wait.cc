@@ -13,8 +13,6 @@
 
 namespace orrery::kv {
 
-using runtime::MutexLock;
-
 namespace {
 
 // A shorter lock timeout, which SQL cannot set, only probes for locks.
@@ -29,7 +27,7 @@ struct Replica::WaitingPush final : PushWaiter {
   runtime::CondVar cv;
 };
 
-void Replica::Wake(const Woken& woken) {
+void Replica::Wake(const StateLock& lock, const Woken& woken) {
   for (Admission* admission : woken) {
     auto* request = static_cast<PendingRequest*>(admission);
     request->woken = true;
@@ -37,7 +35,7 @@ void Replica::Wake(const Woken& woken) {
   }
 }
 
-void Replica::WakePushers(const std::vector<PushWaiter*>& waiters) {
+void Replica::WakePushers(const StateLock& lock, const std::vector<PushWaiter*>& waiters) {
   for (PushWaiter* waiter : waiters) {
     auto* push = static_cast<WaitingPush*>(waiter);
     push->woken = true;
@@ -48,7 +46,7 @@ void Replica::WakePushers(const std::vector<PushWaiter*>& waiters) {
 void Replica::Abandon(PendingRequest& request) {
   {
     ToWake to_wake;
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     Woken woken;
     concurrency_.Finish(request, woken);
     to_wake.Add(woken);
@@ -58,10 +56,10 @@ void Replica::Abandon(PendingRequest& request) {
 
 // OK when woken or when `until` has come.
 Status Replica::WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until) {
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   const runtime::Context limited = until == MonoTime::Infinite() ? context : context.WithDeadline(until);
   while (!request.woken) {
-    const Status status = request.cv.Wait(limited, mutex_);
+    const Status status = lock.Wait(limited, request.cv);
     if (!status.ok()) {
       RETURN_IF_ERROR(context.Check());
       return OkStatus();  // only our own limit
@@ -165,7 +163,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
   for (;;) {
     std::optional<Outcome> admitted;
     {
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       request.woken = false;
       Woken woken;
       if (!IsLeaving()) {
@@ -173,9 +171,9 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
                              : concurrency_.Sequence(request, woken);
       }
       conflicts = nullptr;
-      Wake(woken);
+      Wake(lock, woken);
     }
-    if (!admitted) return NotLeaseholder();
+    if (!admitted) return state_.NotLeaseholder();
     Outcome& outcome = *admitted;
     const bool waits_for_lock = outcome.kind == Outcome::Kind::kWaitLock || outcome.kind == Outcome::Kind::kResolve;
     if (request.waits_for_latches_only && waits_for_lock) return NotTogether();
@@ -195,13 +193,13 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
         host_.counters().lock_waits.fetch_add(1, std::memory_order_relaxed);
         std::optional<RequestFence::Ticket> ticket;
         if (request.maybe_late != nullptr) {  // T47: a late request would cause deadlocks
-          MutexLock lock(mutex_);
-          RETURN_IF_ERROR(CheckNotLate(concurrency_.fence(), {}, lease_, *request.maybe_late));
+          const StateLock lock(state_);
+          RETURN_IF_ERROR(CheckNotLate(concurrency_.fence(), {}, lock->lease, *request.maybe_late));
           ticket = concurrency_.fence().BeginWait(request.maybe_late->header.txn->meta);
         }
         const Status waited = WaitForLock(context, request, outcome.lock);
         if (ticket) {
-          MutexLock lock(mutex_);
+          const StateLock lock(state_);
           concurrency_.fence().EndWait(*ticket, host_.clock().Now());
         }
         RETURN_IF_ERROR(waited);
@@ -212,7 +210,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
           if (resolve.status == TxnStatus::kCommitted) request.committed_in_the_way.Forward(resolve.txn.write_ts);
         }
         if (outcome.resolve.size() >= Knob("locks.passed_intents_min")) {
-          MutexLock lock(mutex_);
+          const StateLock lock(state_);
           PassPushed(request, outcome.resolve, host_.limits().planted);
         }
         WidenToScan(request, outcome.resolve);
@@ -241,7 +239,7 @@ Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& req
   if (status.ok()) {
     std::optional<LockWait> target;
     {
-      MutexLock lock(mutex_);
+      const StateLock lock(state_);
       if (!request.woken) target = concurrency_.PushTarget(request);
     }
     if (target) status = PushHolder(limited, request, *target);
@@ -260,7 +258,7 @@ Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& req
 }
 
 // Whether the request has to wait no more, or for another than `target`.
-bool Replica::IsOutdated(const PendingRequest& request, const LockWait& target) const {
+bool Replica::IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const {
   if (request.woken) return true;
   const auto now = concurrency_.PushTarget(request);
   return !now || now->holder.id != target.holder.id;
@@ -301,21 +299,21 @@ Status Replica::PushHolder(const runtime::Context& context, PendingRequest& requ
   const auto task = context.runtime().scheduler().Spawn(
       scope.context, {.name = "push"}, [this, &batch, &response, &answered, &request](const runtime::Context& c) {
         BatchResponse answer = SendPush(c, host_.sender(), batch);
-        MutexLock lock(mutex_);
+        const StateLock lock(state_);
         response = std::move(answer);
         answered = true;
         request.cv.NotifyOne();
       });
   bool outdated = false;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     while (!answered && !outdated && context.Check().ok()) {
-      (void)request.cv
-          .Wait(context.WithDeadline(host_.mono_clock().MonoNow() + KnobTime("replica.lock_holder_poll")), mutex_)
+      (void)lock
+          .Wait(context.WithDeadline(host_.mono_clock().MonoNow() + KnobTime("replica.lock_holder_poll")), request.cv)
           .ok();
-      outdated = IsOutdated(request, target);
+      outdated = IsOutdated(lock, request, target);
     }
-    outdated = outdated || IsOutdated(request, target);
+    outdated = outdated || IsOutdated(lock, request, target);
   }
   scope.Cancel();
   task->Join();
@@ -338,10 +336,10 @@ Status Replica::NotePushed(PendingRequest& request, const LockWait& target, cons
     return ToStatus(KvError{LockConflictError{{LockConflict{target.key, target.holder}}}, std::nullopt});
   }
   if (!finished) request.seen_pending.push_back(record.meta.id);
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   Woken woken;
   concurrency_.OnTxnRecord(record, woken);
-  Wake(woken);
+  Wake(lock, woken);
   return OkStatus();
 }
 
@@ -443,11 +441,11 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
                               MonoTime until) {
   WaitingPush waiter(push);
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     pushes_.Enqueue(waiter);  // before the latch on the record goes: no change can be missed
     Woken woken;
     concurrency_.Finish(request, woken);
-    Wake(woken);
+    Wake(lock, woken);
   }
   NudgeHandOver();
   Status status;
@@ -455,8 +453,8 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
     {
       const MonoTime now = host_.mono_clock().MonoNow();
       const runtime::Context limited = context.WithDeadline(std::min(until, now + KnobTime("replica.deadlock_poll")));
-      MutexLock lock(mutex_);
-      while (!waiter.woken && waiter.cv.Wait(limited, mutex_).ok()) {
+      const StateLock lock(state_);
+      while (!waiter.woken && lock.Wait(limited, waiter.cv).ok()) {
       }
       done = waiter.woken;
     }
@@ -467,7 +465,7 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
       else if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
     }
   }
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   pushes_.Dequeue(waiter);
   return status;
 }
@@ -504,7 +502,7 @@ Status Replica::AskPusher(const runtime::Context& context, WaitingPush& waiter) 
   if (response.error || response.responses.size() != 1) return OkStatus();  // asked again at the next poll
   const auto* answer = std::get_if<PushTxnResponse>(&response.responses[0]);
   if (!answer) return OkStatus();
-  MutexLock lock(mutex_);
+  const StateLock lock(state_);
   if (waiter.woken) return OkStatus();
   switch (pushes_.Report(waiter, answer->pushee, answer->waiters)) {
     case TxnWaitQueue::Verdict::kWait: return OkStatus();
@@ -546,9 +544,9 @@ Status Replica::ProposeAndWait(const runtime::Context& context, const std::share
 void Replica::ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const {
   std::shared_ptr<const RangeDescriptor> range;
   {
-    MutexLock lock(mutex_);
+    const StateLock lock(state_);
     concurrency_.ReportLocks(reports, reports_max);
-    range = descriptor_;
+    range = lock->descriptor;
   }
   if (!range || reports.size() >= reports_max) return;
   const auto held = storage::MvccScanLocks(host_.engine(), range->start, range->end, reports_max - reports.size());
