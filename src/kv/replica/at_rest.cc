@@ -8,48 +8,48 @@ namespace orrery::kv {
 // this read there, and writes above it.
 std::optional<Closing> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
   Replica& range = replica_;
-  const bool leads = range.soft_state_.role == raft::Role::kLeader && range.own_lease_.is_owned();
+  const bool leads = range.soft_state_.role == raft::Role::kLeader && range.gate_.lease().is_owned();
   if (!leads || range.applier_.state().freeze || range.dead_ || range.quarantined_) return std::nullopt;
   if (range.applier_.state().write_ts_max > from || range.applier_.state().stats.lock_count != 0) return std::nullopt;
   if (!BindLaterLeaders(range.soft_state_.term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *range.current_descriptor_;
   const StateLock lock(range.state_);
-  if (!range.Planted(PlantedBug::kForgetsExports))
+  if (!Planted(range.host_, PlantedBug::kForgetsExports))
     range.reads_.AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
-  if (range.requests_active_.load() > 0) return std::nullopt;
+  if (range.activity_.has_requests()) return std::nullopt;
   return Closing{{range.range_, lock->applied.index, to}, range.soft_state_.term};
 }
 
 // A write chooses its timestamp under the mutex, at or above its latches, and holds them until it is applied.
 std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
   Replica& range = replica_;
-  if (!range.own_lease_.is_owned() || range.applier_.state().freeze || range.dead_ || range.quarantined_)
+  if (!range.gate_.lease().is_owned() || range.applier_.state().freeze || range.dead_ || range.quarantined_)
     return std::nullopt;
   Closing closing;
   if (BindLaterLeaders(range.soft_state_.term, to, out)) {
     closing.quiet_term = range.soft_state_.term;
   } else {
-    if (!range.own_lease_.IsValidAt(out.now)) return std::nullopt;
+    if (!range.gate_.lease().IsValidAt(out.now)) return std::nullopt;
     const Timestamp promise{range.host_.clock().PhysicalNowNs(), 0};  // for the next round
     range.raft_->SetReadPromise(promise);
     out.read_promise.Forward(promise);
-    to = std::min(to, Timestamp{range.own_lease_.promised_ns() - 1, 0});
+    to = std::min(to, Timestamp{range.gate_.lease().promised_ns() - 1, 0});
   }
   const StateLock lock(range.state_);
   const Timestamp writing = range.concurrency_.OldestWrite(kMetaPrefix);
   if (writing.IsZero() || to.wall_ns <= 0) return std::nullopt;
-  if (!range.Planted(PlantedBug::kWritesBelowClosed)) range.reads_.Close(to);
+  if (!Planted(range.host_, PlantedBug::kWritesBelowClosed)) range.reads_.Close(to);
   closing.closed = {range.range_, lock->applied.index, std::min(to, writing.Prev())};
   return closing;
 }
 
 void Replica::AtRest::RequestPromise(const runtime::Context& context, Timestamp to) {
-  IgnoreError(replica_.WaitForPromise(context.WithTimeout(Duration(0)), to), "it only requests the bound");
+  IgnoreError(replica_.gate_.WaitForPromise(context.WithTimeout(Duration(0)), to), "it only requests the bound");
 }
 
 bool Replica::AtRest::BindLaterLeaders(RaftTerm term, Timestamp to, CycleOutput& out) {
   if (replica_.dead_ || replica_.quarantined_ || !replica_.raft_) return false;
-  const Timestamp promise = replica_.Planted(PlantedBug::kForgetsExports) ? Timestamp() : to;
+  const Timestamp promise = Planted(replica_.host_, PlantedBug::kForgetsExports) ? Timestamp() : to;
   if (!replica_.raft_->PromiseWhileQuiet(term, promise)) return false;
   out.read_promise.Forward(promise);
   return true;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/active_request.h"
 #include "kv/replica/local_keys.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -47,7 +46,7 @@ Status Replica::Care::FailOver(const runtime::Context& context, const Status& wh
     return why.Annotate("range " + ToString(replica_.range_) +
                         " is damaged here, and no other replica can serve it now");
   }
-  if (replica_.IsLeaving()) RETURN_IF_ERROR(replica_.WaitForAdmission(context));
+  if (replica_.gate_.IsLeaving()) RETURN_IF_ERROR(replica_.gate_.WaitForAdmission(context));
   return replica_.state_.NotLeaseholder();
 }
 
@@ -64,8 +63,8 @@ Command CommandOf(AuditCommand audit) {
 }  // namespace
 
 Status Replica::Care::Propose(const runtime::Context& context, Command command) {
-  const ActiveRequest active(replica_);
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
+  const ActiveRequest active(replica_.activity_);
+  RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
   auto proposal = std::make_shared<Proposal>();
   proposal->command = std::move(command);
   proposal->command.lease_sequence = replica_.lease().sequence;
@@ -74,8 +73,8 @@ Status Replica::Care::Propose(const runtime::Context& context, Command command) 
 
 StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime::Context& context, uint64_t audit,
                                                                    MonoTime until) {
-  const ActiveRequest active(replica_);  // keeps the range awake
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
+  const ActiveRequest active(replica_.activity_);  // keeps the range awake
+  RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
   const auto asked = replica_.descriptor();  // who comes later begins behind the command
   Digests& digests = replica_.fitness_.digests();
   digests.Await(audit);
@@ -88,7 +87,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
     };
     if (std::ranges::all_of(asked->replicas, has_answered)) break;
     status = context.runtime().scheduler().SleepFor(context, KnobTime("replica.digest_poll"));
-    if (status.ok()) status = replica_.CheckLease(replica_.host_.mono_clock().MonoNow());
+    if (status.ok()) status = replica_.gate_.CheckLease();
   }
   auto heard = digests.heard();
   digests.Await(0);
@@ -172,7 +171,7 @@ void Replica::Care::Look(MonoTime now) {
 // longest. False: it goes on leading.
 bool Replica::Care::LeaveLead(MonoTime now) {
   Replica& self = replica_;
-  if (self.Planted(PlantedBug::kKeepsDamagedLease)) return false;
+  if (Planted(self.host_, PlantedBug::kKeepsDamagedLease)) return false;
   if (self.dead_ || self.quarantined_ || self.soft_state_.role != raft::Role::kLeader || self.leaving_) return true;
   const raft::GroupStatus status = self.raft_->GetStatus();
   if (status.transfer_target) return true;

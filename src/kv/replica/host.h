@@ -138,4 +138,6 @@ class ReplicaHost {
   virtual StatusOr<bool> InstallStagedSnapshot(Replica& replica, const raft::SnapshotMeta& meta, CycleOutput& out) = 0;
 };
 
+inline bool Planted(const ReplicaHost& host, PlantedBug bug) { return host.limits().planted == bug; }
+
 }  // namespace orrery::kv

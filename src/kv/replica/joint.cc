@@ -25,7 +25,7 @@ bool Replica::Joint::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) con
     const StateLock lock(replica_.state_);
     if (lock->lease.sequence != sequence || lock->applied.freeze) return false;
   }
-  return replica_.IsPromised(commit_ts.wall_ns) && replica_.IsLeaseholder();
+  return replica_.gate_.IsPromised(commit_ts.wall_ns) && replica_.gate_.IsLeaseholder();
 }
 
 void Replica::Joint::DropLocks(const Transaction& committed, const std::vector<Span>& spans) {
@@ -42,7 +42,7 @@ void Replica::Joint::DropLocks(const Transaction& committed, const std::vector<S
 Fate Replica::Joint::FateOf(const Command& command) {
   JointState& state = replica_.joint_;
   state.open.clear();
-  if (replica_.Planted(PlantedBug::kAppliesPartsAlone)) return Fate::kCommitted;
+  if (Planted(replica_.host_, PlantedBug::kAppliesPartsAlone)) return Fate::kCommitted;
   for (const Sibling& sibling : command.siblings) {
     const Fate fate = replica_.host_.FateOf(sibling, replica_.shared_from_this());
     if (fate == Fate::kLost) return fate;

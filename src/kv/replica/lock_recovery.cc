@@ -34,7 +34,7 @@ StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, con
     if (state.recovered.load(std::memory_order_acquire) == lease) return LeaseSequence(lease);
     if (!replica_.host_.limits().collect_claims || !replica_.host_.HasFeature(Feature::kLockRecovery))
       return LeaseSequence();
-    RETURN_IF_ERROR(replica_.AwaitLease(context));
+    RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
     {
       const StateLock lock(replica_.state_);
       RETURN_IF_ERROR(replica_.state_.CheckRouting(lock, batch));
@@ -105,7 +105,7 @@ Status LockRecovery::Run(const runtime::Context& context) {
     for (const TxnClaims& claims : answer.txns) {
       const bool is_anchored = range->ContainsKey(claims.txn.anchor_key);
       if (is_anchored) plan.anchored.push_back(claims.txn);
-      if (claims.since <= since && !replica_.Planted(PlantedBug::kRecoversLostLocks)) continue;
+      if (claims.since <= since && !Planted(replica_.host_, PlantedBug::kRecoversLostLocks)) continue;
       if (is_anchored) {
         ASSIGN_OR_RETURN(const bool is_known, PlanRecord(claims, lease, plan));
         is_complete = is_complete && is_known;
@@ -136,7 +136,7 @@ StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& le
   if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
     return true;
   if (txn.priority < 0 || IsAbandoned({.meta = txn}, replica_.recovery_.served_until)) return true;
-  if (!claims.commit_from.IsZero() && !replica_.Planted(PlantedBug::kRepeatsCommits)) {
+  if (!claims.commit_from.IsZero() && !Planted(replica_.host_, PlantedBug::kRepeatsCommits)) {
     replica_.recent_commits_.Complete(txn.id, claims.commit_from, mark);
     if (mark.outcome != TxnStatus::kAborted) return mark.outcome == TxnStatus::kCommitted;
   }
@@ -149,7 +149,7 @@ void LockRecovery::Install(const Lease& lease, const Plan& plan) {
   const StateLock lock(replica_.state_);
   if (!StillHolds(lease.sequence)) return;
   ORRERY_ASSERT(replica_.recovery_.is_running, "T40: only the task that runs the recovery installs its locks");
-  if (!replica_.Planted(PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
+  if (!Planted(replica_.host_, PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
   // No heartbeat could arrive while the range had no leaseholder.
   for (const TxnMeta& txn : plan.anchored) replica_.reads_.MarkAlive(txn.id, now);
   // Earlier leases have pushed no transaction above the start of this one.

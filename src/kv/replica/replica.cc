@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/active_request.h"
 #include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
 #include "kv/replica/eval/batch_traits.h"
@@ -111,11 +110,9 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
 
 Replica::~Replica() = default;
 
-bool Replica::IsLeaseholder() const { return own_lease_.IsValidAt(host_.mono_clock().MonoNow()); }
-
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
   if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0])) return GiveBackLoan();
-  const ActiveRequest active(*this, batch);
+  const ActiveRequest active(activity_, batch);
   if (const Status passed = answer_gate().Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
   if (ReadAtOnce(batch, response)) return response;
@@ -144,36 +141,8 @@ BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
   return response;
 }
 
-// T27, B12: by the monotonic clock; a leader that lost its quorum's support has no lease soon after.
-Status Replica::CheckLease(MonoTime now) const {
-  if (own_lease_.IsValidAt(now)) return OkStatus();
-  return state_.NotLeaseholder();
-}
-
-// B29: a quorum has promised that nothing will be written at or below it any more.
-bool Replica::IsPromised(int64_t wall_ns) const {
-  return own_lease_.promised_ns() > wall_ns || Planted(PlantedBug::kServesPastLease);
-}
-
-// A read above what a quorum has promised on our behalf must not be answered yet.
-Status Replica::WaitForPromise(const runtime::Context& context, Timestamp ts) {
-  const int64_t wanted = ts.wall_ns + 1;
-  if (IsPromised(ts.wall_ns)) return OkStatus();
-  inbox_.Post(PromiseWanted{wanted});
-  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
-  const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
-  const StateLock lock(state_);
-  while (own_lease_.promised_ns() < wanted) {
-    if (!own_lease_.is_serving()) break;
-    RETURN_IF_ERROR(lock.Wait(limited, promise_cv_));
-  }
-  return OkStatus();  // the lease is checked by the caller
-}
-
 // B43: the conditions under which Execute admits a timestamp, without waiting.
-bool Replica::MayServeAt(Timestamp ts) {
-  return IsPromised(ts.wall_ns) && host_.clock().Update(ts).ok();
-}
+bool Replica::MayServeAt(Timestamp ts) { return gate_.IsPromised(ts.wall_ns) && host_.clock().Update(ts).ok(); }
 
 Status Replica::Execute(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response) {
   Attempt attempt;
@@ -186,8 +155,8 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
   Timestamp floor = LatestStaging(batch);
   for (int i = 0; i < Knob<int>("replica.evaluations_max"); ++i) {
     RETURN_IF_ERROR(context.Check());
-    if (IsLeaving()) RETURN_IF_ERROR(WaitForAdmission(context));
-    RETURN_IF_ERROR(AwaitLease(context));
+    if (gate_.IsLeaving()) RETURN_IF_ERROR(gate_.WaitForAdmission(context));
+    RETURN_IF_ERROR(gate_.AwaitLease(context));
     ASSIGN_OR_RETURN(attempt.recovered, LockRecovery(*this).Await(context, batch));
     if (attempt.recovered) LockRecovery(*this).ConfirmPushees(context, batch, attempt.recovered);
     const Status may_lock = CheckMayLock(batch);
@@ -199,7 +168,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
     RETURN_IF_ERROR(host_.clock().Update(header.txn ? header.txn->read_ts : header.ts));
     attempt.base_ts = header.ts.IsZero() && !header.txn ? host_.clock().Now() : header.ts;
     attempt.base_ts.Forward(floor);
-    RETURN_IF_ERROR(WaitForPromise(context, header.txn ? header.txn->read_ts : attempt.base_ts));
+    RETURN_IF_ERROR(gate_.WaitForPromise(context, header.txn ? header.txn->read_ts : attempt.base_ts));
     attempt.retry_above = {};
     attempt.push_waited = false;
     attempt.ask_about.clear();
@@ -217,7 +186,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
       response.ts = attempt.arrived;
     if (attempt.push_waited && status.ok()) continue;
     // Turned away, certainly without effect: it learns where to go once that is known.
-    if (IsLeaving() && GetError<NotLeaseholderError>(status)) continue;
+    if (gate_.IsLeaving() && GetError<NotLeaseholderError>(status)) continue;
     if (attempt.left_staged) {
       ORRERY_PROBE(context.runtime(), "replica: a staged transaction is recovered");
       RETURN_IF_ERROR(RecoverStaged(context, host_.sender(), *attempt.left_staged, host_.limits().planted).status());
@@ -243,16 +212,16 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
 }
 
 Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
-  part.active = std::make_shared<ActiveRequest>(*this, part.batch);
+  part.active = std::make_shared<ActiveRequest>(activity_, part.batch);
   RETURN_IF_ERROR(answer_gate().Pass(context, part.batch.header));
-  if (IsLeaving()) return NotTogether();
-  RETURN_IF_ERROR(AwaitLease(context));
+  if (gate_.IsLeaving()) return NotTogether();
+  RETURN_IF_ERROR(gate_.AwaitLease(context));
   ASSIGN_OR_RETURN(const LeaseSequence recovered, LockRecovery(*this).Await(context, part.batch));
   if (!CheckMayLock(part.batch).ok()) return NotTogether();
   const Timestamp read_ts = part.batch.header.txn->read_ts;
   RETURN_IF_ERROR(host_.clock().Update(part.batch.header.now));  // T3
   RETURN_IF_ERROR(host_.clock().Update(read_ts));
-  RETURN_IF_ERROR(WaitForPromise(context, read_ts));
+  RETURN_IF_ERROR(gate_.WaitForPromise(context, read_ts));
   Attempt attempt;
   attempt.writes = attempt.one_phase = part.writes;
   attempt.end_latches = EndTxnLatches::kAsWritten;
@@ -271,7 +240,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
 Status Replica::CheckMayLock(const BatchRequest& batch) const {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
-  if (txn.min_ts.wall_ns > own_lease_.start_ns()) return OkStatus();  // nearly always
+  if (txn.min_ts.wall_ns > gate_.lease().start_ns()) return OkStatus();  // nearly always
   if (!TakesLocks(batch)) return OkStatus();
   {
     const StateLock lock(state_);
@@ -309,7 +278,7 @@ void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch,
     // at several timestamps would be written again by their resolution. For parts, CommitTogether has done it.
     if (CommitsLater(batch, attempt)) write_ts.Forward(host_.clock().Now());
   }
-  if (attempt.writes && !Planted(PlantedBug::kWritesUnderReads)) {  // T7
+  if (attempt.writes && !Planted(host_, PlantedBug::kWritesUnderReads)) {  // T7
     for (const auto& request : batch.requests) {
       if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
         write_ts = BlockWritableAt(reads_, *many, write_ts, attempt.txn.id);
@@ -327,12 +296,12 @@ void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch,
     attempt.txn.write_ts = write_ts;
     if (WantsToReadLater(batch, *attempt.request)) {
       const Timestamp now = host_.clock().Now();
-      if (IsPromised(now.wall_ns)) concurrency_.RaiseReads(*attempt.request, now);  // B29
+      if (gate_.IsPromised(now.wall_ns)) concurrency_.RaiseReads(*attempt.request, now);  // B29
     }
     attempt.read_ts = std::max(attempt.request->spec().read_ts, attempt.read_floor);
     // B35: an earlier leaseholder's clock may have been ahead of ours until our lease began.
     attempt.local_limit = ObservedAt(*txn, host_.node()).value_or(attempt.arrived);
-    if (!Planted(PlantedBug::kObservesAcrossLeases)) attempt.local_limit.Forward(lock->lease.start);
+    if (!Planted(host_, PlantedBug::kObservesAcrossLeases)) attempt.local_limit.Forward(lock->lease.start);
   } else {
     attempt.read_ts = attempt.local_limit = write_ts;
   }
@@ -351,7 +320,8 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
   attempt.request->waits_for_latches_only = attempt.part != nullptr;
   // T47. A request that queues is judged by the horizon at its arrival, or a long wait would cost it its turn.
   Timestamp first_horizon;
-  const bool is_planted = Planted(PlantedBug::kAcceptsLateWrites) || Planted(PlantedBug::kCommitsLateWrites);
+  const bool is_planted =
+      Planted(host_, PlantedBug::kAcceptsLateWrites) || Planted(host_, PlantedBug::kCommitsLateWrites);
   if (batch.header.gateway != host_.node()) {
     if (batch.header.txn && !is_planted) attempt.request->maybe_late = &batch;
     const StateLock lock(state_);
@@ -400,7 +370,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
       return reads_.GetRecordMark(id);
     };
     view.remember = [this, &context](const Transaction& txn, RecordMark& mark) {
-      if (Planted(PlantedBug::kUnknownAsAborted)) return;
+      if (Planted(host_, PlantedBug::kUnknownAsAborted)) return;
       const StateLock lock(state_);
       recent_commits_.Complete(txn.meta.id, txn.read_ts, mark);
       if (mark.outcome == TxnStatus::kCommitted) ORRERY_PROBE(context.runtime(), "replica: a commit is remembered");
@@ -444,7 +414,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     size_t failed = 0;
     if (attempt.part || !(attempt.one_phase && eval::AnswerReplay(e, batch))) status = eval::EvaluateBatch(e, batch, failed);
     // T40: it has seen an empty lock table if the lease has ended meanwhile, so even its errors are void.
-    if (attempt.recovered && (!own_lease_.is_serving() || !LockRecovery(*this).StillHolds(attempt.recovered))) {
+    if (attempt.recovered && (!gate_.lease().is_serving() || !LockRecovery(*this).StillHolds(attempt.recovered))) {
       status = state_.NotLeaseholder();
       break;
     }
@@ -524,7 +494,7 @@ void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, co
                             const std::vector<Response>& responses) {
   // It promises nothing about what is locked.
   if (batch.header.wait == WaitPolicy::kReadCommitted && !batch.header.txn) return;
-  if (Planted(PlantedBug::kForgetsExports) && ActiveRequest::IsLook(batch)) return;
+  if (Planted(host_, PlantedBug::kForgetsExports) && IsExport(batch)) return;
   if (batch.requests.size() > 2) {
     for (const Request& request : batch.requests) {
       if (const auto* get = std::get_if<GetRequest>(&request)) reads_.Expect(get->key);
@@ -546,7 +516,7 @@ void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, co
       reads_.AddRead(SpanRef(refresh->span), attempt.read_ts, attempt.txn.id);
     } else if (const auto* query = std::get_if<QueryIntentRequest>(&request)) {
       const auto* answer = i < responses.size() ? std::get_if<QueryIntentResponse>(&responses[i]) : nullptr;
-      if (Planted(PlantedBug::kRecoversUnprevented) || (answer && answer->found != 0)) continue;
+      if (Planted(host_, PlantedBug::kRecoversUnprevented) || (answer && answer->found != 0)) continue;
       reads_.AddRead(SpanRef(StagingMark(query->txn.id)), query->txn.write_ts, {});
     } else if (const auto span = eval::SpanRead(request, i < responses.size() ? &responses[i] : nullptr)) {
       reads_.AddRead(SpanRef(*span), attempt.read_ts, attempt.txn.id);
@@ -639,11 +609,11 @@ Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Ev
     }
     ApplyLocalEffects(lock, e.local, attempt.txn, attempt.request.get(), to_wake);
   }
-  NudgeHandOver();
+  gate_.NudgeHandOver();
   // A locking read has seen a version above our clock: what the transaction reads next must not lie below it.
   if (e.txn && e.txn->write_ts > batch.header.txn->meta.write_ts) host_.clock().Forward(e.txn->write_ts);
   // T27, B52: only an answer that leaves within the lease is one.
-  RETURN_IF_ERROR(CheckLease(host_.mono_clock().MonoNow()));
+  RETURN_IF_ERROR(gate_.CheckLease());
   FillResponse(batch, attempt, e, response);
   return OkStatus();
 }
@@ -709,7 +679,7 @@ Status Replica::CheckSpaceFor(const BatchRequest& batch) const {
     return key && *key >= user_data && (exhausted || !IsDeletion(request));
   });
   if (!is_refused) return OkStatus();
-  RETURN_IF_ERROR(CheckLease(host_.mono_clock().MonoNow()));  // handed over to a node with room: asked there
+  RETURN_IF_ERROR(gate_.CheckLease());  // handed over to a node with room: asked there
   const std::string what = "could not write to range " + ToString(range_) + ": No space left on ";
   const std::string where =
       space.own_disk ? "the disk of node " + ToString(host_.node()) : "the disks of a majority of its replicas";
@@ -717,8 +687,8 @@ Status Replica::CheckSpaceFor(const BatchRequest& batch) const {
 }
 
 Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord& record) {
-  const ActiveRequest active(*this);
-  RETURN_IF_ERROR(AwaitLease(context));
+  const ActiveRequest active(activity_);
+  RETURN_IF_ERROR(gate_.AwaitLease(context));
   PushTxnRequest query;  // takes the latch on the record
   query.pushee = record.meta;
   BatchRequest batch;

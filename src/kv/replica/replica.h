@@ -21,17 +21,17 @@
 #include "kv/replica/fitness.h"
 #include "kv/replica/host.h"
 #include "kv/replica/joint_state.h"
-#include "kv/replica/lease_state.h"
 #include "kv/replica/leaving.h"
-#include "kv/replica/load_sampler.h"
 #include "kv/replica/lock_recovery.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/read_loans.h"
 #include "kv/replica/recent_commits.h"
 #include "kv/replica/replica_applier.h"
+#include "kv/replica/requests/lease_gate.h"
 #include "kv/replica/requests/published_state.h"
 #include "kv/replica/requests/replica_inbox.h"
+#include "kv/replica/requests/request_activity.h"
 #include "kv/replica/rest.h"
 #include "orrery/kv/concurrency/concurrency_manager.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
@@ -55,13 +55,13 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica_loans.cc, as Sender's: for requests of this node.
   bool ReadLent(const BatchRequest& batch, BatchResponse& response);
   void AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at);
-  RequestSampler& load() { return load_; }
+  RequestSampler& load() { return activity_.load(); }
   RangeId range() const { return range_; }
   ReplicaId id() const { return id_; }
   bool initialised() const { return state_.initialised(); }                                  // once it is, it stays so
   std::shared_ptr<const RangeDescriptor> descriptor() const { return state_.descriptor(); }  // null before
   Lease lease() const { return state_.lease(); }
-  bool IsLeaseholder() const;  // the lease is ours and valid now
+  bool IsLeaseholder() const { return gate_.IsLeaseholder(); }  // the lease is ours and valid now
   bool OwnsLease() const;      // or lapsed only because the range is quiet: a request is served after a round to a quorum
   void ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const;  // adds them, up to so many in all
   std::shared_ptr<const void> KeepAwake();  // wakes a quiet range, which does not go quiet again while the result lives
@@ -106,7 +106,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status ReloadAfterInstall();  // of a RaftSnapshot: reads descriptor, lease and applied state anew
   // The raft group's leadership, and so the lease, goes to that node, its locks first. OK: begun.
   Status TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now);
-  bool IsLeaving() const { return closed_.load(std::memory_order_acquire); }  // such a move is under way: requests wait
+  bool IsLeaving() const { return gate_.IsLeaving(); }  // such a move is under way: requests wait
   void InheritFromLeftHalf(LockHandover locks);  // of a split, before it is driven: the leaseholder's locks on it
   Status Recount(const runtime::Context& context);  // makes estimated statistics exact
   Status EraseTxnRecord(const runtime::Context& context, const TxnRecord& record);  // unneeded; leaves its mark
@@ -118,10 +118,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
-  bool Planted(PlantedBug bug) const { return host_.limits().planted == bug; }
-  bool IsPromised(int64_t wall_ns) const;
-  Status CheckLease(MonoTime now) const;
-  Status WaitForPromise(const runtime::Context& context, Timestamp ts);
   bool MayServeAt(Timestamp ts);
   bool ReadAtOnce(const BatchRequest& batch, BatchResponse& response);
   bool GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_limit, BatchResponse& response) const;
@@ -165,10 +161,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   StatusOr<Timestamp> RecallFrom(const runtime::Context& context, NodeId node, MonoTime until, Timestamp read_max);
   BatchResponse GiveBackLoan();
   bool MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const;
-  class ActiveRequest;  // active_request.h; replica_quiet.cc
-  void WakeForRequest();
+  // replica_quiet.cc
   void OnWake(WakeReason reason, MonoTime now);
-  Status AwaitLease(const runtime::Context& context);
   bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);  // inside a cycle, from here on
   void MaybeQuiesce(MonoTime now);
   bool NoteQuiet(CycleOutput& out);
@@ -208,8 +202,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void TakeOver(const Lease& lease, Holder holder);
   void OpenAdmission();
   void MaybeOpenAdmission(MonoTime now);
-  Status WaitForAdmission(const runtime::Context& context);
-  void NudgeHandOver();
   void Complete(const std::shared_ptr<Proposal>& proposal, Status status, CycleOutput& out);
   void FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status, CycleOutput& out);
   void Quarantine(const Status& status, CycleOutput& out);
@@ -230,15 +222,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Fitness fitness_;
   ReplicaInbox inbox_;
   PublishedState state_;
+  LeaseGate gate_{host_, state_, inbox_};
+  RequestActivity activity_{gate_.lease(), inbox_};
   // Read on every request without a mutex; written inside cycles.
-  LeaseState own_lease_;
   RecoveryState recovery_;
-  std::atomic<int64_t> requests_since_tick_{0};
-  RequestSampler load_;
-  std::atomic<bool> closed_{false};  // the lease is leaving: nothing is admitted; written under mutex_
-  // Quiescence: the order of writing and reading these two between requests and the cycle counts (ActiveRequest).
-  std::atomic<int32_t> requests_active_{0};
-  std::atomic<bool> quiet_{false};
   std::atomic<ProposalSpace> space_{ProposalSpace{}};
   std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic: without a look at borrowed_, whether there is any use in it
   std::atomic<bool> lends_{true};              // the lease is not about to leave; false is written under mutex_
@@ -249,9 +236,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   RecentCommits recent_commits_;
   TxnWaitQueue pushes_;
   Loans loans_;
-  runtime::CondVar promise_cv_;
-  MonoTime closed_until_;  // at most
-  runtime::CondVar closed_cv_;
 
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
   std::unique_ptr<raft::RawNode> raft_;

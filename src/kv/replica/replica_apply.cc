@@ -125,13 +125,13 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   }
   host_.recent_writes().Add(range_, *effects, applier_.state().write_ts_max);
   if (command.merge) host_.recent_writes().Forget(range_);
-  if (command.split && Planted(PlantedBug::kSplitLosesChanges)) {
+  if (command.split && Planted(host_, PlantedBug::kSplitLosesChanges)) {
     host_.recent_writes().Forget(range_);
     host_.recent_writes().Add(range_, {}, Timestamp());
   }
   StageLoad(command, *effects, own, out);
   if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
-  if (Planted(PlantedBug::kAppliesOutOfOrder) && !out.is_exclusive) std::swap(out.effects, *effects);
+  if (Planted(host_, PlantedBug::kAppliesOutOfOrder) && !out.is_exclusive) std::swap(out.effects, *effects);
   out.effects.Append(*effects);
   applier_.Apply(command, entry.index);
   HearCommits(command, applier_.state().write_ts_max, told_commits_);

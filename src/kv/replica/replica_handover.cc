@@ -37,18 +37,17 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
   if (leaving_) {
     return leaving_->target == target ? OkStatus() : FailedPreconditionError("the lease is moving elsewhere");
   }
-  const bool serving = own_lease_.is_serving();
+  const bool serving = gate_.lease().is_serving();
   {
     const StateLock lock(state_);
     lends_.store(false, std::memory_order_relaxed);  // until the lease turns out to stay
     if ((serving && concurrency_.lock_count() > 0) || loans_.lent.over_at() > now) {
       const Duration patience = host_.limits().election_timeout / (move == LeaseMove::kRequired ? 2 : 10);
       leaving_ = Leaving{.target = target, .move = move, .patience = now + patience};
-      closed_until_ = now + 2 * host_.limits().election_timeout;
-      closed_.store(true, std::memory_order_release);
+      gate_.Close(lock, now + 2 * host_.limits().election_timeout);
     } else if (serving) {
       // Nothing carries a lock that is taken from now on, so its request must find the lease run out (T27).
-      own_lease_.Expire();
+      gate_.lease().Expire();
     }
   }
   return leaving_ ? OkStatus() : TransferNow(target, now);
@@ -132,7 +131,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
     host_.counters().locks_lost.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
   }
   if (holder == Holder::kAnother) return;
-  own_lease_.Begin(lease.start);
+  gate_.lease().Begin(lease.start);
   const StateLock lock(state_);
   Woken woken;
   concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
@@ -141,7 +140,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   recovery_.lease.store(lease.sequence.value(), std::memory_order_release);
   recovery_.served_until =
       current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise());
-  const Timestamp reads_low_water = Planted(PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
+  const Timestamp reads_low_water = Planted(host_, PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
   reads_.RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
   if (takes_over) {
     concurrency_.ImportLocks(inherited->locks);
@@ -161,38 +160,16 @@ void Replica::InheritFromLeftHalf(LockHandover locks) {
 
 void Replica::OpenAdmission() {
   leaving_.reset();
-  const StateLock lock(state_);
-  closed_.store(false, std::memory_order_release);
-  closed_cv_.NotifyAll();
+  gate_.Open();
 }
 
 // At the end of a cycle: who waits to be admitted hears who the next leaseholder is, as soon as that is known.
 void Replica::MaybeOpenAdmission(MonoTime now) {
-  if (leaving_ || !closed_.load(std::memory_order_relaxed)) return;
-  const bool serves = own_lease_.is_serving();
+  if (leaving_ || !gate_.IsLeaving()) return;
+  const bool serves = gate_.lease().is_serving();
   const bool elsewhere = soft_state_.leader && soft_state_.leader != id_;
-  bool late = false;
-  {
-    const StateLock lock(state_);
-    late = now >= closed_until_;
-  }
+  const bool late = gate_.IsOverdue(now);
   if (serves || elsewhere || late) OpenAdmission();
-}
-
-// OK when the lease stays or is gone: the caller checks it.
-Status Replica::WaitForAdmission(const runtime::Context& context) {
-  const StateLock lock(state_);
-  const runtime::Context limited = context.WithDeadline(closed_until_);
-  while (closed_.load(std::memory_order_relaxed)) {
-    if (!lock.Wait(limited, closed_cv_).ok()) return context.Check();
-  }
-  return OkStatus();
-}
-
-// A request has left its latches: it may have been the last that a hand-over waits for.
-void Replica::NudgeHandOver() {
-  if (!closed_.load(std::memory_order_acquire)) return;
-  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
 }
 
 }  // namespace orrery::kv

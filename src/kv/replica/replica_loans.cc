@@ -28,9 +28,9 @@ std::optional<ReadLoan> Replica::Lend(const StateLock& lock, const BatchRequest&
   if (is_written) return std::nullopt;
   // B12: within the lease. B29: at or below what later leaseholders start at, and not far from the present: if this lease
   // moves on purpose, the next one starts above what was lent.
-  const MonoTime until = std::min(now + kLoanMax, own_lease_.valid_until());
+  const MonoTime until = std::min(now + kLoanMax, gate_.lease().valid_until());
   const int64_t read_max_ns =
-      std::min(own_lease_.promised_ns() - 1, host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
+      std::min(gate_.lease().promised_ns() - 1, host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
   if (until - now < kLoanMin || read_max_ns <= 0) return std::nullopt;
   const Timestamp read_max{read_max_ns, 0};
   loans_.lent.Add(part, node, until, read_max);
@@ -51,7 +51,7 @@ bool Replica::MustRecall(const StateLock& lock, const PendingRequest& write, Mon
     is_lent = is_lent || loans_.lent.IsLent(part);
     last = part;
   }
-  return is_lent && !Planted(PlantedBug::kForgetsLoans);
+  return is_lent && !Planted(host_, PlantedBug::kForgetsLoans);
 }
 
 // T6. For a write that holds its latches, so that nothing of what it writes is lent meanwhile. OK: all that borrowers have read,
@@ -107,7 +107,7 @@ StatusOr<Timestamp> Replica::RecallFrom(const runtime::Context& context, NodeId 
 BatchResponse Replica::GiveBackLoan() {
   BatchResponse response;
   response.responses.emplace_back(EmptyResponse{});
-  if (!Planted(PlantedBug::kKeepsLoans)) {
+  if (!Planted(host_, PlantedBug::kKeepsLoans)) {
     const StateLock lock(state_);
     loans_.borrowed.GiveBack(host_.mono_clock().MonoNow());
     borrowed_until_ns_.store(0, std::memory_order_release);

@@ -3,7 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "kv/replica/active_request.h"
 #include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
 
@@ -11,8 +10,8 @@ namespace orrery::kv {
 
 Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
                             LeaseSequence lease) {
-  const Replica::ActiveRequest active(replica_);
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
+  const ActiveRequest active(replica_.activity_);
+  RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
   const auto range = replica_.descriptor();
   BatchRequest whole;  // only for its latch, which conflicts with every request
   whole.requests.emplace_back(ClearRangeRequest{{range->start, range->end}});
@@ -41,8 +40,8 @@ Status ReplicaMerge::SetBoundary(const runtime::Context& context, Boundary bound
 }
 
 Status ReplicaMerge::Propose(const runtime::Context& context, Command command) {
-  const Replica::ActiveRequest active(replica_);
-  RETURN_IF_ERROR(replica_.AwaitLease(context));
+  const ActiveRequest active(replica_.activity_);
+  RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
   const auto proposal = std::make_shared<Proposal>();
   proposal->command = std::move(command);
   proposal->command.lease_sequence = replica_.lease().sequence;
@@ -57,7 +56,7 @@ bool ReplicaMerge::HasLocks() const {
 bool ReplicaMerge::Admits(const Command& command) const {
   const AppliedStateRecord& state = replica_.applier_.state();
   if (!state.freeze) return !command.freeze || state.mergeable;
-  if (replica_.Planted(PlantedBug::kServesWhileFrozen)) return true;
+  if (Planted(replica_.host_, PlantedBug::kServesWhileFrozen)) return true;
   return command.thaw == state.freeze->id || command.lock_handover || command.truncate.index || command.audit;
 }
 
@@ -66,7 +65,7 @@ bool ReplicaMerge::CheckRightRange(const Command& command, CycleOutput& out) {
   if (const std::shared_ptr<Replica> right = replica_.host_.Find(command.merge->right)) {
     const auto& freeze = right->applier_.state().freeze;
     if (freeze && freeze->id == command.merge->freeze) return true;
-    if (replica_.Planted(PlantedBug::kMergesUnconfirmed)) return true;
+    if (Planted(replica_.host_, PlantedBug::kMergesUnconfirmed)) return true;
   }
   replica_.Quarantine(DataLossError("the replica of merged range " + ToString(command.merge->right) + " is lost"), out);
   return false;
@@ -86,7 +85,7 @@ void ReplicaMerge::Absorb(const Command& command, RaftIndex index, CycleOutput& 
 
   // R5. A new lease for the same holder accounts for all that the right range had only in memory: reads, finished
   // transactions, unreplicated locks and observed clocks. The locks count as lost until they are recovered.
-  if (!replica_.Planted(PlantedBug::kMergeForgetsReads))
+  if (!Planted(replica_.host_, PlantedBug::kMergeForgetsReads))
     replica_.current_lease_.start.Forward(command.right_read_bound);
   Lease lease = replica_.current_lease_;
   lease.sequence = lease.sequence.Next();

@@ -2,66 +2,21 @@
 // itself; here is what it cannot know: what requests want, and whether the leader's node is alive.
 #include <algorithm>
 
-#include "kv/replica/active_request.h"
+#include "kv/replica/replica.h"
 #include "orrery/base/hash.h"
 
 namespace orrery::kv {
 
 // ---- From outside a cycle.
 
-// Counts the request before it looks whether the range is quiet; the cycle says that the range is quiet before it
-// looks for requests. So one of the two sees the other, and no request runs on under a lease that nobody renews.
-Replica::ActiveRequest::ActiveRequest(Replica& replica) : replica_(replica) {
-  replica_.requests_active_.fetch_add(1);
-  if (replica_.quiet_.load()) replica_.WakeForRequest();
-}
-Replica::ActiveRequest::ActiveRequest(Replica& replica, const BatchRequest& batch) : ActiveRequest(replica) {
-  if (IsLook(batch)) return;
-  replica.requests_since_tick_.fetch_add(1, std::memory_order_relaxed);
-  if (!batch.header.gateway || batch.requests.empty() || !replica.own_lease_.is_owned()) return;
-  // Cleanup comes from any node, and would hide where the clients are.
-  const Request& first = batch.requests[0];
-  if (std::holds_alternative<ResolveIntentRequest>(first) || std::holds_alternative<PushTxnRequest>(first) ||
-      std::holds_alternative<QueryIntentRequest>(first) || std::holds_alternative<RecoverTxnRequest>(first) ||
-      std::holds_alternative<EndTxnRequest>(first)) {
-    return;
-  }
-  replica.load_.Record([&](uint32_t random) { return SampleRequest(batch, random); });
-}
-Replica::ActiveRequest::~ActiveRequest() { replica_.requests_active_.fetch_sub(1); }
-
-bool Replica::ActiveRequest::IsLook(const BatchRequest& batch) {
-  return !batch.requests.empty() && std::holds_alternative<ExportRequest>(batch.requests[0]);
-}
-
-void Replica::WakeForRequest() {
-  if (!quiet_.exchange(false)) return;  // somebody else does
-  own_lease_.BeginRenewal();
-  inbox_.Post(WakeReason::kRequest);
-  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
-}
-
-// A lease that lapsed because the range was quiet is good again as soon as a quorum answers.
-Status Replica::AwaitLease(const runtime::Context& context) {
-  const Status status = CheckLease(host_.mono_clock().MonoNow());
-  if (status.ok() || !own_lease_.is_renewing()) return status;
-  const runtime::Context limited = context.WithTimeout(host_.limits().election_timeout);
-  {
-    const StateLock lock(state_);
-    while (own_lease_.is_renewing() && !IsLeaseholder() && lock.Wait(limited, promise_cv_).ok()) {
-    }
-  }
-  return CheckLease(host_.mono_clock().MonoNow());
-}
-
-std::shared_ptr<const void> Replica::KeepAwake() { return std::make_shared<const ActiveRequest>(*this); }
+std::shared_ptr<const void> Replica::KeepAwake() { return std::make_shared<const ActiveRequest>(activity_); }
 
 Status Replica::EnsureLease(const runtime::Context& context) {
-  const ActiveRequest active(*this);
-  return AwaitLease(context);
+  const ActiveRequest active(activity_);
+  return gate_.AwaitLease(context);
 }
 
-bool Replica::OwnsLease() const { return IsLeaseholder() || (quiet_.load() && own_lease_.is_owned()); }
+bool Replica::OwnsLease() const { return gate_.IsLeaseholder() || (activity_.is_quiet() && gate_.lease().is_owned()); }
 
 bool Replica::MembershipIsInDoubt() const {
   const StateLock lock(state_);
@@ -139,7 +94,7 @@ bool Replica::AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out) {
   if (message.quiesce && message.type == raft::MessageType::kHeartbeat && !leads) {
     const NodeLife life = host_.LifeOf(envelope.from.node);
     lives_ = {{envelope.from.node, life}};
-    if (!life.live || requests_active_.load() > 0 || MustBeReplaced(fitness_.own()))
+    if (!life.live || activity_.has_requests() || MustBeReplaced(fitness_.own()))
       message.quiesce = false;  // as any other
   }
   if (message.type != raft::MessageType::kPreVote || !raft_->IsQuiet() || leads) return true;
@@ -152,8 +107,8 @@ bool Replica::AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out) {
 void Replica::MaybeQuiesce(MonoTime now) {
   const Duration patience = host_.limits().quiesce_after;
   if (patience <= Duration(0) || soft_state_.role != raft::Role::kLeader) return;
-  const bool moves = leaving_ || applier_.state().freeze || !own_lease_.is_owned();
-  if (moves || requests_active_.load() > 0 || !in_flight_.empty() || !waiting_.empty() || !completed_.empty())
+  const bool moves = leaving_ || applier_.state().freeze || !gate_.lease().is_owned();
+  if (moves || activity_.has_requests() || !in_flight_.empty() || !waiting_.empty() || !completed_.empty())
     last_work_ = now;
   if (now - last_work_ < patience) return;
   if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;
@@ -177,11 +132,11 @@ void Replica::MaybeQuiesce(MonoTime now) {
 // At the end of a cycle. True if the range has to go on at once.
 bool Replica::NoteQuiet(CycleOutput& out) {
   if (raft_->IsQuiet()) {
-    quiet_.store(true);
+    activity_.MarkQuiet();
     if (!was_quiet_) {
       was_quiet_ = true;
       log_.ForgetCache();
-      (void)own_lease_.NoteLapse(out.now, false);
+      (void)gate_.lease().NoteLapse(out.now, false);
       {
         const StateLock lock(state_);
         recent_commits_.Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
@@ -190,15 +145,15 @@ bool Replica::NoteQuiet(CycleOutput& out) {
       host_.OnQuietChanged(*this, ReplicaHost::Quiet::kYes);
     }
     // Known to be quiet from here on: who comes or goes later finds it so.
-    if (requests_active_.load() > 0 || !LivesAreUnchanged()) raft_->Wake(out.now);
+    if (activity_.has_requests() || !LivesAreUnchanged()) raft_->Wake(out.now);
   }
   if (raft_->IsQuiet() || !was_quiet_) return false;
   was_quiet_ = false;
   // Who is not counted only looks: when he has gone, the next tick finds the range at rest again.
-  const bool is_looked_at = requests_active_.load() > 0 && requests_since_tick_.load(std::memory_order_relaxed) == 0;
+  const bool is_looked_at = activity_.has_requests() && !activity_.has_worked();
   last_work_ = is_looked_at ? out.now - host_.limits().quiesce_after : out.now;
-  if (soft_state_.role == raft::Role::kLeader) own_lease_.BeginRenewal();
-  quiet_.store(false);
+  if (soft_state_.role == raft::Role::kLeader) gate_.lease().BeginRenewal();
+  activity_.MarkAwake();
   {
     const StateLock lock(state_);
     state_.NoteLeaderContact(lock, out.now);

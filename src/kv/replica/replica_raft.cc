@@ -59,7 +59,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   if (was_quiet_) {
     config.known_leader = current_lease_.holder.replica;
     led_before_start_ = config.known_leader == id_;
-    quiet_.store(true);
+    activity_.MarkQuiet();
   }
   ASSIGN_OR_RETURN(raft_, raft::RawNode::Create(config, log_));
   host_.clock().Forward(current_lease_.start);
@@ -141,7 +141,7 @@ void Replica::Collect(CycleOutput& out) {
   }
   ResumeLead(out.now);
   if (inbox.tick) {
-    if (requests_since_tick_.load(std::memory_order_relaxed) > 0) last_work_ = out.now;
+    if (activity_.has_worked()) last_work_ = out.now;
     RaisePromise();
     raft_->Tick(out.now);
     UpdateSpace(out);
@@ -170,7 +170,7 @@ void Replica::TakeReady(CycleOutput& out) {
     const bool same_term = soft_state_.term == ready.soft_state->term;
     soft_state_ = *ready.soft_state;
     if (was_leader && (soft_state_.role != raft::Role::kLeader || !same_term)) {
-      if (!Planted(PlantedBug::kServesPastLease)) StopServing();
+      if (!Planted(host_, PlantedBug::kServesPastLease)) StopServing();
       leaving_.reset();
     }
     if (!same_term) lease_proposed_ = false;
@@ -202,7 +202,7 @@ void Replica::TakeReady(CycleOutput& out) {
   out.sync = out.sync || ready.must_sync;
   Route(std::move(ready.messages_after_persist), out.messages_after_persist);
   committed_ = std::move(ready.committed_entries);
-  if (Planted(PlantedBug::kTruncatesEarly) && !committed_.empty())
+  if (Planted(host_, PlantedBug::kTruncatesEarly) && !committed_.empty())
     log_.StageTruncation(out.log, {committed_.back().index, committed_.back().term});
   persist_token_ = ready.token;
   out.read_promise.Forward(raft_->ReadPromise());
@@ -252,7 +252,7 @@ void Replica::AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) {
     const std::optional<TxnRecord>& record = proposal->local.record;
     const bool commits = record && record->status == TxnStatus::kCommitted && record->meta.id == proposal->txn.id;
     if (!commits || !status.ok() || std::exchange(proposal->is_answered, true)) continue;
-    if (!Planted(PlantedBug::kReadsBehindAnswers)) answer_gate().Close(record->meta.write_ts);
+    if (!Planted(host_, PlantedBug::kReadsBehindAnswers)) answer_gate().Close(record->meta.write_ts);
     answered.push_back(proposal);
   }
 }
@@ -401,7 +401,8 @@ bool Replica::IsLeased(const Command& command) const {
 
 Status Replica::ProposeOne(Proposal& proposal) {
   Command& command = proposal.command;
-  if (Planted(PlantedBug::kSequenceAtProposal) && !command.lease) command.lease_sequence = current_lease_.sequence;
+  if (Planted(host_, PlantedBug::kSequenceAtProposal) && !command.lease)
+    command.lease_sequence = current_lease_.sequence;
   if (!command.lease && !IsLeased(command)) return state_.NotLeaseholder();
   command.lease_applied_index = max_lease_applied_index_ + 1;
   if (host_.HasFeature(kToldCommits)) TellCommits(proposal.local, command);
@@ -547,7 +548,7 @@ void Replica::UpdateSpace(CycleOutput& out) {
 // from there would run ahead by one more step with each lease, until other nodes refuse its timestamps.
 void Replica::RaisePromise() {
   if (soft_state_.role != raft::Role::kLeader) return;
-  if (requests_since_tick_.exchange(0, std::memory_order_relaxed) == 0) return;
+  if (!activity_.TakeWork()) return;
   raft_->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
 }
 
@@ -563,34 +564,34 @@ void Replica::UpdateServing(MonoTime now) {
                     current_lease_.holder.replica == id_ && current_lease_.sequence != ended_lease_ &&
                     fitness_.own() < ReplicaHealth::kDiffers;
   raft::LeaseStatus status = ours ? raft_->LeaseAt(now) : raft::LeaseStatus{};
-  if (Planted(PlantedBug::kServesPastLease)) {
-    if (!status.held && own_lease_.IsValidAt(now)) return;
+  if (Planted(host_, PlantedBug::kServesPastLease)) {
+    if (!status.held && gate_.lease().IsValidAt(now)) return;
     status.valid_until = status.valid_until + kServedPastLease;
   }
-  if (own_lease_.NoteLapse(now, !was_quiet_ && !leaving_)) ++host_.counters().leases_expired;
+  if (gate_.lease().NoteLapse(now, !was_quiet_ && !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(status.held);
   if (!status.held) {
-    if (own_lease_.is_serving()) StopServing();
+    if (gate_.lease().is_serving()) StopServing();
     return;
   }
   if (!leaving_) lends_.store(true, std::memory_order_relaxed);
-  if (own_lease_.Extend(now, status.valid_until, status.promised_read_ts)) {
+  if (gate_.lease().Extend(now, status.valid_until, status.promised_read_ts)) {
     const StateLock lock(state_);
-    promise_cv_.NotifyAll();
+    gate_.NotifyLeaseChanged(lock);
   }
 }
 
 void Replica::NoteOwnership(bool owns) {
-  if (own_lease_.SetOwned(owns)) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
-  if (owns || !own_lease_.EndRenewal()) return;
+  if (gate_.lease().SetOwned(owns)) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
+  if (owns || !gate_.lease().EndRenewal()) return;
   const StateLock lock(state_);
-  promise_cv_.NotifyAll();  // the lease that was waited for is lost
+  gate_.NotifyLeaseChanged(lock);  // the lease that was waited for is lost
 }
 
 void Replica::StopServing() {
-  if (own_lease_.NoteLapse(host_.mono_clock().MonoNow(), !leaving_)) ++host_.counters().leases_expired;
+  if (gate_.lease().NoteLapse(host_.mono_clock().MonoNow(), !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(false);
-  own_lease_.Stop();
+  gate_.lease().Stop();
   const StateLock lock(state_);
   const size_t held = CountLocks(concurrency_.ExportLocks("", SIZE_MAX).locks);
   const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;
@@ -599,7 +600,7 @@ void Replica::StopServing() {
   concurrency_.OnLeaseLost(woken);
   Wake(lock, woken);
   WakePushers(lock, pushes_.Clear());
-  promise_cv_.NotifyAll();
+  gate_.NotifyLeaseChanged(lock);
 }
 
 // ---- Peers.

@@ -38,9 +38,9 @@ bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_li
 bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   const BatchHeader& header = batch.header;
   if (!IsPlainRead(batch)) return false;
-  if (!own_lease_.IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
+  if (!gate_.lease().IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
   const Timestamp ts = host_.clock().Now();
-  if (!IsPromised(ts.wall_ns)) return false;  // B29
+  if (!gate_.IsPromised(ts.wall_ns)) return false;  // B29
   RangeGeneration generation;
   {
     const StateLock lock(state_);
@@ -51,13 +51,13 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
       const std::string& key = std::get<GetRequest>(request).key;
       reads_.Expect(key);
       if (!lock->descriptor->ContainsKey(key)) return false;  // R1
-      if (!concurrency_.MayReadAtOnce(key, ts) && !Planted(PlantedBug::kReadsPastLatches)) return false;
+      if (!concurrency_.MayReadAtOnce(key, ts) && !Planted(host_, PlantedBug::kReadsPastLatches)) return false;
     }
     for (const Request& request : batch.requests) reads_.AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
   }
   if (!GetAll(batch, ts, ts, response)) return false;
   const MonoTime now = host_.mono_clock().MonoNow();
-  bool stands = own_lease_.IsValidAt(now);  // T27
+  bool stands = gate_.lease().IsValidAt(now);  // T27
   {
     // No latch has kept a split from giving keys away, nor the collector (B52) from its work.
     const StateLock lock(state_);

@@ -1,5 +1,5 @@
 // Statistics that a command has only estimated (docs/design/replica.md, "Statistics").
-#include "kv/replica/active_request.h"
+#include "kv/replica/replica.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/storage/mvcc.h"
 
@@ -19,8 +19,8 @@ struct Instant {
 // being written while it is counted.
 Status Replica::Recount(const runtime::Context& context) {
   if (!applied_state().estimated_at) return OkStatus();
-  const ActiveRequest active(*this);
-  RETURN_IF_ERROR(AwaitLease(context));
+  const ActiveRequest active(activity_);
+  RETURN_IF_ERROR(gate_.AwaitLease(context));
   const LeaseSequence sequence = lease().sequence;
   // Shared: if the store stops, this ends before the action, or there is none any more.
   const auto taken = std::make_shared<runtime::OneShot<Instant>>();

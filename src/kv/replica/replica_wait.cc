@@ -51,7 +51,7 @@ void Replica::Abandon(PendingRequest& request) {
     concurrency_.Finish(request, woken);
     to_wake.Add(woken);
   }
-  NudgeHandOver();
+  gate_.NudgeHandOver();
 }
 
 // OK when woken or when `until` has come.
@@ -166,7 +166,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
       const StateLock lock(state_);
       request.woken = false;
       Woken woken;
-      if (!IsLeaving()) {
+      if (!gate_.IsLeaving()) {
         admitted = conflicts ? concurrency_.HandleLockConflict(request, *conflicts, woken)
                              : concurrency_.Sequence(request, woken);
       }
@@ -218,7 +218,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
         RETURN_IF_ERROR(ResolveLocks(context, std::move(outcome.resolve)));
         break;
     }
-    RETURN_IF_ERROR(CheckLease(host_.mono_clock().MonoNow()));
+    RETURN_IF_ERROR(gate_.CheckLease());
   }
 }
 
@@ -368,7 +368,7 @@ Status Replica::AskHolders(const runtime::Context& context, const std::vector<st
   std::vector<ResolveIntentRequest> finished;
   std::map<std::string_view, TxnRecord> records;  // by transaction
   for (const storage::LockConflict& lock : locks) {
-    if (Planted(PlantedBug::kTakesIntentsForPending)) {
+    if (Planted(host_, PlantedBug::kTakesIntentsForPending)) {
       seen_pending.push_back(lock.txn.id);
       continue;
     }
@@ -447,7 +447,7 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
     concurrency_.Finish(request, woken);
     Wake(lock, woken);
   }
-  NudgeHandOver();
+  gate_.NudgeHandOver();
   Status status;
   for (bool done = false; !done && status.ok();) {
     {
@@ -460,7 +460,7 @@ Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequ
     }
     if (!done) {
       status = context.Check();
-      if (status.ok()) status = CheckLease(host_.mono_clock().MonoNow());
+      if (status.ok()) status = gate_.CheckLease();
       if (host_.mono_clock().MonoNow() >= until) done = true;
       else if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
     }
@@ -529,7 +529,7 @@ Status Replica::ProposeAndWait(const runtime::Context& context, const std::share
   MaybeStall(context);
   inbox_.PostProposal(proposal);
   inbox_.Schedule(ReplicaInbox::Urgency::kLater);
-  if (Planted(PlantedBug::kAcknowledgesProposals)) {
+  if (Planted(host_, PlantedBug::kAcknowledgesProposals)) {
     host_.driver().Nudge();
     return OkStatus();
   }

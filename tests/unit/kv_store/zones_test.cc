@@ -1,8 +1,8 @@
 // The pure parts of follower reads and of disaster recovery.
 #include <gtest/gtest.h>
 
-#include "kv/replica/lease_state.h"
 #include "kv/replica/replica_applier.h"
+#include "kv/replica/requests/lease_state.h"
 #include "kv/store/closed_timestamps.h"
 #include "orrery/kv/store/salvage.h"
 
