@@ -15,7 +15,7 @@ std::optional<Closing> Replica::AtRest::EndWrites(Timestamp from, Timestamp to, 
   const RangeDescriptor& descriptor = *range.current_descriptor_;
   const StateLock lock(range.state_);
   if (!Planted(range.host_, PlantedBug::kForgetsExports))
-    range.reads_.AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
+    range.sequencer_.reads(lock).AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
   if (range.activity_.has_requests()) return std::nullopt;
   return Closing{{range.range_, lock->applied.index, to}, range.soft_state_.term};
 }
@@ -36,9 +36,9 @@ std::optional<Closing> Replica::AtRest::Close(Timestamp to, CycleOutput& out) {
     to = std::min(to, Timestamp{range.gate_.lease().promised_ns() - 1, 0});
   }
   const StateLock lock(range.state_);
-  const Timestamp writing = range.concurrency_.OldestWrite(kMetaPrefix);
+  const Timestamp writing = range.sequencer_.concurrency(lock).OldestWrite(kMetaPrefix);
   if (writing.IsZero() || to.wall_ns <= 0) return std::nullopt;
-  if (!Planted(range.host_, PlantedBug::kWritesBelowClosed)) range.reads_.Close(to);
+  if (!Planted(range.host_, PlantedBug::kWritesBelowClosed)) range.sequencer_.reads(lock).Close(to);
   closing.closed = {range.range_, lock->applied.index, std::min(to, writing.Prev())};
   return closing;
 }

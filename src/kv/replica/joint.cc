@@ -13,7 +13,7 @@ using storage::ColumnFamily;
 // ---- From outside a cycle.
 
 void Replica::Joint::DropPart(CommitPart& part) {
-  if (part.proposal) replica_.Abandon(*part.proposal->request);
+  if (part.proposal) replica_.sequencer_.Abandon(*part.proposal->request);
   part.proposal.reset();
   part.active.reset();
 }
@@ -34,7 +34,7 @@ void Replica::Joint::DropLocks(const Transaction& committed, const std::vector<S
       TxnRecord{committed.meta, TxnStatus::kCommitted, replica_.host_.clock().Peek(), spans, committed.ignored};
   ToWake to_wake;
   const StateLock lock(replica_.state_);
-  replica_.ApplyLocalEffects(lock, effects, committed.meta, nullptr, to_wake);
+  replica_.sequencer_.ApplyLocalEffects(lock, effects, committed.meta, nullptr, to_wake);
 }
 
 // ---- Inside a cycle.

@@ -64,7 +64,7 @@ bool LockRecovery::SeemsAbandoned(const TxnMeta& txn) const {
   if (!stored.ok()) return false;
   TxnRecord record = stored->value_or(TxnRecord{.meta = txn, .status = TxnStatus::kPending});
   const StateLock lock(replica_.state_);
-  const RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
+  const RecordMark mark = replica_.sequencer_.reads(lock).GetRecordMark(txn.id);
   record.last_heartbeat.Forward(mark.alive_at);
   return record.status == TxnStatus::kPending && (*stored || CanCreateRecord(txn, mark)) && IsAbandoned(record, soon);
 }
@@ -83,7 +83,7 @@ void LockRecovery::ConfirmPushees(const runtime::Context& context, const BatchRe
     if (std::ranges::none_of(answers, claims_it)) continue;
     ORRERY_PROBE(context.runtime(), "replica: a gateway vouches for late heartbeats");
     const StateLock lock(replica_.state_);
-    if (StillHolds(lease)) replica_.reads_.MarkAlive(push->pushee.id, now);
+    if (StillHolds(lease)) replica_.sequencer_.reads(lock).MarkAlive(push->pushee.id, now);
   }
 }
 
@@ -132,12 +132,12 @@ StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& le
   const TxnMeta& txn = claims.txn;
   ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id));
   const StateLock lock(replica_.state_);
-  RecordMark mark = replica_.reads_.GetRecordMark(txn.id);
+  RecordMark mark = replica_.sequencer_.reads(lock).GetRecordMark(txn.id);
   if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
     return true;
   if (txn.priority < 0 || IsAbandoned({.meta = txn}, replica_.recovery_.served_until)) return true;
   if (!claims.commit_from.IsZero() && !Planted(replica_.host_, PlantedBug::kRepeatsCommits)) {
-    replica_.recent_commits_.Complete(txn.id, claims.commit_from, mark);
+    replica_.sequencer_.commits(lock).Complete(txn.id, claims.commit_from, mark);
     if (mark.outcome != TxnStatus::kAborted) return mark.outcome == TxnStatus::kCommitted;
   }
   plan.may_create_record.push_back(txn);
@@ -149,31 +149,32 @@ void LockRecovery::Install(const Lease& lease, const Plan& plan) {
   const StateLock lock(replica_.state_);
   if (!StillHolds(lease.sequence)) return;
   ORRERY_ASSERT(replica_.recovery_.is_running, "T40: only the task that runs the recovery installs its locks");
-  if (!Planted(replica_.host_, PlantedBug::kForgetsLocks)) replica_.concurrency_.ImportLocks(plan.locks);
+  if (!Planted(replica_.host_, PlantedBug::kForgetsLocks))
+    replica_.sequencer_.concurrency(lock).ImportLocks(plan.locks);
   // No heartbeat could arrive while the range had no leaseholder.
-  for (const TxnMeta& txn : plan.anchored) replica_.reads_.MarkAlive(txn.id, now);
+  for (const TxnMeta& txn : plan.anchored) replica_.sequencer_.reads(lock).MarkAlive(txn.id, now);
   // Earlier leases have pushed no transaction above the start of this one.
   for (const TxnMeta& txn : plan.may_create_record)
-    replica_.reads_.AllowRecord(txn.id, txn.min_ts, {.low_water = {}, .pushed_to = lease.start.Next()});
+    replica_.sequencer_.reads(lock).AllowRecord(txn.id, txn.min_ts, {.low_water = {}, .pushed_to = lease.start.Next()});
   replica_.host_.counters().locks_recovered.fetch_add(CountLocks(plan.locks), std::memory_order_relaxed);
   replica_.recovery_.recovered.store(lease.sequence.value(), std::memory_order_release);
 }
 
-std::vector<ToldCommit> LockRecovery::CommitsOf(const Replica& replica) {
+std::vector<ToldCommit> LockRecovery::CommitsOf(Replica& replica) {
   const StateLock lock(replica.state_);
-  std::vector<ToldCommit> commits = replica.recent_commits_.Export();
+  std::vector<ToldCommit> commits = replica.sequencer_.commits(lock).Export();
   commits.insert(commits.end(), replica.told_commits_.begin(), replica.told_commits_.end());
   return commits;
 }
 
-void LockRecovery::InheritCommits(const Replica& left) {
+void LockRecovery::InheritCommits(Replica& left) {
   std::vector<ToldCommit> commits = CommitsOf(left);
   const StateLock lock(replica_.state_);
-  replica_.recent_commits_ = {};
-  replica_.recent_commits_.Learn(commits);
+  replica_.sequencer_.commits(lock) = {};
+  replica_.sequencer_.commits(lock).Learn(commits);
 }
 
-void LockRecovery::Absorb(const Replica& right) {
+void LockRecovery::Absorb(Replica& right) {
   std::ranges::move(CommitsOf(right), std::back_inserter(replica_.told_commits_));
   std::optional<Attendance>& own = replica_.current_lease_.attendance;
   const std::optional<Attendance>& other = right.current_lease_.attendance;

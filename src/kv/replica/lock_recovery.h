@@ -39,8 +39,8 @@ class LockRecovery {
   void ConfirmPushees(const runtime::Context& context, const BatchRequest& batch, LeaseSequence lease);
 
   // Inside a cycle: for the new right half of a split, and for the left range of a merge before its next lease.
-  void InheritCommits(const Replica& left);
-  void Absorb(const Replica& right);
+  void InheritCommits(Replica& left);
+  void Absorb(Replica& right);
 
  private:
   struct Plan;
@@ -48,7 +48,7 @@ class LockRecovery {
   Status Run(const runtime::Context& context);
   StatusOr<bool> PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const;
   void Install(const Lease& lease, const Plan& plan);
-  static std::vector<ToldCommit> CommitsOf(const Replica& replica);
+  static std::vector<ToldCommit> CommitsOf(Replica& replica);
 
   Replica& replica_;
 };

@@ -104,8 +104,6 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
         if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
       }),
       state_(range, id, host.limits().planted),
-      concurrency_(ConcurrencyOptions{.push_delay = host.limits().push_delay}),
-      reads_(Timestamp()),
       log_(host.engine(), range, host.counters().log_cache) {}
 
 Replica::~Replica() = default;
@@ -194,7 +192,7 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
       continue;
     }
     if (!attempt.ask_about.empty()) {
-      RETURN_IF_ERROR(AskHolders(context, attempt.ask_about, attempt.seen_pending));
+      RETURN_IF_ERROR(sequencer_.AskHolders(context, attempt.ask_about, attempt.seen_pending));
       continue;
     }
     if (!attempt.retry_above.IsZero()) {
@@ -237,7 +235,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
 
 // T16. A transaction from before our lease, whose record can no longer be, would take or wait for locks in vain:
 // whoever meets them takes them for a dead one's. It goes on under another id, better now than at its commit.
-Status Replica::CheckMayLock(const BatchRequest& batch) const {
+Status Replica::CheckMayLock(const BatchRequest& batch) {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
   if (txn.min_ts.wall_ns > gate_.lease().start_ns()) return OkStatus();  // nearly always
@@ -245,7 +243,7 @@ Status Replica::CheckMayLock(const BatchRequest& batch) const {
   {
     const StateLock lock(state_);
     if (!lock->descriptor || !lock->descriptor->ContainsKey(txn.anchor_key)) return OkStatus();
-    const RecordMark mark = reads_.GetRecordMark(txn.id);
+    const RecordMark mark = sequencer_.reads(lock).GetRecordMark(txn.id);
     if (mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark)) return OkStatus();
   }
   ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(host_.engine(), txn.anchor_key, txn.id));
@@ -281,22 +279,23 @@ void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch,
   if (attempt.writes && !Planted(host_, PlantedBug::kWritesUnderReads)) {  // T7
     for (const auto& request : batch.requests) {
       if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-        write_ts = BlockWritableAt(reads_, *many, write_ts, attempt.txn.id);
+        write_ts = BlockWritableAt(sequencer_.reads(lock), *many, write_ts, attempt.txn.id);
       } else if (const auto key = WrittenKey(request)) {
-        write_ts = reads_.WritableAt(*key, write_ts, attempt.txn.id);
+        write_ts = sequencer_.reads(lock).WritableAt(*key, write_ts, attempt.txn.id);
       }
     }
   }
-  if (txn && txn->status == TxnStatus::kStaging) write_ts = reads_.WritableAt(StagingMark(txn->meta.id), write_ts, {});
+  if (txn && txn->status == TxnStatus::kStaging)
+    write_ts = sequencer_.reads(lock).WritableAt(StagingMark(txn->meta.id), write_ts, {});
   if (txn) {
     if (attempt.one_phase) {
-      attempt.record_mark = reads_.GetRecordMark(txn->meta.id);
+      attempt.record_mark = sequencer_.reads(lock).GetRecordMark(txn->meta.id);
       write_ts.Forward(attempt.record_mark.pushed_to);
     }
     attempt.txn.write_ts = write_ts;
     if (WantsToReadLater(batch, *attempt.request)) {
       const Timestamp now = host_.clock().Now();
-      if (gate_.IsPromised(now.wall_ns)) concurrency_.RaiseReads(*attempt.request, now);  // B29
+      if (gate_.IsPromised(now.wall_ns)) sequencer_.concurrency(lock).RaiseReads(*attempt.request, now);  // B29
     }
     attempt.read_ts = std::max(attempt.request->spec().read_ts, attempt.read_floor);
     // B35: an earlier leaseholder's clock may have been ahead of ours until our lease began.
@@ -325,9 +324,10 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
   if (batch.header.gateway != host_.node()) {
     if (batch.header.txn && !is_planted) attempt.request->maybe_late = &batch;
     const StateLock lock(state_);
-    first_horizon = concurrency_.fence().horizon();
+    first_horizon = sequencer_.concurrency(lock).fence().horizon();
   }
-  Status status = Admit(context, *attempt.request, nullptr);
+  const auto read = [this, &context](const BatchRequest& look) { return Send(context, look); };
+  Status status = sequencer_.Admit(context, *attempt.request, nullptr, read);
   while (status.ok()) {
     bool lent = false;
     {
@@ -338,7 +338,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
         status = ToStatus(KvError{RangeKeyMismatchError{{*lock->descriptor}}, std::nullopt});
       }
       if (status.ok() && !attempt.part && !is_planted) {
-        const RequestFence& fence = concurrency_.fence();
+        const RequestFence& fence = sequencer_.concurrency(lock).fence();
         const bool has_queued = attempt.request->waited == PendingRequest::Waited::kForLocks;
         status = CheckNotLate(fence, has_queued ? first_horizon : fence.horizon(), lock->lease, batch);
         if (GetError<TxnRetryError>(status)) ORRERY_PROBE(context.runtime(), "replica: a late request is refused");
@@ -367,23 +367,23 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.record_mark = [this, &attempt](std::string_view id) {
       if (attempt.one_phase && id == attempt.txn.id) return attempt.record_mark;
       const StateLock lock(state_);
-      return reads_.GetRecordMark(id);
+      return sequencer_.reads(lock).GetRecordMark(id);
     };
     view.remember = [this, &context](const Transaction& txn, RecordMark& mark) {
       if (Planted(host_, PlantedBug::kUnknownAsAborted)) return;
       const StateLock lock(state_);
-      recent_commits_.Complete(txn.meta.id, txn.read_ts, mark);
+      sequencer_.commits(lock).Complete(txn.meta.id, txn.read_ts, mark);
       if (mark.outcome == TxnStatus::kCommitted) ORRERY_PROBE(context.runtime(), "replica: a commit is remembered");
       if (mark.outcome == TxnStatus::kAborted) ORRERY_PROBE(context.runtime(), "replica: no commit is remembered");
     };
     PendingRequest* request = attempt.request.get();
     view.would_wait_at = [this, request](std::string_view key, LockStrength strength) {
       const StateLock lock(state_);
-      return concurrency_.WouldWaitAt(*request, key, strength);
+      return sequencer_.concurrency(lock).WouldWaitAt(*request, key, strength);
     };
     view.tracks_locks_in = [this](const Span& span) {
       const StateLock lock(state_);
-      return concurrency_.TracksLocksIn(SpanRef(span));
+      return sequencer_.concurrency(lock).TracksLocksIn(SpanRef(span));
     };
     view.has_older_coordinators = !host_.HasFeature(Feature::kZones);
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
@@ -391,7 +391,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.lease_start = attempt.lease_start;
     view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
       const StateLock lock(state_);
-      return concurrency_.WasLostToAnother(attempt.txn, key, strength, locked_at);
+      return sequencer_.concurrency(lock).WasLostToAnother(attempt.txn, key, strength, locked_at);
     };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
     if (!sorted && !attempt.part) eval::ExpectRows(host_.engine(), batch);
@@ -431,14 +431,14 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     if (status.ok()) {
       if (e.push_must_wait && host_.mono_clock().MonoNow() < attempt.push_deadline) {
         attempt.push_waited = true;
-        return WaitForPushee(context, std::get<PushTxnRequest>(batch.requests.back()), *attempt.request,
-                             attempt.push_deadline);
+        return sequencer_.WaitForPushee(context, std::get<PushTxnRequest>(batch.requests.back()), *attempt.request,
+                                        attempt.push_deadline);
       }
       return attempt.writes ? FinishWrite(context, batch, attempt, e, response)
                             : FinishRead(batch, attempt, e, response);
     }
     if (const auto* conflict = status.payload<storage::LockConflictError>()) {
-      status = Admit(context, *attempt.request, &conflict->locks);
+      status = sequencer_.Admit(context, *attempt.request, &conflict->locks, read);
       // A commit that was waited for may lie above the timestamp chosen here: choose anew, or an acknowledged
       // write would be missed (there is no uncertainty interval for such a batch).
       if (status.ok() && !batch.header.txn && batch.header.ts.IsZero() &&
@@ -485,7 +485,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     status = TranslateError(status, batch);
     break;
   }
-  Abandon(*attempt.request);
+  sequencer_.Abandon(*attempt.request);
   return status;
 }
 
@@ -497,29 +497,29 @@ void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, co
   if (Planted(host_, PlantedBug::kForgetsExports) && IsExport(batch)) return;
   if (batch.requests.size() > 2) {
     for (const Request& request : batch.requests) {
-      if (const auto* get = std::get_if<GetRequest>(&request)) reads_.Expect(get->key);
+      if (const auto* get = std::get_if<GetRequest>(&request)) sequencer_.reads(lock).Expect(get->key);
     }
   }
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const Request& request = batch.requests[i];
     if (const auto* get = std::get_if<GetRequest>(&request)) {
-      reads_.AddRead(SpanRef(get->key), attempt.read_ts, attempt.txn.id);
+      sequencer_.reads(lock).AddRead(SpanRef(get->key), attempt.read_ts, attempt.txn.id);
     } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
       // One that is committed left its own version where it read: no other write gets below that. (An intent may
       // yet be rolled back to a savepoint, and what was read is known all the same.)
       if (attempt.one_phase && !responses.empty()) continue;
-      reads_.AddRead(SpanRef(cput->key), attempt.read_ts, attempt.txn.id);
+      sequencer_.reads(lock).AddRead(SpanRef(cput->key), attempt.read_ts, attempt.txn.id);
     } else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
       if (many->is_changes || (attempt.one_phase && !responses.empty())) continue;
-      reads_.AddRead(SpanRef(many->span), attempt.read_ts, attempt.txn.id);
+      sequencer_.reads(lock).AddRead(SpanRef(many->span), attempt.read_ts, attempt.txn.id);
     } else if (const auto* refresh = std::get_if<RefreshRequest>(&request)) {
-      reads_.AddRead(SpanRef(refresh->span), attempt.read_ts, attempt.txn.id);
+      sequencer_.reads(lock).AddRead(SpanRef(refresh->span), attempt.read_ts, attempt.txn.id);
     } else if (const auto* query = std::get_if<QueryIntentRequest>(&request)) {
       const auto* answer = i < responses.size() ? std::get_if<QueryIntentResponse>(&responses[i]) : nullptr;
       if (Planted(host_, PlantedBug::kRecoversUnprevented) || (answer && answer->found != 0)) continue;
-      reads_.AddRead(SpanRef(StagingMark(query->txn.id)), query->txn.write_ts, {});
+      sequencer_.reads(lock).AddRead(SpanRef(StagingMark(query->txn.id)), query->txn.write_ts, {});
     } else if (const auto span = eval::SpanRead(request, i < responses.size() ? &responses[i] : nullptr)) {
-      reads_.AddRead(SpanRef(*span), attempt.read_ts, attempt.txn.id);
+      sequencer_.reads(lock).AddRead(SpanRef(*span), attempt.read_ts, attempt.txn.id);
     }
   }
 }
@@ -561,42 +561,6 @@ std::shared_ptr<Proposal> NewProposal(eval::Evaluation& e) {
 
 }  // namespace
 
-void Replica::ApplyLocalEffects(const StateLock& lock, Proposal& proposal, ToWake& to_wake) {
-  ApplyLocalEffects(lock, proposal.local, proposal.txn, proposal.request.get(), to_wake);
-}
-
-// Locks and marks become known to later requests while the latches are still held.
-void Replica::ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,
-                                PendingRequest* request, ToWake& to_wake) {
-  Woken woken;
-  for (const auto& taken : effects.acquired) {
-    concurrency_.OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
-  }
-  for (const auto& mark : effects.marks) {
-    if (mark.change.kind == RecordMarkChange::Kind::kFinished) {
-      reads_.MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
-    } else {
-      reads_.MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
-    }
-  }
-  if (!effects.resolved.empty()) SetFences(concurrency_.fence(), effects.resolved, host_.clock().Peek());
-  for (const auto& resolved : effects.resolved) {
-    if (!resolved.given_back.empty()) {
-      concurrency_.OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
-      continue;
-    }
-    concurrency_.OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
-  }
-  const auto tell = [&](const TxnRecord& record) {
-    concurrency_.OnTxnRecord(record, woken);
-    WakePushers(lock, pushes_.OnRecord(record));
-  };
-  if (effects.record) tell(*effects.record);
-  for (const TxnRecord& record : effects.recovered) tell(record);
-  if (request) concurrency_.Finish(*request, woken);
-  to_wake.Add(woken);
-}
-
 Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e,
                            BatchResponse& response) {
   const auto* push = batch.requests.empty() ? nullptr : std::get_if<PushTxnRequest>(&batch.requests.back());
@@ -605,9 +569,9 @@ Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Ev
     const StateLock lock(state_);
     RememberReads(lock, batch, attempt, e.responses);
     if (push) {
-      std::get<PushTxnResponse>(e.responses.back()).waiters = pushes_.Edges(push->pushee.id);
+      std::get<PushTxnResponse>(e.responses.back()).waiters = sequencer_.pushes(lock).Edges(push->pushee.id);
     }
-    ApplyLocalEffects(lock, e.local, attempt.txn, attempt.request.get(), to_wake);
+    sequencer_.ApplyLocalEffects(lock, e.local, attempt.txn, attempt.request.get(), to_wake);
   }
   gate_.NudgeHandOver();
   // A locking read has seen a version above our clock: what the transaction reads next must not lie below it.
@@ -648,7 +612,7 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
       effects.expanded_bytes() > bytes_max ? TooLarge(effects.expanded_bytes(), bytes_max) : CheckSpaceFor(batch);
   if (possible.ok()) possible = PrepareLoad(host_, effects, e.new_rows, *proposal);
   if (!possible.ok()) {
-    Abandon(*attempt.request);
+    sequencer_.Abandon(*attempt.request);
     return possible;
   }
   SetEffects(host_, std::move(effects), *proposal);
@@ -695,7 +659,7 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
   batch.requests.push_back(std::move(query));
   const auto before = descriptor();
   auto request = NewPendingRequest(batch, host_.clock().Now(), *before);
-  Status status = Admit(context, *request, nullptr);
+  Status status = sequencer_.AcquireLatches(context, *request);
   auto proposal = std::make_shared<Proposal>();
   if (status.ok()) {
     const StateLock lock(state_);
@@ -716,12 +680,38 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
     }
   }
   if (!status.ok() || overlay.batch().empty()) {
-    Abandon(*request);
+    sequencer_.Abandon(*request);
     return status;
   }
   proposal->request = std::move(request);
   proposal->command.effects = std::move(overlay.TakeBatch()).TakeBytes();
   return ProposeAndWait(context, proposal);
+}
+
+// B52. Any task may stand still for a while, anywhere. A simulation makes it stand here: all that the write rests on has
+// been looked at, and nothing is proposed yet (T4).
+void Replica::MaybeStall(const runtime::Context& context) {
+  auto& runtime = context.runtime();
+  if (!runtime.probes().enabled() || !runtime.probes().Buggify("replica: a write stalls before it is proposed", 40))
+    return;
+  const uint64_t dice = runtime.random().Next();
+  const Duration stall = Duration(int64_t(dice % (dice >> 32 & 3 ? 50'000'000 : 1'500'000'000)));
+  (void)runtime.scheduler().SleepFor(context, stall).ok();
+}
+
+Status Replica::ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal) {
+  MaybeStall(context);
+  inbox_.PostProposal(proposal);
+  inbox_.Schedule(ReplicaInbox::Urgency::kLater);
+  if (Planted(host_, PlantedBug::kAcknowledgesProposals)) {
+    host_.driver().Nudge();
+    return OkStatus();
+  }
+  const Status waited = host_.driver().Wait(context.WithTimeout(host_.limits().proposal_timeout), proposal->waiter);
+  if (waited.ok()) return proposal->status;
+  // T18: it may still be decided; the driver ends its latches then.
+  host_.counters().ambiguous_results.fetch_add(1, std::memory_order_relaxed);
+  return AmbiguousError("the outcome of a write is not known: " + std::string(waited.message()));
 }
 
 }  // namespace orrery::kv

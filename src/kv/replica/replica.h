@@ -26,16 +26,13 @@
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/read_loans.h"
-#include "kv/replica/recent_commits.h"
 #include "kv/replica/replica_applier.h"
 #include "kv/replica/requests/lease_gate.h"
 #include "kv/replica/requests/published_state.h"
 #include "kv/replica/requests/replica_inbox.h"
 #include "kv/replica/requests/request_activity.h"
+#include "kv/replica/requests/request_sequencer.h"
 #include "kv/replica/rest.h"
-#include "orrery/kv/concurrency/concurrency_manager.h"
-#include "orrery/kv/concurrency/timestamp_cache.h"
-#include "orrery/kv/concurrency/txn_wait_queue.h"
 #include "orrery/raft/raw_node.h"
 
 namespace orrery::kv {
@@ -55,6 +52,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica_loans.cc, as Sender's: for requests of this node.
   bool ReadLent(const BatchRequest& batch, BatchResponse& response);
   void AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at);
+  RequestSequencer& sequencer() { return sequencer_; }
   RequestSampler& load() { return activity_.load(); }
   RangeId range() const { return range_; }
   ReplicaId id() const { return id_; }
@@ -62,8 +60,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::shared_ptr<const RangeDescriptor> descriptor() const { return state_.descriptor(); }  // null before
   Lease lease() const { return state_.lease(); }
   bool IsLeaseholder() const { return gate_.IsLeaseholder(); }  // the lease is ours and valid now
-  bool OwnsLease() const;      // or lapsed only because the range is quiet: a request is served after a round to a quorum
-  void ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const;  // adds them, up to so many in all
+  bool OwnsLease() const;  // or lapsed only because the range is quiet: a request is served after a round to a quorum
   std::shared_ptr<const void> KeepAwake();  // wakes a quiet range, which does not go quiet again while the result lives
   Status EnsureLease(const runtime::Context& context);  // wakes a quiet range. OK: the lease is valid; NotLeaseholder
   Rest rest() const { return state_.rest(); }
@@ -113,7 +110,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
 
  private:
   friend class LockRecovery;
-  friend class ReplicaCaches;
   friend class ReplicaMerge;
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
@@ -124,9 +120,9 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   static bool WantsSomeOf(const BatchRequest& batch);
   BatchResponse TakeFirstFree(const runtime::Context& context, const BatchRequest& batch);
   bool AreInMemoryHere(const std::vector<std::string_view>& locked) const;
-  bool IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength) const;
+  bool IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength);
   Status Execute(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response);
-  Status CheckMayLock(const BatchRequest& batch) const;
+  Status CheckMayLock(const BatchRequest& batch);
   Status ExecuteOnce(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt, BatchResponse& out);
   static bool CommitsLater(const BatchRequest& batch, const Attempt& attempt);
   void ChooseTimestamps(const StateLock& lock, const BatchRequest& batch, Attempt& attempt);
@@ -136,24 +132,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status FinishWrite(const runtime::Context&, const BatchRequest&, Attempt&, eval::Evaluation&, BatchResponse&);
   Status CheckSpaceFor(const BatchRequest& batch) const;
   void FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
-  void ApplyLocalEffects(const StateLock& lock, Proposal& proposal, ToWake& to_wake);
-  void ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,
-                         PendingRequest* request, ToWake& to_wake);
-  // replica_wait.cc: waiting for latches, locks and other transactions.
-  Status Admit(const runtime::Context&, PendingRequest&, const std::vector<storage::LockConflict>* conflicts);
-  Status WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until);
-  Status WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait);
-  bool IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const;
-  Status PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target);
-  Status NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response);
-  Status AskHolders(const runtime::Context&, const std::vector<storage::LockConflict>&, std::vector<std::string>& seen);
-  Status ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests);
-  Status WaitForPushee(const runtime::Context&, const PushTxnRequest& push, PendingRequest& request, MonoTime until);
-  struct WaitingPush;
-  Status AskPusher(const runtime::Context& context, WaitingPush& waiter);
-  void Abandon(PendingRequest& request);
-  void Wake(const StateLock& lock, const Woken& woken);
-  void WakePushers(const StateLock& lock, const std::vector<PushWaiter*>& waiters);
   // replica_loans.cc
   std::optional<ReadLoan> Lend(const StateLock& lock, const BatchRequest& read, MonoTime now);
   bool MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now);
@@ -197,7 +175,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now);
   void ContinueHandOver(MonoTime now);
   Status TransferNow(ReplicaId target, MonoTime now);
-  LockTable::Exported ExportLocks(const StateLock& lock, std::string_view start, size_t bytes_max) const;
   enum class Holder : uint8_t { kThisReplica, kAnother };
   void TakeOver(const Lease& lease, Holder holder);
   void OpenAdmission();
@@ -224,17 +201,13 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   PublishedState state_;
   LeaseGate gate_{host_, state_, inbox_};
   RequestActivity activity_{gate_.lease(), inbox_};
+  RequestSequencer sequencer_{host_, state_, gate_};
   // Read on every request without a mutex; written inside cycles.
   RecoveryState recovery_;
   std::atomic<ProposalSpace> space_{ProposalSpace{}};
   std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic: without a look at borrowed_, whether there is any use in it
   std::atomic<bool> lends_{true};              // the lease is not about to leave; false is written under mutex_
 
-  // Guarded by a StateLock.
-  ConcurrencyManager concurrency_;
-  TimestampCache reads_;
-  RecentCommits recent_commits_;
-  TxnWaitQueue pushes_;
   Loans loans_;
 
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.

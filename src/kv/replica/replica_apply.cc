@@ -183,11 +183,11 @@ void Replica::ApplySplit(const Command& command, CycleOutput& out) {
   {
     const StateLock lock(state_);
     // Exact: the split has latched the whole range.
-    if (ours) right_locks = ExportLocks(lock, split.right.start, ~size_t{0}).locks;
+    if (ours) right_locks = sequencer_.ExportLocks(lock, split.right.start, ~size_t{0}).locks;
     state_.PublishSplit(lock, current_descriptor_);  // B33: at once, no request of the right half is let in any more
     Woken woken;
-    concurrency_.OnSplit(split.right.start, woken);
-    Wake(lock, woken);
+    sequencer_.concurrency(lock).OnSplit(split.right.start, woken);
+    sequencer_.Wake(lock, woken);
   }
   host_.counters().splits.fetch_add(1, std::memory_order_relaxed);
   // Of the right half: later leaseholders of this range serve none of it.

@@ -41,7 +41,7 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
   {
     const StateLock lock(state_);
     lends_.store(false, std::memory_order_relaxed);  // until the lease turns out to stay
-    if ((serving && concurrency_.lock_count() > 0) || loans_.lent.over_at() > now) {
+    if ((serving && sequencer_.concurrency(lock).lock_count() > 0) || loans_.lent.over_at() > now) {
       const Duration patience = host_.limits().election_timeout / (move == LeaseMove::kRequired ? 2 : 10);
       leaving_ = Leaving{.target = target, .move = move, .patience = now + patience};
       gate_.Close(lock, now + 2 * host_.limits().election_timeout);
@@ -88,8 +88,8 @@ void Replica::ContinueHandOver(MonoTime now) {
   {
     const StateLock lock(state_);
     if (loans_.lent.over_at() > now) return;  // soon, and nothing is lent any more
-    idle = concurrency_.idle();
-    if (idle) locks = ExportLocks(lock, "", Knob("locks.handover_bytes_max"));
+    idle = sequencer_.concurrency(lock).idle();
+    if (idle) locks = sequencer_.ExportLocks(lock, "", Knob("locks.handover_bytes_max"));
   }
   if (!idle && now < leaving_->patience) return;
   // Requests that take their time, or more locks than a command carries.
@@ -112,16 +112,6 @@ void Replica::ContinueHandOver(MonoTime now) {
   UpdateServing(now);
 }
 
-LockTable::Exported Replica::ExportLocks(const StateLock& lock, std::string_view start, size_t bytes_max) const {
-  LockTable::Exported out = concurrency_.ExportLocks(start, bytes_max);
-  for (TxnLocks& of : out.locks.txns) {
-    if (of.txn.anchor_key < start || !lock->descriptor->ContainsKey(of.txn.anchor_key)) continue;
-    const RecordMark mark = reads_.GetRecordMark(of.txn.id);
-    if (CanCreateRecord(of.txn, mark)) of.record = UnwrittenRecord{mark.low_water, mark.pushed_to};
-  }
-  return out;
-}
-
 // B44: only under the lease that follows the one that was handed over. Any other knows nothing of what happened
 // to these locks and records in between. `current_lease_` is still the previous lease.
 void Replica::TakeOver(const Lease& lease, Holder holder) {
@@ -134,22 +124,22 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   gate_.lease().Begin(lease.start);
   const StateLock lock(state_);
   Woken woken;
-  concurrency_.OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
-  concurrency_.OnLeaseAcquired(current_lease_.start);
-  concurrency_.fence().BeginLease(lease.start);
+  sequencer_.concurrency(lock).OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
+  sequencer_.concurrency(lock).OnLeaseAcquired(current_lease_.start);
+  sequencer_.concurrency(lock).fence().BeginLease(lease.start);
   recovery_.lease.store(lease.sequence.value(), std::memory_order_release);
   recovery_.served_until =
       current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise());
   const Timestamp reads_low_water = Planted(host_, PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
-  reads_.RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
+  sequencer_.reads(lock).RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
   if (takes_over) {
-    concurrency_.ImportLocks(inherited->locks);
+    sequencer_.concurrency(lock).ImportLocks(inherited->locks);
     for (const TxnLocks& of : inherited->locks.txns) {
-      if (of.record) reads_.AllowRecord(of.txn.id, of.txn.min_ts, *of.record);
+      if (of.record) sequencer_.reads(lock).AllowRecord(of.txn.id, of.txn.min_ts, *of.record);
     }
     host_.counters().locks_inherited.fetch_add(CountLocks(inherited->locks), std::memory_order_relaxed);
   }
-  Wake(lock, woken);
+  sequencer_.Wake(lock, woken);
 }
 
 void Replica::InheritFromLeftHalf(LockHandover locks) {

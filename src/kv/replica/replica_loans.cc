@@ -23,8 +23,8 @@ std::optional<ReadLoan> Replica::Lend(const StateLock& lock, const BatchRequest&
   if (loans_.lent.SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
   const NodeId node = read.header.gateway;
   if (borrower == Borrower::kReplica && !lock->descriptor->FindNode(node)) return std::nullopt;
-  const bool is_written =
-      concurrency_.IsWritten([part](const SpanRef& span) { return LentPartOf(span.start, span.end).value_or(part) == part; });
+  const bool is_written = sequencer_.concurrency(lock).IsWritten(
+      [part](const SpanRef& span) { return LentPartOf(span.start, span.end).value_or(part) == part; });
   if (is_written) return std::nullopt;
   // B12: within the lease. B29: at or below what later leaseholders start at, and not far from the present: if this lease
   // moves on purpose, the next one starts above what was lent.
@@ -77,7 +77,8 @@ Status Replica::RecallLoans(const runtime::Context& context) {
   const StateLock lock(state_);
   loans_.recalling = false;
   if (status.ok()) {
-    if (lock->descriptor) reads_.AddRead(SpanRef(lock->descriptor->start, lock->descriptor->end), read_max, {});
+    if (lock->descriptor)
+      sequencer_.reads(lock).AddRead(SpanRef(lock->descriptor->start, lock->descriptor->end), read_max, {});
     loans_.lent.Clear();
   }
   loans_.recalled_cv.NotifyAll();

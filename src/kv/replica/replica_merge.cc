@@ -16,11 +16,11 @@ Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord&
   BatchRequest whole;  // only for its latch, which conflicts with every request
   whole.requests.emplace_back(ClearRangeRequest{{range->start, range->end}});
   auto request = NewPendingRequest(whole, replica_.host_.clock().Now(), *range);
-  Status status = replica_.Admit(context, *request, nullptr);
+  Status status = replica_.sequencer_.AcquireLatches(context, *request);
   if (status.ok() && replica_.descriptor()->generation != generation) status = AbortedError("the range has changed");
   if (status.ok()) status = replica_.RecallLoans(context);
   if (!status.ok()) {
-    replica_.Abandon(*request);
+    replica_.sequencer_.Abandon(*request);
     return status;
   }
   const auto proposal = std::make_shared<Proposal>();
@@ -50,7 +50,7 @@ Status ReplicaMerge::Propose(const runtime::Context& context, Command command) {
 
 bool ReplicaMerge::HasLocks() const {
   const StateLock lock(replica_.state_);
-  return replica_.concurrency_.lock_count() > 0 || lock->applied.stats.lock_count > 0;
+  return replica_.sequencer_.concurrency(lock).lock_count() > 0 || lock->applied.stats.lock_count > 0;
 }
 
 bool ReplicaMerge::Admits(const Command& command) const {

@@ -139,7 +139,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
       (void)gate_.lease().NoteLapse(out.now, false);
       {
         const StateLock lock(state_);
-        recent_commits_.Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
+        sequencer_.commits(lock).Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
       }
       host_.counters().times_quiet.fetch_add(1, std::memory_order_relaxed);
       host_.OnQuietChanged(*this, ReplicaHost::Quiet::kYes);

@@ -67,7 +67,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   host_.recent_writes().Forget(range_);
   const StateLock lock(state_);
   PublishState(lock);
-  recent_commits_.Forget(applier_.state().write_ts_max);
+  sequencer_.commits(lock).Forget(applier_.state().write_ts_max);
   state_.PublishRaft(lock, raft_->GetStatus(), log_.bytes());
   state_.NoteLeaderContact(lock, config.start_time);
   last_work_ = config.start_time;
@@ -100,7 +100,7 @@ Status Replica::ReloadAfterInstall() {
   }
   const StateLock lock(state_);
   PublishState(lock);
-  recent_commits_.Forget(applier_.state().write_ts_max);
+  sequencer_.commits(lock).Forget(applier_.state().write_ts_max);
   state_.NoteRowsReplaced(lock);
   inherited_.reset();
   return OkStatus();
@@ -262,13 +262,13 @@ void Replica::PublishApplied(CycleOutput& out) {
     ToWake to_wake;
     const StateLock lock(state_);
     if (!committed_.empty()) PublishState(lock);
-    recent_commits_.Learn(told_commits_);
+    sequencer_.commits(lock).Learn(told_commits_);
     for (auto& [proposal, status] : completed_) {
       if (status.ok()) {
-        ApplyLocalEffects(lock, *proposal, to_wake);
+        sequencer_.ApplyLocalEffects(lock, proposal->local, proposal->txn, proposal->request.get(), to_wake);
       } else if (proposal->request) {
         Woken woken;
-        concurrency_.Finish(*proposal->request, woken);
+        sequencer_.concurrency(lock).Finish(*proposal->request, woken);
         to_wake.Add(woken);
       }
       proposal->request.reset();
@@ -294,7 +294,7 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
     state_.PublishRaft(lock, std::move(raft_status), log_.bytes());
     if (leaving_) {
       leaving_may_go_on = leaving_->proposed ? inherited_ && inherited_->sequence == ended_lease_
-                                             : concurrency_.idle() && loans_.lent.over_at() <= out.now;
+                                             : sequencer_.concurrency(lock).idle() && loans_.lent.over_at() <= out.now;
     }
   }
   UpdateServing(out.now);
@@ -314,9 +314,7 @@ void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
     const StateLock lock(state_);
     for (auto& [proposal, result] : completed_) {
       if (!proposal->request) continue;
-      Woken woken;
-      concurrency_.Finish(*proposal->request, woken);
-      Wake(lock, woken);
+      sequencer_.Release(lock, *proposal->request);
       proposal->request.reset();
     }
   }
@@ -334,9 +332,7 @@ void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status,
   if (dead_ || quarantined_) {  // no Finish will follow
     const StateLock lock(state_);
     if (proposal->request) {
-      Woken woken;
-      concurrency_.Finish(*proposal->request, woken);
-      Wake(lock, woken);
+      sequencer_.Release(lock, *proposal->request);
       proposal->request.reset();
     }
     return out.Finish(proposal, std::move(status));
@@ -593,13 +589,10 @@ void Replica::StopServing() {
   NoteOwnership(false);
   gate_.lease().Stop();
   const StateLock lock(state_);
-  const size_t held = CountLocks(concurrency_.ExportLocks("", SIZE_MAX).locks);
+  const size_t held = CountLocks(sequencer_.concurrency(lock).ExportLocks("", SIZE_MAX).locks);
   const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;
   host_.counters().locks_lost.fetch_add(held - carried, std::memory_order_relaxed);
-  Woken woken;
-  concurrency_.OnLeaseLost(woken);
-  Wake(lock, woken);
-  WakePushers(lock, pushes_.Clear());
+  sequencer_.OnLeaseLost(lock);
   gate_.NotifyLeaseChanged(lock);
 }
 

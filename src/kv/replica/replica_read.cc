@@ -49,11 +49,13 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
     generation = lock->descriptor->generation;
     for (const Request& request : batch.requests) {
       const std::string& key = std::get<GetRequest>(request).key;
-      reads_.Expect(key);
+      sequencer_.reads(lock).Expect(key);
       if (!lock->descriptor->ContainsKey(key)) return false;  // R1
-      if (!concurrency_.MayReadAtOnce(key, ts) && !Planted(host_, PlantedBug::kReadsPastLatches)) return false;
+      if (!sequencer_.concurrency(lock).MayReadAtOnce(key, ts) && !Planted(host_, PlantedBug::kReadsPastLatches))
+        return false;
     }
-    for (const Request& request : batch.requests) reads_.AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
+    for (const Request& request : batch.requests)
+      sequencer_.reads(lock).AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
   }
   if (!GetAll(batch, ts, ts, response)) return false;
   const MonoTime now = host_.mono_clock().MonoNow();

@@ -60,27 +60,27 @@ BatchResponse Replica::TakeFirstFree(const runtime::Context& context, const Batc
 }
 
 // Whether another transaction, which is at work, holds the key or is about to, as far as can be seen without waiting.
-bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength) const {
+bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength) {
   eval::RangeView view;
   std::optional<LockWait> wait;
   {
     const StateLock lock(state_);
     // Most holders have just begun: whatever had become of a record on this range, the lock table would have heard.
-    const TxnMeta* const holder = concurrency_.UnheardHolder(header.txn->meta, key, strength);
+    const TxnMeta* const holder = sequencer_.concurrency(lock).UnheardHolder(header.txn->meta, key, strength);
     if (holder && lock->descriptor && lock->descriptor->ContainsKey(holder->anchor_key) &&
         holder->min_ts > lock->lease.start &&
         holder->min_ts.wall_ns + KnobTime("replica.young_transaction_age").count() > host_.clock().Peek().wall_ns) {
       return true;
     }
     view.range = lock->descriptor;
-    wait = concurrency_.WouldWaitAt(header.txn->meta, key, strength);
+    wait = sequencer_.concurrency(lock).WouldWaitAt(header.txn->meta, key, strength);
   }
   if (wait && wait->is_claim) return true;
   if (!view.range) return false;
   view.now = host_.clock().Peek();
   view.record_mark = [this](std::string_view id) {
     const StateLock lock(state_);
-    return reads_.GetRecordMark(id);
+    return sequencer_.reads(lock).GetRecordMark(id);
   };
   const auto is_at_work = [&](const TxnMeta& holder) {
     const auto at_work = eval::IsAtWork(host_.engine(), view, holder);

@@ -28,22 +28,22 @@ void RangeMemory::Run(const runtime::Context& context) {
     const LogCacheBudget& logs = store().counters().log_cache;
     const size_t left = budget - std::min(fixed + logs.bytes_max, budget / 4 * 3);
     const size_t for_reads = std::min<size_t>(left / 2, options().cpus * kReadBytesPerCpu);
-    Shrink(&ReplicaCaches::Bytes::reads, for_reads, {10s, 1s, 100ms, 0s}, &ReplicaCaches::ForgetReadsUpTo);
-    Shrink(&ReplicaCaches::Bytes::transactions, left - for_reads, {2min, 5 * kAbandonedAfter},
-           &ReplicaCaches::ForgetTransactionsUpTo);
+    Shrink(&RequestSequencer::Bytes::reads, for_reads, {10s, 1s, 100ms, 0s}, &RequestSequencer::ForgetReadsUpTo);
+    Shrink(&RequestSequencer::Bytes::transactions, left - for_reads, {2min, 5 * kAbandonedAfter},
+           &RequestSequencer::ForgetTransactionsUpTo);
     bytes_ = fixed + logs.bytes + total_.reads + total_.transactions;
   }
 }
 
 void RangeMemory::Measure(Replica& replica) {
-  const ReplicaCaches::Bytes now = ReplicaCaches(replica).Measure();
-  const ReplicaCaches::Bytes before = std::exchange(measured_[replica.range()], now);
+  const RequestSequencer::Bytes now = replica.sequencer().MeasureCaches();
+  const RequestSequencer::Bytes before = std::exchange(measured_[replica.range()], now);
   total_.reads += now.reads - before.reads;
   total_.transactions += now.transactions - before.transactions;
 }
 
 void RangeMemory::Shrink(Part part, size_t limit, std::initializer_list<Duration> ages,
-                         void (ReplicaCaches::*forget)(Timestamp)) {
+                         void (RequestSequencer::*forget)(Timestamp)) {
   if (total_.*part <= limit) return;
   std::vector<std::pair<size_t, RangeId>> largest;
   for (const auto& [range, bytes] : measured_) {
@@ -55,7 +55,7 @@ void RangeMemory::Shrink(Part part, size_t limit, std::initializer_list<Duration
     for (const auto& [bytes, range] : largest) {
       if (total_.*part <= limit / 2) return;
       if (const ReplicaPtr replica = store().Find(range)) {
-        (ReplicaCaches(*replica).*forget)(ts);
+        (replica->sequencer().*forget)(ts);
         Measure(*replica);
       } else if (const auto removed = measured_.extract(range)) {
         total_.reads -= removed.mapped().reads;

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <map>
 
-#include "kv/replica/replica_caches.h"
+#include "kv/replica/replica.h"
 #include "kv/store/store_part.h"
 
 namespace orrery::kv {
@@ -18,14 +18,15 @@ class RangeMemory : public StorePart {
   uint64_t bytes() const { return bytes_; }
 
  private:
-  using Part = size_t ReplicaCaches::Bytes::*;
+  using Part = size_t RequestSequencer::Bytes::*;
 
   void Measure(Replica& replica);
   // If the part exceeds the limit, forgets what is older than each of the ages in turn, until half of it is free.
-  void Shrink(Part part, size_t limit, std::initializer_list<Duration> ages, void (ReplicaCaches::*forget)(Timestamp));
+  void Shrink(Part part, size_t limit, std::initializer_list<Duration> ages,
+              void (RequestSequencer::*forget)(Timestamp));
 
-  std::map<RangeId, ReplicaCaches::Bytes> measured_;
-  ReplicaCaches::Bytes total_;  // of measured_
+  std::map<RangeId, RequestSequencer::Bytes> measured_;
+  RequestSequencer::Bytes total_;  // of measured_
   std::atomic<uint64_t> bytes_{0};
 };
 

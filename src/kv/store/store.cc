@@ -338,7 +338,7 @@ LockList StoreImpl::ListLocks(size_t reports_max) const {
     const bool has_lease = replica->OwnsLease();
     // A range that has been idle since the nodes started has no leaseholder to wait for.
     if (!range || !(has_lease || replica->rest().without_leader)) continue;
-    if (has_lease && list.locks.size() < reports_max) replica->ReportLocks(list.locks, reports_max);
+    if (has_lease && list.locks.size() < reports_max) replica->sequencer().ReportLocks(list.locks, reports_max);
     const bool is_unchanged = replica->descriptor() == range && replica->OwnsLease() == has_lease;
     if (is_unchanged) list.spans.push_back({range->start, range->end});
   }

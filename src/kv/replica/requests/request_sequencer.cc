@@ -1,10 +1,11 @@
 // Waiting: for latches and locks (ConcurrencyManager says for whom), for the end of a pushed transaction, for the log.
+#include "kv/replica/requests/request_sequencer.h"
+
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "kv/replica/eval/late_requests.h"
-#include "kv/replica/replica.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -21,13 +22,13 @@ constexpr Duration kLastQueryTimeoutMin = 1ms;
 }  // namespace
 
 // A push that waits here, and how to wake it. Guarded by the replica's mutex.
-struct Replica::WaitingPush final : PushWaiter {
+struct RequestSequencer::WaitingPush final : PushWaiter {
   explicit WaitingPush(const PushTxnRequest& push) : PushWaiter(push.pushee, push.pusher, push.type, push.push_to) {}
   bool woken = false;
   runtime::CondVar cv;
 };
 
-void Replica::Wake(const StateLock& lock, const Woken& woken) {
+void RequestSequencer::Wake(const StateLock&, const Woken& woken) {
   for (Admission* admission : woken) {
     auto* request = static_cast<PendingRequest*>(admission);
     request->woken = true;
@@ -35,7 +36,7 @@ void Replica::Wake(const StateLock& lock, const Woken& woken) {
   }
 }
 
-void Replica::WakePushers(const StateLock& lock, const std::vector<PushWaiter*>& waiters) {
+void RequestSequencer::WakePushers(const StateLock&, const std::vector<PushWaiter*>& waiters) {
   for (PushWaiter* waiter : waiters) {
     auto* push = static_cast<WaitingPush*>(waiter);
     push->woken = true;
@@ -43,7 +44,13 @@ void Replica::WakePushers(const StateLock& lock, const std::vector<PushWaiter*>&
   }
 }
 
-void Replica::Abandon(PendingRequest& request) {
+void RequestSequencer::Release(const StateLock& lock, PendingRequest& request) {
+  Woken woken;
+  concurrency_.Finish(request, woken);
+  Wake(lock, woken);
+}
+
+void RequestSequencer::Abandon(PendingRequest& request) {
   {
     ToWake to_wake;
     const StateLock lock(state_);
@@ -55,7 +62,7 @@ void Replica::Abandon(PendingRequest& request) {
 }
 
 // OK when woken or when `until` has come.
-Status Replica::WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until) {
+Status RequestSequencer::WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until) {
   const StateLock lock(state_);
   const runtime::Context limited = until == MonoTime::Infinite() ? context : context.WithDeadline(until);
   while (!request.woken) {
@@ -133,14 +140,14 @@ void WidenToRequest(const PendingRequest& request, std::vector<ResolveIntentRequ
 namespace {
 
 // False if the request wants only what its snapshot shows, and that is nothing: its answer is known without the lock.
-bool SeesWhatItLocks(const runtime::Context& context, Replica& replica, PendingRequest& request) {
+bool SeesWhatItLocks(RequestSequencer::Reader read, PendingRequest& request) {
   if (request.to_look_at == nullptr) return true;
   BatchRequest look = *request.to_look_at;
   look.header.wait = WaitPolicy::kBlock;
   look.header.can_forward_read = 0;
   auto& get = std::get<GetRequest>(look.requests[0]);
   get = GetRequest{.key = std::move(get.key)};
-  BatchResponse response = replica.Send(context, look);
+  BatchResponse response = read(look);
   // After the wait, the snapshot would move past the holder's commit as well.
   const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
   if (retry && retry->reason == RetryReason::kUncertainty) {
@@ -158,8 +165,8 @@ bool SeesWhatItLocks(const runtime::Context& context, Replica& replica, PendingR
 }  // namespace
 
 // Returns with latches held and no known lock in the way. On an error the caller still has to Abandon.
-Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
-                      const std::vector<storage::LockConflict>* conflicts) {
+Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& request,
+                               const std::vector<storage::LockConflict>* conflicts, Reader read) {
   for (;;) {
     std::optional<Outcome> admitted;
     {
@@ -189,7 +196,7 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
         break;
       }
       case Outcome::Kind::kWaitLock: {
-        if (!SeesWhatItLocks(context, *this, request)) return CancelledError("there is nothing to lock");
+        if (!SeesWhatItLocks(read, request)) return CancelledError("there is nothing to lock");
         host_.counters().lock_waits.fetch_add(1, std::memory_order_relaxed);
         std::optional<RequestFence::Ticket> ticket;
         if (request.maybe_late != nullptr) {  // T47: a late request would cause deadlocks
@@ -222,9 +229,14 @@ Status Replica::Admit(const runtime::Context& context, PendingRequest& request,
   }
 }
 
+Status RequestSequencer::AcquireLatches(const runtime::Context& context, PendingRequest& request) {
+  ORRERY_ASSERT(request.to_look_at == nullptr, "a request of the replica itself reads no row");
+  return Admit(context, request, nullptr, [](const BatchRequest&) { return BatchResponse(); });
+}
+
 // Until the request may look again. Its patience is for one lock: how many it needs, or how much it does, does not
 // count.
-Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait) {
+Status RequestSequencer::WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait) {
   const runtime::ScopedWait waiting(context, runtime::WaitEvent::kLock);
   const MonoTime now = host_.mono_clock().MonoNow();
   if (request.lock_awaited != wait.key) {
@@ -258,7 +270,7 @@ Status Replica::WaitForLock(const runtime::Context& context, PendingRequest& req
 }
 
 // Whether the request has to wait no more, or for another than `target`.
-bool Replica::IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const {
+bool RequestSequencer::IsOutdated(const StateLock&, const PendingRequest& request, const LockWait& target) const {
   if (request.woken) return true;
   const auto now = concurrency_.PushTarget(request);
   return !now || now->holder.id != target.holder.id;
@@ -282,7 +294,7 @@ BatchResponse SendPush(const runtime::Context& context, Sender& sender, BatchReq
 
 // Pushes beside the request: the queue moves on meanwhile (a claim ends when its statement starts anew), and who
 // seems to wait for a transaction that waits for him in truth would pass for a deadlock. OK: look again.
-Status Replica::PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target) {
+Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target) {
   PushTxnRequest push;
   push.pushee = target.holder;
   if (request.spec().txn) push.pusher = *request.spec().txn;
@@ -326,7 +338,7 @@ Status Replica::PushHolder(const runtime::Context& context, PendingRequest& requ
   return NotePushed(request, target, response);
 }
 
-Status Replica::NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response) {
+Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response) {
   if (response.responses.size() != 1 || !std::holds_alternative<PushTxnResponse>(response.responses[0])) {
     return InternalError("a push was answered with something else");
   }
@@ -363,8 +375,8 @@ StatusOr<TxnRecord> AskRecord(const runtime::Context& context, ReplicaHost& host
 // Locks that mean something only while, or only after, their holders are at work. T11: an intent in the uncertainty
 // interval is a value only if its transaction has committed; pending now, it was not committed when the reader began.
 // SKIP LOCKED leaves out what somebody holds who has not finished.
-Status Replica::AskHolders(const runtime::Context& context, const std::vector<storage::LockConflict>& locks,
-                           std::vector<std::string>& seen_pending) {
+Status RequestSequencer::AskHolders(const runtime::Context& context, const std::vector<storage::LockConflict>& locks,
+                                    std::vector<std::string>& seen_pending) {
   std::vector<ResolveIntentRequest> finished;
   std::map<std::string_view, TxnRecord> records;  // by transaction
   for (const storage::LockConflict& lock : locks) {
@@ -406,7 +418,7 @@ Status ResolutionStatus(const BatchResponse& response) {
 }  // namespace
 
 // Single keys go in one batch, as one command a range: a scan may meet very many.
-Status Replica::ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests) {
+Status RequestSequencer::ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests) {
   auto new_batch = [this] {
     BatchRequest batch;
     batch.header.now = host_.clock().Peek();
@@ -437,15 +449,13 @@ Status Replica::ResolveLocks(const runtime::Context& context, std::vector<Resolv
 
 // T21. Takes over from evaluation: leaves the latches, and waits until the record has changed so that the push
 // may succeed, or until `until`. Fails if the pusher is to give way.
-Status Replica::WaitForPushee(const runtime::Context& context, const PushTxnRequest& push, PendingRequest& request,
-                              MonoTime until) {
+Status RequestSequencer::WaitForPushee(const runtime::Context& context, const PushTxnRequest& push,
+                                       PendingRequest& request, MonoTime until) {
   WaitingPush waiter(push);
   {
     const StateLock lock(state_);
     pushes_.Enqueue(waiter);  // before the latch on the record goes: no change can be missed
-    Woken woken;
-    concurrency_.Finish(request, woken);
-    Wake(lock, woken);
+    Release(lock, request);
   }
   gate_.NudgeHandOver();
   Status status;
@@ -490,7 +500,7 @@ KvError DeadlockError(const std::string& victim, const std::vector<TxnMeta>& mem
 
 }  // namespace
 
-Status Replica::AskPusher(const runtime::Context& context, WaitingPush& waiter) {
+Status RequestSequencer::AskPusher(const runtime::Context& context, WaitingPush& waiter) {
   PushTxnRequest query;
   query.pushee = *waiter.pusher();
   query.type = PushType::kQuery;
@@ -515,33 +525,7 @@ Status Replica::AskPusher(const runtime::Context& context, WaitingPush& waiter) 
   return OkStatus();
 }
 
-// B52. Any task may stand still for a while, anywhere. A simulation makes it stand here: all that the write rests on has
-// been looked at, and nothing is proposed yet (T4).
-void Replica::MaybeStall(const runtime::Context& context) {
-  auto& runtime = context.runtime();
-  if (!runtime.probes().enabled() || !runtime.probes().Buggify("replica: a write stalls before it is proposed", 40)) return;
-  const uint64_t dice = runtime.random().Next();
-  const Duration stall = Duration(int64_t(dice % (dice >> 32 & 3 ? 50'000'000 : 1'500'000'000)));
-  (void)runtime.scheduler().SleepFor(context, stall).ok();
-}
-
-Status Replica::ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal) {
-  MaybeStall(context);
-  inbox_.PostProposal(proposal);
-  inbox_.Schedule(ReplicaInbox::Urgency::kLater);
-  if (Planted(host_, PlantedBug::kAcknowledgesProposals)) {
-    host_.driver().Nudge();
-    return OkStatus();
-  }
-  const Status waited =
-      host_.driver().Wait(context.WithTimeout(host_.limits().proposal_timeout), proposal->waiter);
-  if (waited.ok()) return proposal->status;
-  // T18: it may still be decided; the driver ends its latches then.
-  host_.counters().ambiguous_results.fetch_add(1, std::memory_order_relaxed);
-  return AmbiguousError("the outcome of a write is not known: " + std::string(waited.message()));
-}
-
-void Replica::ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const {
+void RequestSequencer::ReportLocks(std::vector<LockReport>& reports, size_t reports_max) const {
   std::shared_ptr<const RangeDescriptor> range;
   {
     const StateLock lock(state_);
@@ -558,6 +542,74 @@ void Replica::ReportLocks(std::vector<LockReport>& reports, size_t reports_max) 
                        .durability = LockDurability::kReplicated,
                        .granted = 1});
   }
+}
+
+// Locks and marks become known to later requests while the latches are still held.
+void RequestSequencer::ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,
+                                         PendingRequest* request, ToWake& to_wake) {
+  Woken woken;
+  for (const auto& taken : effects.acquired) {
+    concurrency_.OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
+  }
+  for (const auto& mark : effects.marks) {
+    if (mark.change.kind == RecordMarkChange::Kind::kFinished) {
+      reads_.MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
+    } else {
+      reads_.MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
+    }
+  }
+  if (!effects.resolved.empty()) SetFences(concurrency_.fence(), effects.resolved, host_.clock().Peek());
+  for (const auto& resolved : effects.resolved) {
+    if (!resolved.given_back.empty()) {
+      concurrency_.OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
+      continue;
+    }
+    concurrency_.OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
+  }
+  const auto tell = [&](const TxnRecord& record) {
+    concurrency_.OnTxnRecord(record, woken);
+    WakePushers(lock, pushes_.OnRecord(record));
+  };
+  if (effects.record) tell(*effects.record);
+  for (const TxnRecord& record : effects.recovered) tell(record);
+  if (request) concurrency_.Finish(*request, woken);
+  to_wake.Add(woken);
+}
+
+LockTable::Exported RequestSequencer::ExportLocks(const StateLock& lock, std::string_view start,
+                                                  size_t bytes_max) const {
+  LockTable::Exported out = concurrency_.ExportLocks(start, bytes_max);
+  for (TxnLocks& of : out.locks.txns) {
+    if (of.txn.anchor_key < start || !lock->descriptor->ContainsKey(of.txn.anchor_key)) continue;
+    const RecordMark mark = reads_.GetRecordMark(of.txn.id);
+    if (CanCreateRecord(of.txn, mark)) of.record = UnwrittenRecord{mark.low_water, mark.pushed_to};
+  }
+  return out;
+}
+
+void RequestSequencer::OnLeaseLost(const StateLock& lock) {
+  Woken woken;
+  concurrency_.OnLeaseLost(woken);
+  Wake(lock, woken);
+  WakePushers(lock, pushes_.Clear());
+}
+
+RequestSequencer::Bytes RequestSequencer::MeasureCaches() const {
+  const StateLock lock(state_);
+  return {reads_.read_bytes(), reads_.mark_bytes() + commits_.bytes() + concurrency_.cached_bytes()};
+}
+
+void RequestSequencer::ForgetReadsUpTo(Timestamp ts) {
+  const StateLock lock(state_);
+  reads_.ForgetReadsUpTo(ts);
+}
+
+void RequestSequencer::ForgetTransactionsUpTo(Timestamp ts) {
+  const StateLock lock(state_);
+  reads_.ForgetMarksUpTo(ts);
+  commits_.Trim(ts);
+  concurrency_.fence().ForgetUpTo(ts);
+  concurrency_.ReleaseCache();
 }
 
 }  // namespace orrery::kv
