@@ -138,10 +138,7 @@ void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
   PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(replica_.range_),
             LocalReplicaRecord{replica_.id_, health});
   IgnoreError(replica_.host_.engine().Write(batch, storage::SyncMode::kSync), "a failing disk ends the node");
-  {
-    const StateLock lock(replica_.state_);
-    replica_.borrowed_until_ns_.store(0, std::memory_order_release);
-  }
+  replica_.follower_reads_.StopReading();
   replica_.host_.OnFitnessChanged(replica_, why);
 }
 

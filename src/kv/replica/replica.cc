@@ -109,7 +109,8 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
 Replica::~Replica() = default;
 
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
-  if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0])) return GiveBackLoan();
+  if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0]))
+    return follower_reads_.GiveBackLoan();
   const ActiveRequest active(activity_, batch);
   if (const Status passed = answer_gate().Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
@@ -343,10 +344,11 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
         status = CheckNotLate(fence, has_queued ? first_horizon : fence.horizon(), lock->lease, batch);
         if (GetError<TxnRetryError>(status)) ORRERY_PROBE(context.runtime(), "replica: a late request is refused");
       }
-      lent = status.ok() && attempt.writes && MustRecall(lock, *attempt.request, host_.mono_clock().MonoNow());
+      lent = status.ok() && attempt.writes &&
+             follower_reads_.MustRecall(lock, *attempt.request, host_.mono_clock().MonoNow());
       if (status.ok() && !lent) ChooseTimestamps(lock, batch, attempt);
     }
-    if (lent) status = RecallLoans(context);
+    if (lent) status = follower_reads_.RecallLoans(context);
     if (!status.ok()) break;
     if (lent) continue;
     if (attempt.read_ts <= attempt.gc_threshold && ReadsVersions(batch)) {

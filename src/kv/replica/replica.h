@@ -25,8 +25,8 @@
 #include "kv/replica/lock_recovery.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
-#include "kv/replica/read_loans.h"
 #include "kv/replica/replica_applier.h"
+#include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
 #include "kv/replica/requests/published_state.h"
 #include "kv/replica/requests/replica_inbox.h"
@@ -49,9 +49,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // The same for a part of a commit over several ranges, but for the proposal: on OK its latches are held, until it is
   // proposed or dropped. NotTogether if it would have to wait for more than latches.
   Status HoldPart(const runtime::Context& context, CommitPart& part);
-  // replica_loans.cc, as Sender's: for requests of this node.
-  bool ReadLent(const BatchRequest& batch, BatchResponse& response);
-  void AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at);
+  FollowerReads& follower_reads() { return follower_reads_; }
   RequestSequencer& sequencer() { return sequencer_; }
   RequestSampler& load() { return activity_.load(); }
   RangeId range() const { return range_; }
@@ -116,7 +114,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
   bool MayServeAt(Timestamp ts);
   bool ReadAtOnce(const BatchRequest& batch, BatchResponse& response);
-  bool GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_limit, BatchResponse& response) const;
   static bool WantsSomeOf(const BatchRequest& batch);
   BatchResponse TakeFirstFree(const runtime::Context& context, const BatchRequest& batch);
   bool AreInMemoryHere(const std::vector<std::string_view>& locked) const;
@@ -132,13 +129,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status FinishWrite(const runtime::Context&, const BatchRequest&, Attempt&, eval::Evaluation&, BatchResponse&);
   Status CheckSpaceFor(const BatchRequest& batch) const;
   void FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
-  // replica_loans.cc
-  std::optional<ReadLoan> Lend(const StateLock& lock, const BatchRequest& read, MonoTime now);
-  bool MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now);
-  Status RecallLoans(const runtime::Context& context);
-  StatusOr<Timestamp> RecallFrom(const runtime::Context& context, NodeId node, MonoTime until, Timestamp read_max);
-  BatchResponse GiveBackLoan();
-  bool MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const;
   // replica_quiet.cc
   void OnWake(WakeReason reason, MonoTime now);
   bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);  // inside a cycle, from here on
@@ -202,13 +192,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   LeaseGate gate_{host_, state_, inbox_};
   RequestActivity activity_{gate_.lease(), inbox_};
   RequestSequencer sequencer_{host_, state_, gate_};
+  FollowerReads follower_reads_{host_, state_, fitness_, gate_, sequencer_};
   // Read on every request without a mutex; written inside cycles.
   RecoveryState recovery_;
   std::atomic<ProposalSpace> space_{ProposalSpace{}};
-  std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic: without a look at borrowed_, whether there is any use in it
-  std::atomic<bool> lends_{true};              // the lease is not about to leave; false is written under mutex_
-
-  Loans loans_;
 
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
   std::unique_ptr<raft::RawNode> raft_;

@@ -40,8 +40,8 @@ Status Replica::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now) {
   const bool serving = gate_.lease().is_serving();
   {
     const StateLock lock(state_);
-    lends_.store(false, std::memory_order_relaxed);  // until the lease turns out to stay
-    if ((serving && sequencer_.concurrency(lock).lock_count() > 0) || loans_.lent.over_at() > now) {
+    follower_reads_.StopLending(lock);  // until the lease turns out to stay
+    if ((serving && sequencer_.concurrency(lock).lock_count() > 0) || follower_reads_.lent(lock).over_at() > now) {
       const Duration patience = host_.limits().election_timeout / (move == LeaseMove::kRequired ? 2 : 10);
       leaving_ = Leaving{.target = target, .move = move, .patience = now + patience};
       gate_.Close(lock, now + 2 * host_.limits().election_timeout);
@@ -58,8 +58,9 @@ Status Replica::TransferNow(ReplicaId target, MonoTime now) {
   Timestamp lent_until;
   {
     const StateLock lock(state_);
-    ORRERY_ASSERT(loans_.lent.over_at() <= now, "I26: a lease leaves when nobody reads on its behalf any more");
-    lent_until = loans_.lent.read_max();
+    ORRERY_ASSERT(follower_reads_.lent(lock).over_at() <= now,
+                  "I26: a lease leaves when nobody reads on its behalf any more");
+    lent_until = follower_reads_.lent(lock).read_max();
   }
   host_.clock().Forward(lent_until);
   const Status status = raft_->TransferLeadership(target, now);
@@ -87,7 +88,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   bool idle = false;
   {
     const StateLock lock(state_);
-    if (loans_.lent.over_at() > now) return;  // soon, and nothing is lent any more
+    if (follower_reads_.lent(lock).over_at() > now) return;  // soon, and nothing is lent any more
     idle = sequencer_.concurrency(lock).idle();
     if (idle) locks = sequencer_.ExportLocks(lock, "", Knob("locks.handover_bytes_max"));
   }

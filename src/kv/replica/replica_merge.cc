@@ -18,7 +18,7 @@ Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord&
   auto request = NewPendingRequest(whole, replica_.host_.clock().Now(), *range);
   Status status = replica_.sequencer_.AcquireLatches(context, *request);
   if (status.ok() && replica_.descriptor()->generation != generation) status = AbortedError("the range has changed");
-  if (status.ok()) status = replica_.RecallLoans(context);
+  if (status.ok()) status = replica_.follower_reads_.RecallLoans(context);
   if (!status.ok()) {
     replica_.sequencer_.Abandon(*request);
     return status;

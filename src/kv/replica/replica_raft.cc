@@ -293,8 +293,9 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
     const StateLock lock(state_);
     state_.PublishRaft(lock, std::move(raft_status), log_.bytes());
     if (leaving_) {
-      leaving_may_go_on = leaving_->proposed ? inherited_ && inherited_->sequence == ended_lease_
-                                             : sequencer_.concurrency(lock).idle() && loans_.lent.over_at() <= out.now;
+      leaving_may_go_on = leaving_->proposed
+                              ? inherited_ && inherited_->sequence == ended_lease_
+                              : sequencer_.concurrency(lock).idle() && follower_reads_.lent(lock).over_at() <= out.now;
     }
   }
   UpdateServing(out.now);
@@ -570,7 +571,7 @@ void Replica::UpdateServing(MonoTime now) {
     if (gate_.lease().is_serving()) StopServing();
     return;
   }
-  if (!leaving_) lends_.store(true, std::memory_order_relaxed);
+  if (!leaving_) follower_reads_.ResumeLending();
   if (gate_.lease().Extend(now, status.valid_until, status.promised_read_ts)) {
     const StateLock lock(state_);
     gate_.NotifyLeaseChanged(lock);

@@ -2,33 +2,10 @@
 // that is not in the answer. What it cannot do at once is left to Execute.
 #include <algorithm>
 
-#include "kv/replica/eval/eval.h"
 #include "kv/replica/replica.h"
-#include "orrery/kv/api/get_limit.h"
-#include "orrery/storage/mvcc.h"
+#include "kv/replica/requests/get_all.h"
 
 namespace orrery::kv {
-
-// Looks the keys up. False: something is in the way, and the response is empty.
-bool Replica::GetAll(const BatchRequest& batch, Timestamp ts, Timestamp local_limit, BatchResponse& response) const {
-  response.responses.reserve(batch.requests.size());
-  storage::MvccReadOptions options;
-  options.uncertainty_limit = host_.clock().UncertaintyLimit(ts);
-  options.local_limit = local_limit;
-  eval::ExpectRows(host_.engine(), batch);
-  uint64_t bytes = 0;
-  for (const Request& request : batch.requests) {
-    auto value = storage::MvccGet(host_.engine(), std::get<GetRequest>(request).key, ts, options);
-    if (value.ok() && *value) bytes += (*value)->value.size();
-    if (!value.ok() || ExceedsGetLimit(batch, bytes)) {
-      response.responses.clear();
-      return false;
-    }
-    auto& get = response.responses.emplace_back().emplace<GetResponse>();
-    if (*value) get.value = std::move((*value)->value);
-  }
-  return true;
-}
 
 // What latches are for, without them. The timestamp is chosen here, and under one mutex no write at or below it is
 // under way and the read is noted: writes evaluated before are applied, those evaluated later go above it (T7), so what
@@ -57,7 +34,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
     for (const Request& request : batch.requests)
       sequencer_.reads(lock).AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
   }
-  if (!GetAll(batch, ts, ts, response)) return false;
+  if (!GetAll(host_, batch, ts, ts, response)) return false;
   const MonoTime now = host_.mono_clock().MonoNow();
   bool stands = gate_.lease().IsValidAt(now);  // T27
   {
@@ -65,7 +42,7 @@ bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
     const StateLock lock(state_);
     stands = stands && lock->descriptor->generation == generation && lock->applied.gc_threshold < ts &&
              !lock->applied.freeze;
-    if (stands && header.may_borrow != 0) response.loan = Lend(lock, batch, now);
+    if (stands && header.may_borrow != 0) response.loan = follower_reads_.Lend(lock, batch, now);
   }
   if (!stands) {
     response.responses.clear();

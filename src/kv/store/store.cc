@@ -279,11 +279,11 @@ void StoreImpl::NoteCommit(const BatchRequest& request) {
 
 bool StoreImpl::ReadLent(const BatchRequest& request, BatchResponse& response) {
   const ReplicaPtr replica = Find(request.header.range);
-  return replica && replica->ReadLent(request, response);
+  return replica && replica->follower_reads().ReadLent(request, response);
 }
 
 void StoreImpl::AcceptLoan(RangeId range, LentPart part, const ReadLoan& loan, MonoTime asked_at) {
-  if (const ReplicaPtr replica = Find(range)) replica->AcceptLoan(part, loan, asked_at);
+  if (const ReplicaPtr replica = Find(range)) replica->follower_reads().AcceptLoan(part, loan, asked_at);
 }
 
 bool StoreImpl::Follows(std::string_view key) const {

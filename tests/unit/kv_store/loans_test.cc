@@ -1,7 +1,7 @@
 // Loans of reads (docs/design/read_loans.md): a replica that was lent reads answers them itself, and never beside a write.
 #include <gtest/gtest.h>
 
-#include "kv/replica/read_loans.h"
+#include "kv/replica/requests/read_loans.h"
 #include "unit/kv_store/cluster.h"
 
 namespace orrery::kv {

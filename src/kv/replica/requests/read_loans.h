@@ -13,7 +13,6 @@
 #include "orrery/kv/api/batch.h"
 #include "orrery/kv/api/lent_part.h"
 #include "orrery/kv/api/sender.h"
-#include "orrery/runtime/sync.h"
 
 namespace orrery::kv {
 
@@ -132,14 +131,6 @@ class BorrowedReads {
   absl::flat_hash_map<LentPart, Loan> loans_;
   MonoTime until_;
   MonoTime recalled_at_{-1};
-};
-
-// Both, of one replica.
-struct Loans {
-  LentReads lent;
-  bool recalling = false;         // by one of the writes that wait for it
-  runtime::CondVar recalled_cv;
-  BorrowedReads borrowed;
 };
 
 }  // namespace orrery::kv

@@ -2,9 +2,11 @@
 //
 //   leaseholder   lends with an answer ───────────────────► recalls before a write chooses its timestamps, or waits
 //   borrower           reads what it has applied by itself ──► gives back: nothing it has answered lies above its clock
+#include "kv/replica/requests/follower_reads.h"
+
 #include <algorithm>
 
-#include "kv/replica/replica.h"
+#include "kv/replica/requests/get_all.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/storage/mvcc.h"
 
@@ -14,13 +16,13 @@ namespace orrery::kv {
 
 // With a read that was just answered under the lease. As nobody holds a latch to write its part of the range, no write of it is
 // under way: what is applied here is all there is to be seen, until the next one, which will take back what is lent (I26).
-std::optional<ReadLoan> Replica::Lend(const StateLock& lock, const BatchRequest& read, MonoTime now) {
+std::optional<ReadLoan> FollowerReads::Lend(const StateLock& lock, const BatchRequest& read, MonoTime now) {
   const Borrower borrower{read.header.may_borrow};
   if (borrower != Borrower::kReplica && borrower != Borrower::kRowKeeper) return std::nullopt;
   const LentPart part = LentPartOf(read);
   if (part == kNeverLent) return std::nullopt;
-  if (!lends_.load(std::memory_order_relaxed) || loans_.recalling) return std::nullopt;
-  if (loans_.lent.SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
+  if (!lends_.load(std::memory_order_relaxed) || is_recalling_) return std::nullopt;
+  if (lent_.SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
   const NodeId node = read.header.gateway;
   if (borrower == Borrower::kReplica && !lock->descriptor->FindNode(node)) return std::nullopt;
   const bool is_written = sequencer_.concurrency(lock).IsWritten(
@@ -33,22 +35,22 @@ std::optional<ReadLoan> Replica::Lend(const StateLock& lock, const BatchRequest&
       std::min(gate_.lease().promised_ns() - 1, host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
   if (until - now < kLoanMin || read_max_ns <= 0) return std::nullopt;
   const Timestamp read_max{read_max_ns, 0};
-  loans_.lent.Add(part, node, until, read_max);
+  lent_.Add(part, node, until, read_max);
   host_.counters().loans_made.fetch_add(1, std::memory_order_relaxed);
-  const RaftIndex applied = loans_.lent.StateOf(part, lock->lease.sequence, lock->applied.index);
+  const RaftIndex applied = lent_.StateOf(part, lock->lease.sequence, lock->applied.index);
   return ReadLoan{lock->lease.sequence, applied, read_max, uint64_t((until - now).count())};
 }
 
 // Of a write that holds its latches: before it chooses its timestamps. It changes nothing that it has not latched.
-bool Replica::MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now) {
+bool FollowerReads::MustRecall(const StateLock&, const PendingRequest& write, MonoTime now) {
   bool is_lent = false;
   std::optional<LentPart> last = kNeverLent;  // most writes are of one index
   for (const LatchSpan& latch : write.spec().latches) {
     if (!latch.MayChangeValues()) continue;
     const std::optional<LentPart> part = LentPartOf(latch.span.start, latch.span.end);
     if (part == last || part == kNeverLent) continue;
-    loans_.lent.NoteWrite(part, now);
-    is_lent = is_lent || loans_.lent.IsLent(part);
+    lent_.NoteWrite(part, now);
+    is_lent = is_lent || lent_.IsLent(part);
     last = part;
   }
   return is_lent && !Planted(host_, PlantedBug::kForgetsLoans);
@@ -56,14 +58,14 @@ bool Replica::MustRecall(const StateLock& lock, const PendingRequest& write, Mon
 
 // T6. For a write that holds its latches, so that nothing of what it writes is lent meanwhile. OK: all that borrowers have read,
 // or will, is in the timestamp cache, and none of them reads any more.
-Status Replica::RecallLoans(const runtime::Context& context) {
+Status FollowerReads::RecallLoans(const runtime::Context& context) {
   LentReads lent;
   {
     const StateLock lock(state_);
-    while (loans_.recalling) RETURN_IF_ERROR(lock.Wait(context, loans_.recalled_cv));
-    if (!loans_.lent.any()) return OkStatus();
-    loans_.recalling = true;
-    lent = loans_.lent;
+    while (is_recalling_) RETURN_IF_ERROR(lock.Wait(context, recalled_));
+    if (!lent_.any()) return OkStatus();
+    is_recalling_ = true;
+    lent = lent_;
   }
   Timestamp read_max;
   Status status;
@@ -75,24 +77,25 @@ Status Replica::RecallLoans(const runtime::Context& context) {
   }
   host_.clock().Forward(read_max);  // as all that is read under our lease is at or below our clock (R6)
   const StateLock lock(state_);
-  loans_.recalling = false;
+  is_recalling_ = false;
   if (status.ok()) {
     if (lock->descriptor)
       sequencer_.reads(lock).AddRead(SpanRef(lock->descriptor->start, lock->descriptor->end), read_max, {});
-    loans_.lent.Clear();
+    lent_.Clear();
   }
-  loans_.recalled_cv.NotifyAll();
+  recalled_.NotifyAll();
   return status;
 }
 
 // The highest timestamp that the node may have read at: its clock's, if it says so, but never above what it was lent. So a clock far
 // off does not move ours (T2). Who has let a loan run out is asked as well, while what was lent lies in the future.
-StatusOr<Timestamp> Replica::RecallFrom(const runtime::Context& context, NodeId node, MonoTime until, Timestamp read_max) {
+StatusOr<Timestamp> FollowerReads::RecallFrom(const runtime::Context& context, NodeId node, MonoTime until,
+                                              Timestamp read_max) {
   const MonoTime now = host_.mono_clock().MonoNow();
   if (now >= until && read_max <= host_.clock().Peek()) return read_max;
   host_.counters().loans_recalled.fetch_add(1, std::memory_order_relaxed);
   BatchRequest recall;
-  recall.header.range = range_;
+  recall.header.range = state_.range();
   recall.header.gateway = host_.node();
   recall.header.now = host_.clock().Peek();
   recall.requests.emplace_back(RecallLoanRequest{});
@@ -105,12 +108,12 @@ StatusOr<Timestamp> Replica::RecallFrom(const runtime::Context& context, NodeId 
 
 // ---- The borrower's side.
 
-BatchResponse Replica::GiveBackLoan() {
+BatchResponse FollowerReads::GiveBackLoan() {
   BatchResponse response;
   response.responses.emplace_back(EmptyResponse{});
   if (!Planted(host_, PlantedBug::kKeepsLoans)) {
     const StateLock lock(state_);
-    loans_.borrowed.GiveBack(host_.mono_clock().MonoNow());
+    borrowed_.GiveBack(host_.mono_clock().MonoNow());
     borrowed_until_ns_.store(0, std::memory_order_release);
   }
   // Who has read under the loan has found it valid before this, at a timestamp from before that. (Not under the mutex: the clock
@@ -119,21 +122,24 @@ BatchResponse Replica::GiveBackLoan() {
   return response;
 }
 
-void Replica::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
+void FollowerReads::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
   const StateLock lock(state_);
-  if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) ||
-      !loans_.borrowed.Take(part, loan, asked_at))
+  if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) || !borrowed_.Take(part, loan, asked_at))
     return;
-  borrowed_until_ns_.store(loans_.borrowed.until().ns, std::memory_order_release);
+  borrowed_until_ns_.store(borrowed_.until().ns, std::memory_order_release);
 }
 
-bool Replica::MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const {
+void FollowerReads::StopReading() {
+  const StateLock lock(state_);
+  borrowed_until_ns_.store(0, std::memory_order_release);
+}
+
+bool FollowerReads::MayReadLent(const StateLock& lock, const BatchRequest& batch, Timestamp ts, MonoTime now) const {
   if (lock->retired || lock->rows_in_flux || !lock->descriptor ||
       batch.header.generation < lock->descriptor->generation)
     return false;
   const LentPart part = LentPartOf(batch);
-  if (ts <= lock->applied.gc_threshold ||
-      !loans_.borrowed.Allows(part, ts, now, lock->lease.sequence, lock->applied.index))
+  if (ts <= lock->applied.gc_threshold || !borrowed_.Allows(part, ts, now, lock->lease.sequence, lock->applied.index))
     return false;
   return std::all_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
     return lock->descriptor->ContainsKey(std::get<GetRequest>(request).key);  // R1
@@ -143,7 +149,7 @@ bool Replica::MayReadLent(const StateLock& lock, const BatchRequest& batch, Time
 // The loan is looked at before the read, for what it allows, and after it (as T27 says of a lease): one that was recalled
 // meanwhile may have been followed by a write that this read has seen, or missed. What lies in the uncertainty interval (T11)
 // and intents are the leaseholder's business.
-bool Replica::ReadLent(const BatchRequest& batch, BatchResponse& response) {
+bool FollowerReads::ReadLent(const BatchRequest& batch, BatchResponse& response) {
   MonoTime now = host_.mono_clock().MonoNow();
   if (now.ns >= borrowed_until_ns_.load(std::memory_order_acquire)) return false;
   if (!host_.clock().Update(batch.header.now).ok()) return false;
@@ -152,12 +158,12 @@ bool Replica::ReadLent(const BatchRequest& batch, BatchResponse& response) {
     const StateLock lock(state_);
     if (!MayReadLent(lock, batch, ts, now)) return false;
   }
-  if (!GetAll(batch, ts, Timestamp::Max(), response)) return false;
+  if (!GetAll(host_, batch, ts, Timestamp::Max(), response)) return false;
   now = host_.mono_clock().MonoNow();
   {
     const StateLock lock(state_);
     if (!MayReadLent(lock, batch, ts, now)) response.responses.clear();
-    else if (loans_.borrowed.IsNextDue(LentPartOf(batch), now)) response.loan.emplace();
+    else if (borrowed_.IsNextDue(LentPartOf(batch), now)) response.loan.emplace();
   }
   if (response.responses.empty()) return false;
   response.ts = response.now = ts;
