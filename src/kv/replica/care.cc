@@ -62,15 +62,6 @@ Command CommandOf(AuditCommand audit) {
 
 }  // namespace
 
-Status Replica::Care::Propose(const runtime::Context& context, Command command) {
-  const ActiveRequest active(replica_.activity_);
-  RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
-  auto proposal = std::make_shared<Proposal>();
-  proposal->command = std::move(command);
-  proposal->command.lease_sequence = replica_.lease().sequence;
-  return replica_.ProposeAndWait(context, proposal);
-}
-
 StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime::Context& context, uint64_t audit,
                                                                    MonoTime until) {
   const ActiveRequest active(replica_.activity_);  // keeps the range awake
@@ -78,7 +69,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
   const auto asked = replica_.descriptor();  // who comes later begins behind the command
   Digests& digests = replica_.fitness_.digests();
   digests.Await(audit);
-  Status status = Propose(context, CommandOf({.id = audit, .differing = {}}));
+  Status status = replica_.proposer_.Propose(context, CommandOf({.id = audit, .differing = {}}));
   while (status.ok() && replica_.host_.mono_clock().MonoNow() < until) {
     const auto now = replica_.descriptor();
     const auto heard = digests.heard();
@@ -96,7 +87,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> Replica::Care::CompareData(const runtime
 }
 
 Status Replica::Care::TellDiffering(const runtime::Context& context, std::vector<ReplicaId> differing) {
-  return Propose(context, CommandOf({.id = 0, .differing = std::move(differing)}));
+  return replica_.proposer_.Propose(context, CommandOf({.id = 0, .differing = std::move(differing)}));
 }
 
 // By a message, if by nothing else: a leader that wants it speaks to all.

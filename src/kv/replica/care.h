@@ -21,7 +21,6 @@ class Replica::Care {
   // missing.
   StatusOr<std::map<ReplicaId, uint64_t>> CompareData(const runtime::Context& context, uint64_t audit, MonoTime until);
   Status TellDiffering(const runtime::Context& context, std::vector<ReplicaId> differing);
-  Status Propose(const runtime::Context& context, Command command);  // one that writes no rows
   void SetDigest(uint64_t audit, uint64_t digest);
 
   // ---- Inside a cycle, or before the first one.

@@ -18,8 +18,6 @@
 
 namespace orrery::kv {
 
-using storage::SpaceLevel;
-
 namespace {
 
 // In the timestamp cache: up to where the transaction's staging has been given up on this range. What it still has on
@@ -156,10 +154,10 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
     RETURN_IF_ERROR(context.Check());
     if (gate_.IsLeaving()) RETURN_IF_ERROR(gate_.WaitForAdmission(context));
     RETURN_IF_ERROR(gate_.AwaitLease(context));
-    ASSIGN_OR_RETURN(attempt.recovered, LockRecovery(*this).Await(context, batch));
-    if (attempt.recovered) LockRecovery(*this).ConfirmPushees(context, batch, attempt.recovered);
+    ASSIGN_OR_RETURN(attempt.recovered, recovery_.Await(context, batch));
+    if (attempt.recovered) recovery_.ConfirmPushees(context, batch, attempt.recovered);
     const Status may_lock = CheckMayLock(batch);
-    if (!LockRecovery(*this).StillHolds(attempt.recovered)) continue;
+    if (!recovery_.StillHolds(attempt.recovered)) continue;
     RETURN_IF_ERROR(may_lock);
     // T3: our clock is at or above the request's.
     const auto& header = batch.header;
@@ -215,7 +213,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
   RETURN_IF_ERROR(answer_gate().Pass(context, part.batch.header));
   if (gate_.IsLeaving()) return NotTogether();
   RETURN_IF_ERROR(gate_.AwaitLease(context));
-  ASSIGN_OR_RETURN(const LeaseSequence recovered, LockRecovery(*this).Await(context, part.batch));
+  ASSIGN_OR_RETURN(const LeaseSequence recovered, recovery_.Await(context, part.batch));
   if (!CheckMayLock(part.batch).ok()) return NotTogether();
   const Timestamp read_ts = part.batch.header.txn->read_ts;
   RETURN_IF_ERROR(host_.clock().Update(part.batch.header.now));  // T3
@@ -416,7 +414,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     size_t failed = 0;
     if (attempt.part || !(attempt.one_phase && eval::AnswerReplay(e, batch))) status = eval::EvaluateBatch(e, batch, failed);
     // T40: it has seen an empty lock table if the lease has ended meanwhile, so even its errors are void.
-    if (attempt.recovered && (!gate_.lease().is_serving() || !LockRecovery(*this).StillHolds(attempt.recovered))) {
+    if (attempt.recovered && (!gate_.lease().is_serving() || !recovery_.StillHolds(attempt.recovered))) {
       status = state_.NotLeaseholder();
       break;
     }
@@ -610,8 +608,8 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
                                  batch.header.txn->ignored};
   }
   const uint64_t bytes_max = host_.limits().command_bytes_max;
-  Status possible =
-      effects.expanded_bytes() > bytes_max ? TooLarge(effects.expanded_bytes(), bytes_max) : CheckSpaceFor(batch);
+  Status possible = effects.expanded_bytes() > bytes_max ? TooLarge(effects.expanded_bytes(), bytes_max)
+                                                         : proposer_.CheckSpaceFor(batch);
   if (possible.ok()) possible = PrepareLoad(host_, effects, e.new_rows, *proposal);
   if (!possible.ok()) {
     sequencer_.Abandon(*attempt.request);
@@ -628,28 +626,10 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
     attempt.part->proposal = std::move(proposal);
     attempt.part->write_ts = e.txn->write_ts;
   } else {
-    RETURN_IF_ERROR(ProposeAndWait(context, proposal));
+    RETURN_IF_ERROR(proposer_.ProposeAndWait(context, proposal));
   }
   FillResponse(batch, attempt, e, response);
   return OkStatus();
-}
-
-// 53100: certainly not executed (N10). Deletions make room in the end, so they go on while a little is left.
-Status Replica::CheckSpaceFor(const BatchRequest& batch) const {
-  const ProposalSpace space = space_.load(std::memory_order_relaxed);
-  if (space.level == SpaceLevel::kEnough) return OkStatus();
-  const bool exhausted = space.level == SpaceLevel::kExhausted;
-  const std::string user_data = UserDataStart();  // without system records, not even a table could be dropped
-  const bool is_refused = std::any_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
-    const auto key = WrittenKey(request);
-    return key && *key >= user_data && (exhausted || !IsDeletion(request));
-  });
-  if (!is_refused) return OkStatus();
-  RETURN_IF_ERROR(gate_.CheckLease());  // handed over to a node with room: asked there
-  const std::string what = "could not write to range " + ToString(range_) + ": No space left on ";
-  const std::string where =
-      space.own_disk ? "the disk of node " + ToString(host_.node()) : "the disks of a majority of its replicas";
-  return Status(Code::kResourceExhausted, "53100", what + where + (exhausted ? ", not even for deletions" : ""));
 }
 
 Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord& record) {
@@ -687,33 +667,7 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
   }
   proposal->request = std::move(request);
   proposal->command.effects = std::move(overlay.TakeBatch()).TakeBytes();
-  return ProposeAndWait(context, proposal);
-}
-
-// B52. Any task may stand still for a while, anywhere. A simulation makes it stand here: all that the write rests on has
-// been looked at, and nothing is proposed yet (T4).
-void Replica::MaybeStall(const runtime::Context& context) {
-  auto& runtime = context.runtime();
-  if (!runtime.probes().enabled() || !runtime.probes().Buggify("replica: a write stalls before it is proposed", 40))
-    return;
-  const uint64_t dice = runtime.random().Next();
-  const Duration stall = Duration(int64_t(dice % (dice >> 32 & 3 ? 50'000'000 : 1'500'000'000)));
-  (void)runtime.scheduler().SleepFor(context, stall).ok();
-}
-
-Status Replica::ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal) {
-  MaybeStall(context);
-  inbox_.PostProposal(proposal);
-  inbox_.Schedule(ReplicaInbox::Urgency::kLater);
-  if (Planted(host_, PlantedBug::kAcknowledgesProposals)) {
-    host_.driver().Nudge();
-    return OkStatus();
-  }
-  const Status waited = host_.driver().Wait(context.WithTimeout(host_.limits().proposal_timeout), proposal->waiter);
-  if (waited.ok()) return proposal->status;
-  // T18: it may still be decided; the driver ends its latches then.
-  host_.counters().ambiguous_results.fetch_add(1, std::memory_order_relaxed);
-  return AmbiguousError("the outcome of a write is not known: " + std::string(waited.message()));
+  return proposer_.ProposeAndWait(context, proposal);
 }
 
 }  // namespace orrery::kv

@@ -22,14 +22,16 @@
 #include "kv/replica/host.h"
 #include "kv/replica/joint_state.h"
 #include "kv/replica/leaving.h"
-#include "kv/replica/lock_recovery.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_log.h"
 #include "kv/replica/replica_applier.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
+#include "kv/replica/requests/lock_recovery.h"
+#include "kv/replica/requests/proposer.h"
 #include "kv/replica/requests/published_state.h"
 #include "kv/replica/requests/replica_inbox.h"
+#include "kv/replica/requests/replica_merge.h"
 #include "kv/replica/requests/request_activity.h"
 #include "kv/replica/requests/request_sequencer.h"
 #include "kv/replica/rest.h"
@@ -51,6 +53,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status HoldPart(const runtime::Context& context, CommitPart& part);
   FollowerReads& follower_reads() { return follower_reads_; }
   RequestSequencer& sequencer() { return sequencer_; }
+  Proposer& proposer() { return proposer_; }
+  ReplicaMerge merge() { return {host_, state_, gate_, activity_, sequencer_, follower_reads_, proposer_}; }
   RequestSampler& load() { return activity_.load(); }
   RangeId range() const { return range_; }
   ReplicaId id() const { return id_; }
@@ -78,9 +82,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void Post(std::function<void(Replica&, CycleOutput&)> action) {
     inbox_.Post([this, action = std::move(action)](CycleOutput& out) { action(*this, out); });
   }
-  // Proposes and waits: OK once applied (a commit: T32); NotLeaseholder: certainly not executed; Ambiguous.
-  Status ProposeAndWait(const runtime::Context& context, const std::shared_ptr<Proposal>& proposal);
-  void MaybeStall(const runtime::Context& context);
   bool MayProposeTogether(const Proposal& proposal) const override;  // DrivenRange, as all overrides
   std::optional<Sibling> NextPlace() const override;
   void ProposeTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) override;
@@ -103,12 +104,11 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now);
   bool IsLeaving() const { return gate_.IsLeaving(); }  // such a move is under way: requests wait
   void InheritFromLeftHalf(LockHandover locks);  // of a split, before it is driven: the leaseholder's locks on it
+  void InheritCommits(Replica& left);
   Status Recount(const runtime::Context& context);  // makes estimated statistics exact
   Status EraseTxnRecord(const runtime::Context& context, const TxnRecord& record);  // unneeded; leaves its mark
 
  private:
-  friend class LockRecovery;
-  friend class ReplicaMerge;
   struct Attempt;  // one evaluation of a batch (replica.cc)
   // replica.cc: the request path. replica_read.cc: its short cut. replica_take.cc: a queue's next job.
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
@@ -127,7 +127,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
                      const std::vector<Response>& responses);
   Status FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
   Status FinishWrite(const runtime::Context&, const BatchRequest&, Attempt&, eval::Evaluation&, BatchResponse&);
-  Status CheckSpaceFor(const BatchRequest& batch) const;
   void FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
   // replica_quiet.cc
   void OnWake(WakeReason reason, MonoTime now);
@@ -180,6 +179,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
+  bool FreezeAdmits(const Command& command) const;
+  bool CheckRightRange(const Command& command, CycleOutput& out);
+  void ApplyMerge(const Command& command, RaftIndex index, CycleOutput& out);
+  std::vector<ToldCommit> ExportCommits();
   void PublishState(const StateLock& lock);
   void StageLoad(const Command& command, storage::WriteBatch& effects, Proposal* own, CycleOutput& out);
 
@@ -193,9 +196,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   RequestActivity activity_{gate_.lease(), inbox_};
   RequestSequencer sequencer_{host_, state_, gate_};
   FollowerReads follower_reads_{host_, state_, fitness_, gate_, sequencer_};
-  // Read on every request without a mutex; written inside cycles.
-  RecoveryState recovery_;
-  std::atomic<ProposalSpace> space_{ProposalSpace{}};
+  Proposer proposer_{host_, state_, inbox_, gate_, activity_};
+  LockRecovery recovery_{host_, state_, gate_, sequencer_, proposer_};
 
   // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
   std::unique_ptr<raft::RawNode> raft_;

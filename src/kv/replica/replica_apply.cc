@@ -7,7 +7,6 @@
 #include "kv/replica/joint.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/replica.h"
-#include "kv/replica/replica_merge.h"
 #include "orrery/storage/load.h"
 
 namespace orrery::kv {
@@ -21,6 +20,13 @@ std::string RefusedConfChange() {
   raft::ConfChange change;
   change.steps.push_back({raft::ConfChangeKind::kRemoveLearner, ReplicaId(~uint64_t{0})});
   return wire::Encode(change);
+}
+
+// T40: a gateway has attended the recoveries of a merged range only if it has attended those of both halves.
+void MergeAttendance(std::optional<Attendance>& own, const std::optional<Attendance>& other) {
+  if (!own || !other) return own.reset();
+  for (Attendance::Gateway& gateway : own->gateways) gateway.since.Forward(other->Since(gateway.node));
+  own->recovered_at.Forward(other->recovered_at);
 }
 
 }  // namespace
@@ -55,7 +61,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
         return false;
       }
       needs_exclusive_ = (command.split || command.merge) && !out.is_exclusive;  // they change another replica
-      if (!needs_exclusive_ && !ReplicaMerge(*this).CheckRightRange(command, out)) return false;
+      if (!needs_exclusive_ && !CheckRightRange(command, out)) return false;
       const Fate fate = needs_exclusive_ ? Fate::kOpen : Joint(*this).FateOf(command);  // T31
       if (fate == Fate::kOpen) {
         if (!own) joint_.first = std::make_unique<Command>(std::move(decoded));
@@ -112,7 +118,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
     ApplyLease(*command.lease, out);
     return true;
   }
-  if (!ReplicaMerge(*this).Admits(command)) return false;
+  if (!FreezeAdmits(command)) return false;
   StatusOr<storage::WriteBatch> effects =
       own && own->effects ? *std::exchange(own->effects, std::nullopt) : TakeEffects(command);
   if (!effects.ok()) {
@@ -143,7 +149,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (command.split) ApplySplit(command, out);
   if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
-  if (command.merge) ReplicaMerge(*this).Absorb(command, entry.index, out);
+  if (command.merge) ApplyMerge(command, entry.index, out);
   return true;
 }
 
@@ -199,6 +205,60 @@ void Replica::ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutp
   current_descriptor_ = std::make_shared<const RangeDescriptor>(change.descriptor);
   PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), change.descriptor);
   out.after.push_back([this, descriptor = current_descriptor_] { host_.OnDescriptorChanged(*descriptor); });
+}
+
+bool Replica::FreezeAdmits(const Command& command) const {
+  const AppliedStateRecord& state = applier_.state();
+  if (!state.freeze) return !command.freeze || state.mergeable;
+  if (Planted(host_, PlantedBug::kServesWhileFrozen)) return true;
+  return command.thaw == state.freeze->id || command.lock_handover || command.truncate.index || command.audit;
+}
+
+// False if the command merges a range whose frozen replica this store has lost. This replica is then quarantined.
+bool Replica::CheckRightRange(const Command& command, CycleOutput& out) {
+  if (!command.merge || command.lease_sequence != current_lease_.sequence) return true;
+  if (const std::shared_ptr<Replica> right = host_.Find(command.merge->right)) {
+    const auto& freeze = right->applier_.state().freeze;
+    if (freeze && freeze->id == command.merge->freeze) return true;
+    if (Planted(host_, PlantedBug::kMergesUnconfirmed)) return true;
+  }
+  Quarantine(DataLossError("the replica of merged range " + ToString(command.merge->right) + " is lost"), out);
+  return false;
+}
+
+// The right range's rows, locks and transaction records are already in place. Its frozen state is equal on all stores.
+void Replica::ApplyMerge(const Command& command, RaftIndex index, CycleOutput& out) {
+  ORRERY_ASSERT(command.merge.has_value(), "R4: only a merge trigger absorbs a range");
+  const MergeTrigger merge = command.merge.value_or(MergeTrigger());
+  const std::shared_ptr<Replica> right = host_.Find(merge.right);
+  applier_.Absorb(right->applier_.state(), index);
+  std::ranges::move(right->ExportCommits(), std::back_inserter(told_commits_));
+  MergeAttendance(current_lease_.attendance, right->current_lease_.attendance);
+  current_descriptor_ = std::make_shared<const RangeDescriptor>(merge.merged);
+  PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), merge.merged);
+  Care(*this).Condemn(right->fitness().own(), DataLossError("merged with a corrupt replica"));
+  host_.OnMergeApplied(right, out);
+
+  // R5. A new lease for the same holder accounts for all that the right range had only in memory: reads, finished
+  // transactions, unreplicated locks and observed clocks. The locks count as lost until they are recovered.
+  if (!Planted(host_, PlantedBug::kMergeForgetsReads)) current_lease_.start.Forward(command.right_read_bound);
+  Lease lease = current_lease_;
+  lease.sequence = lease.sequence.Next();
+  ApplyLease(lease, out);
+}
+
+std::vector<ToldCommit> Replica::ExportCommits() {
+  const StateLock lock(state_);
+  std::vector<ToldCommit> commits = sequencer_.commits(lock).Export();
+  commits.insert(commits.end(), told_commits_.begin(), told_commits_.end());
+  return commits;
+}
+
+void Replica::InheritCommits(Replica& left) {
+  std::vector<ToldCommit> commits = left.ExportCommits();
+  const StateLock lock(state_);
+  sequencer_.commits(lock) = {};
+  sequencer_.commits(lock).Learn(commits);
 }
 
 }  // namespace orrery::kv

@@ -128,9 +128,9 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   sequencer_.concurrency(lock).OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
   sequencer_.concurrency(lock).OnLeaseAcquired(current_lease_.start);
   sequencer_.concurrency(lock).fence().BeginLease(lease.start);
-  recovery_.lease.store(lease.sequence.value(), std::memory_order_release);
-  recovery_.served_until =
-      current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise());
+  recovery_.BeginLease(
+      lock, lease.sequence,
+      current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise()));
   const Timestamp reads_low_water = Planted(host_, PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
   sequencer_.reads(lock).RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
   if (takes_over) {

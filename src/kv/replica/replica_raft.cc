@@ -535,7 +535,7 @@ void Replica::UpdateSpace(CycleOutput& out) {
     const bool leads_in_vain = majority_has_space_ && own != SpaceLevel::kEnough;
     if (leads_in_vain && successor) (void)BeginHandOver(successor, LeaseMove::kRequired, out.now).ok();  // or at the next tick
   }
-  space_.store(space, std::memory_order_relaxed);
+  proposer_.SetSpace(space);
 }
 
 // ---- The lease.

@@ -41,7 +41,7 @@ Status Replica::Recount(const runtime::Context& context) {
   proposal->command.lease_sequence = sequence;
   proposal->command.stats_delta = difference;
   proposal->command.recount_of = at.applied.estimated_at;
-  return ProposeAndWait(context, proposal);
+  return proposer_.ProposeAndWait(context, proposal);
 }
 
 }  // namespace orrery::kv

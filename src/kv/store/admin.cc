@@ -3,7 +3,7 @@
 // win (R9).
 #include <algorithm>
 
-#include "kv/replica/replica_merge.h"
+#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
@@ -215,7 +215,7 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
                                 Boundary boundary) {
   const auto descriptor = replica->descriptor();
   if (descriptor->start == key) {
-    return boundary == Boundary::kPinned ? ReplicaMerge(*replica).SetBoundary(context, boundary) : OkStatus();
+    return boundary == Boundary::kPinned ? replica->merge().SetBoundary(context, boundary) : OkStatus();
   }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");

@@ -49,7 +49,7 @@ StatusOr<std::string> JudgeShortfalls(const runtime::Context& context, Replica& 
       std::ranges::all_of(digests, is_first)) {
     Command estimate;
     estimate.estimated = 1;
-    RETURN_IF_ERROR(care.Propose(context, std::move(estimate)));
+    RETURN_IF_ERROR(replica.proposer().Propose(context, std::move(estimate)));
     RETURN_IF_ERROR(replica.Recount(context));
     return "the replicas of range " + ToString(range.range) + " agree, but had fewer rows than their statistics";
   }

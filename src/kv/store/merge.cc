@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/replica_merge.h"
+#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
@@ -61,7 +61,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
     if (!collected.IsZero() && collected > kept_since) {
       return FailedPreconditionError("one of the ranges must retain more history than the other has");
     }
-    const bool has_locks = ReplicaMerge(*left).HasLocks() || ReplicaMerge(*right).HasLocks();
+    const bool has_locks = left->merge().HasLocks() || right->merge().HasLocks();
     return has_locks && !force ? AbortedError("transactions hold locks in the ranges") : OkStatus();
   };
   RETURN_IF_ERROR(check_harmless());
@@ -78,7 +78,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
                                              {MetaKey(upper.end), wire::Encode(merged), wire::Encode(upper)},
                                              {MergedRangeKey(upper.range), wire::Encode(log), std::nullopt}};
   return RunAdminTxn(context, left, lower, std::move(puts), std::move(end), [&]() -> Status {
-    RETURN_IF_ERROR(ReplicaMerge(*right).Freeze(context, freeze, upper.generation, lease.sequence));
+    RETURN_IF_ERROR(right->merge().Freeze(context, freeze, upper.generation, lease.sequence));
     if (context.runtime().probes().Buggify("store: a merge stalls after its freeze", 200)) {
       RETURN_IF_ERROR(Sleep(context, Duration(int64_t(context.runtime().random().Below(500'000'000)))));
     }
@@ -138,7 +138,7 @@ Status RangeChanger::ResolveFreeze(const runtime::Context& context, const Replic
     return ToStatus(*response.error);
   }
   ORRERY_PROBE(context.runtime(), "store: a range thaws after a failed merge");
-  return ReplicaMerge(*right).Thaw(context, freeze->id);
+  return right->merge().Thaw(context, freeze->id);
 }
 
 ReplicaPtr RangeChanger::FindAbsorber(const Replica& right) const {

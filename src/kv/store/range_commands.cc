@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/replica_merge.h"
+#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -60,7 +60,7 @@ Status RangeCommands::Change(const runtime::Context& context, const ReplicaPtr& 
     return {Code::kFailedPrecondition, "55000", "ranges cannot merge until the cluster's upgrade is finalized"};
   }
   switch (command.kind) {
-    case RangeCommand::Kind::kUnpin: return ReplicaMerge(*replica).SetBoundary(context, Boundary::kMergeable);
+    case RangeCommand::Kind::kUnpin: return replica->merge().SetBoundary(context, Boundary::kMergeable);
     case RangeCommand::Kind::kMerge: return store().changer().Merge(context, replica, command);
     case RangeCommand::Kind::kSplit:
       for (auto key = command.keys.rbegin(); key != command.keys.rend(); ++key) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kv/replica/replica_merge.h"
+#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
@@ -264,7 +264,7 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
   const auto* clear = request.requests.empty() ? nullptr : std::get_if<ClearRangeRequest>(&request.requests[0]);
   if (clear && !response.error && clear->span.start == replica.descriptor()->start &&
       HasFeature(Feature::kRangeMerges)) {
-    (void)ReplicaMerge(replica).SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
+    (void)replica.merge().SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
   }
   return response;
 }
@@ -462,7 +462,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
       before->Retire(out);
     }
     replica->InheritFromLeftHalf(std::move(locks));
-    if (left) LockRecovery(*replica).InheritCommits(*left);
+    if (left) replica->InheritCommits(*left);
     replicas_.Insert(replica);
     Replica::Care(*replica).Condemn(health, DataLossError("split off from a damaged replica"));
     if (then == AfterSplit::kCampaign) {

@@ -177,14 +177,14 @@ BatchResponse JointCommits::ProposeTogether(const runtime::Context& context, con
   if (options_.planted == PlantedBug::kCommitsApart) {
     for (CommitPart& part : parts) {
       if (!part.writes) continue;
-      const Status status = part.replica->ProposeAndWait(context, part.proposal);
+      const Status status = part.replica->proposer().ProposeAndWait(context, part.proposal);
       if (!status.ok()) return Refused(AmbiguousError(std::string(status.message())));
       (void)context.runtime().scheduler().SleepFor(context, 100ms).ok();  // a crash has time to come between
     }
     host_.counters().commits_together.fetch_add(1, std::memory_order_relaxed);
     return Merge(request, parts);
   }
-  parts.front().replica->MaybeStall(context);
+  MaybeStallProposal(context);
   std::vector<JointPart> together;
   for (const CommitPart& part : parts) {
     if (!part.writes) continue;

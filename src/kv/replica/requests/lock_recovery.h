@@ -3,32 +3,26 @@
 // request of a lease needs these.
 //
 // Invariant: a lease evaluates nothing but plain reads until its recovery is replicated and installed.
+//
+// Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <vector>
 
+#include "kv/replica/requests/proposer.h"
+#include "kv/replica/requests/request_sequencer.h"
 #include "orrery/kv/api/batch.h"
 #include "orrery/kv/api/lock_claims.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::kv {
 
-class Replica;
-struct ToldCommit;
-
-// Changed under the replica's mutex. The atomics hold lease sequences.
-struct RecoveryState {
-  std::atomic<uint64_t> lease{0};  // the replica's latest own lease
-  std::atomic<uint64_t> recovered{0};
-  Timestamp served_until;  // earlier leases served no request above this time
-  bool is_running = false;
-  runtime::CondVar ended;
-};
-
 class LockRecovery {
  public:
-  explicit LockRecovery(Replica& replica) : replica_(replica) {}
+  LockRecovery(ReplicaHost& host, const PublishedState& state, LeaseGate& gate, RequestSequencer& sequencer,
+               Proposer& proposer)
+      : host_(host), state_(state), gate_(gate), sequencer_(sequencer), proposer_(proposer) {}
 
   // Waits until the batch may be admitted. Returns the lease under which that holds, or none if it holds under any.
   // After an error the batch is certainly not executed.
@@ -38,9 +32,8 @@ class LockRecovery {
   // only be late, because each needs a route, latches and a consensus round.
   void ConfirmPushees(const runtime::Context& context, const BatchRequest& batch, LeaseSequence lease);
 
-  // Inside a cycle: for the new right half of a split, and for the left range of a merge before its next lease.
-  void InheritCommits(Replica& left);
-  void Absorb(Replica& right);
+  // For the Ready loop: a lease of this replica has been applied. Earlier ones served no request above `served_until`.
+  void BeginLease(const StateLock&, LeaseSequence lease, Timestamp served_until);
 
  private:
   struct Plan;
@@ -48,9 +41,18 @@ class LockRecovery {
   Status Run(const runtime::Context& context);
   StatusOr<bool> PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const;
   void Install(const Lease& lease, const Plan& plan);
-  static std::vector<ToldCommit> CommitsOf(Replica& replica);
 
-  Replica& replica_;
+  ReplicaHost& host_;
+  const PublishedState& state_;
+  LeaseGate& gate_;
+  RequestSequencer& sequencer_;
+  Proposer& proposer_;
+  // Changed under the StateLock. The atomics hold lease sequences.
+  std::atomic<uint64_t> lease_{0};  // the replica's latest own lease
+  std::atomic<uint64_t> recovered_{0};
+  Timestamp served_until_;
+  bool is_running_ = false;
+  runtime::CondVar ended_;
 };
 
 }  // namespace orrery::kv

@@ -1,8 +1,8 @@
-#include "kv/replica/lock_recovery.h"
+#include "kv/replica/requests/lock_recovery.h"
 
 #include <algorithm>
 
-#include "kv/replica/replica.h"
+#include "kv/replica/leaving.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -22,78 +22,79 @@ struct LockRecovery::Plan {
   std::vector<TxnMeta> may_create_record;
 };
 
+void LockRecovery::BeginLease(const StateLock&, LeaseSequence lease, Timestamp served_until) {
+  lease_.store(lease.value(), std::memory_order_release);
+  served_until_ = served_until;
+}
+
 bool LockRecovery::StillHolds(LeaseSequence lease) const {
-  return !lease || lease.value() == replica_.recovery_.lease.load(std::memory_order_acquire);
+  return !lease || lease.value() == lease_.load(std::memory_order_acquire);
 }
 
 StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, const BatchRequest& batch) {
   if (std::ranges::all_of(batch.requests, IgnoresMemoryLocks)) return LeaseSequence();
-  RecoveryState& state = replica_.recovery_;
   for (;;) {
-    const uint64_t lease = state.lease.load(std::memory_order_acquire);
-    if (state.recovered.load(std::memory_order_acquire) == lease) return LeaseSequence(lease);
-    if (!replica_.host_.limits().collect_claims || !replica_.host_.HasFeature(Feature::kLockRecovery))
-      return LeaseSequence();
-    RETURN_IF_ERROR(replica_.gate_.AwaitLease(context));
+    const uint64_t lease = lease_.load(std::memory_order_acquire);
+    if (recovered_.load(std::memory_order_acquire) == lease) return LeaseSequence(lease);
+    if (!host_.limits().collect_claims || !host_.HasFeature(Feature::kLockRecovery)) return LeaseSequence();
+    RETURN_IF_ERROR(gate_.AwaitLease(context));
     {
-      const StateLock lock(replica_.state_);
-      RETURN_IF_ERROR(replica_.state_.CheckRouting(lock, batch));
-      if (state.recovered == state.lease) continue;
-      if (std::exchange(state.is_running, true)) {
-        RETURN_IF_ERROR(lock.Wait(context, state.ended));
+      const StateLock lock(state_);
+      RETURN_IF_ERROR(state_.CheckRouting(lock, batch));
+      if (recovered_ == lease_) continue;
+      if (std::exchange(is_running_, true)) {
+        RETURN_IF_ERROR(lock.Wait(context, ended_));
         continue;
       }
     }
     const Status status = Run(context);
     {
-      const StateLock lock(replica_.state_);
-      state.is_running = false;
-      state.ended.NotifyAll();
+      const StateLock lock(state_);
+      is_running_ = false;
+      ended_.NotifyAll();
     }
     RETURN_IF_ERROR(context.Check());
-    if (!status.ok()) return status.code() == Code::kAmbiguous ? replica_.state_.NotLeaseholder() : status;
+    if (!status.ok()) return status.code() == Code::kAmbiguous ? state_.NotLeaseholder() : status;
   }
 }
 
 // Read without latches, and a little early: the push itself judges by a later clock.
 bool LockRecovery::SeemsAbandoned(const TxnMeta& txn) const {
   constexpr Duration kEarlierBy = 1s;
-  const Timestamp soon{replica_.host_.clock().Now().wall_ns + kEarlierBy.count(), 0};
+  const Timestamp soon{host_.clock().Now().wall_ns + kEarlierBy.count(), 0};
   if (!IsAbandoned({.meta = txn}, soon)) return false;
-  const auto stored = eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id);
+  const auto stored = eval::ReadTxnRecord(host_.engine(), txn.anchor_key, txn.id);
   if (!stored.ok()) return false;
   TxnRecord record = stored->value_or(TxnRecord{.meta = txn, .status = TxnStatus::kPending});
-  const StateLock lock(replica_.state_);
-  const RecordMark mark = replica_.sequencer_.reads(lock).GetRecordMark(txn.id);
+  const StateLock lock(state_);
+  const RecordMark mark = sequencer_.reads(lock).GetRecordMark(txn.id);
   record.last_heartbeat.Forward(mark.alive_at);
   return record.status == TxnStatus::kPending && (*stored || CanCreateRecord(txn, mark)) && IsAbandoned(record, soon);
 }
 
 void LockRecovery::ConfirmPushees(const runtime::Context& context, const BatchRequest& batch, LeaseSequence lease) {
-  if (!replica_.host_.limits().collect_claims || !replica_.host_.HasFeature(Feature::kLockRecovery)) return;
+  if (!host_.limits().collect_claims || !host_.HasFeature(Feature::kLockRecovery)) return;
   for (const Request& request : batch.requests) {
     const auto* push = std::get_if<PushTxnRequest>(&request);
     if (push == nullptr || !SeemsAbandoned(push->pushee)) continue;
     const std::string& anchor = push->pushee.anchor_key;
     const ClaimsByNode answers =
-        replica_.host_.limits().collect_claims(context, {{anchor, anchor + '\0'}, replica_.lease().start});
-    const Timestamp now = replica_.host_.clock().Now();
+        host_.limits().collect_claims(context, {{anchor, anchor + '\0'}, state_.lease().start});
+    const Timestamp now = host_.clock().Now();
     const auto is_pushee = [&](const TxnClaims& claims) { return claims.txn.id == push->pushee.id; };
     const auto claims_it = [&](const auto& answer) { return std::ranges::any_of(answer.second.txns, is_pushee); };
     if (std::ranges::none_of(answers, claims_it)) continue;
     ORRERY_PROBE(context.runtime(), "replica: a gateway vouches for late heartbeats");
-    const StateLock lock(replica_.state_);
-    if (StillHolds(lease)) replica_.sequencer_.reads(lock).MarkAlive(push->pushee.id, now);
+    const StateLock lock(state_);
+    if (StillHolds(lease)) sequencer_.reads(lock).MarkAlive(push->pushee.id, now);
   }
 }
 
 Status LockRecovery::Run(const runtime::Context& context) {
-  const Lease lease = replica_.lease();
-  const auto range = replica_.descriptor();
-  if (lease.sequence.value() != replica_.recovery_.lease)
-    return replica_.state_.NotLeaseholder();  // lost, or not yet published
-  const ClaimsByNode answers =
-      replica_.host_.limits().collect_claims(context, {{range->start, range->end}, lease.start});
+  const Lease lease = state_.lease();
+  const auto range = state_.descriptor();
+  if (lease.sequence.value() != lease_) return state_.NotLeaseholder();  // lost, or not yet published
+  const ClaimsByNode answers = host_.limits().collect_claims(context, {{range->start, range->end}, lease.start});
   RETURN_IF_ERROR(context.Check());
 
   const Attendance before = lease.attendance.value_or(Attendance{.recovered_at = lease.start});
@@ -105,7 +106,7 @@ Status LockRecovery::Run(const runtime::Context& context) {
     for (const TxnClaims& claims : answer.txns) {
       const bool is_anchored = range->ContainsKey(claims.txn.anchor_key);
       if (is_anchored) plan.anchored.push_back(claims.txn);
-      if (claims.since <= since && !Planted(replica_.host_, PlantedBug::kRecoversLostLocks)) continue;
+      if (claims.since <= since && !Planted(host_, PlantedBug::kRecoversLostLocks)) continue;
       if (is_anchored) {
         ASSIGN_OR_RETURN(const bool is_known, PlanRecord(claims, lease, plan));
         is_complete = is_complete && is_known;
@@ -120,7 +121,7 @@ Status LockRecovery::Run(const runtime::Context& context) {
   const auto proposal = std::make_shared<Proposal>();
   proposal->command.lease_sequence = lease.sequence;
   proposal->command.attendance = std::move(after);
-  RETURN_IF_ERROR(replica_.ProposeAndWait(context, proposal));
+  RETURN_IF_ERROR(proposer_.ProposeAndWait(context, proposal));
   if (CountLocks(plan.locks) > 0) ORRERY_PROBE(context.runtime(), "replica: locks are recovered");
   Install(lease, plan);
   return OkStatus();
@@ -130,14 +131,14 @@ Status LockRecovery::Run(const runtime::Context& context) {
 // Returns false if this replica cannot tell whether it has committed, although another might.
 StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& lease, Plan& plan) const {
   const TxnMeta& txn = claims.txn;
-  ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(replica_.host_.engine(), txn.anchor_key, txn.id));
-  const StateLock lock(replica_.state_);
-  RecordMark mark = replica_.sequencer_.reads(lock).GetRecordMark(txn.id);
+  ASSIGN_OR_RETURN(const auto record, eval::ReadTxnRecord(host_.engine(), txn.anchor_key, txn.id));
+  const StateLock lock(state_);
+  RecordMark mark = sequencer_.reads(lock).GetRecordMark(txn.id);
   if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
     return true;
-  if (txn.priority < 0 || IsAbandoned({.meta = txn}, replica_.recovery_.served_until)) return true;
-  if (!claims.commit_from.IsZero() && !Planted(replica_.host_, PlantedBug::kRepeatsCommits)) {
-    replica_.sequencer_.commits(lock).Complete(txn.id, claims.commit_from, mark);
+  if (txn.priority < 0 || IsAbandoned({.meta = txn}, served_until_)) return true;
+  if (!claims.commit_from.IsZero() && !Planted(host_, PlantedBug::kRepeatsCommits)) {
+    sequencer_.commits(lock).Complete(txn.id, claims.commit_from, mark);
     if (mark.outcome != TxnStatus::kAborted) return mark.outcome == TxnStatus::kCommitted;
   }
   plan.may_create_record.push_back(txn);
@@ -145,42 +146,18 @@ StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& le
 }
 
 void LockRecovery::Install(const Lease& lease, const Plan& plan) {
-  const Timestamp now = replica_.host_.clock().Peek();
-  const StateLock lock(replica_.state_);
+  const Timestamp now = host_.clock().Peek();
+  const StateLock lock(state_);
   if (!StillHolds(lease.sequence)) return;
-  ORRERY_ASSERT(replica_.recovery_.is_running, "T40: only the task that runs the recovery installs its locks");
-  if (!Planted(replica_.host_, PlantedBug::kForgetsLocks))
-    replica_.sequencer_.concurrency(lock).ImportLocks(plan.locks);
+  ORRERY_ASSERT(is_running_, "T40: only the task that runs the recovery installs its locks");
+  if (!Planted(host_, PlantedBug::kForgetsLocks)) sequencer_.concurrency(lock).ImportLocks(plan.locks);
   // No heartbeat could arrive while the range had no leaseholder.
-  for (const TxnMeta& txn : plan.anchored) replica_.sequencer_.reads(lock).MarkAlive(txn.id, now);
+  for (const TxnMeta& txn : plan.anchored) sequencer_.reads(lock).MarkAlive(txn.id, now);
   // Earlier leases have pushed no transaction above the start of this one.
   for (const TxnMeta& txn : plan.may_create_record)
-    replica_.sequencer_.reads(lock).AllowRecord(txn.id, txn.min_ts, {.low_water = {}, .pushed_to = lease.start.Next()});
-  replica_.host_.counters().locks_recovered.fetch_add(CountLocks(plan.locks), std::memory_order_relaxed);
-  replica_.recovery_.recovered.store(lease.sequence.value(), std::memory_order_release);
-}
-
-std::vector<ToldCommit> LockRecovery::CommitsOf(Replica& replica) {
-  const StateLock lock(replica.state_);
-  std::vector<ToldCommit> commits = replica.sequencer_.commits(lock).Export();
-  commits.insert(commits.end(), replica.told_commits_.begin(), replica.told_commits_.end());
-  return commits;
-}
-
-void LockRecovery::InheritCommits(Replica& left) {
-  std::vector<ToldCommit> commits = CommitsOf(left);
-  const StateLock lock(replica_.state_);
-  replica_.sequencer_.commits(lock) = {};
-  replica_.sequencer_.commits(lock).Learn(commits);
-}
-
-void LockRecovery::Absorb(Replica& right) {
-  std::ranges::move(CommitsOf(right), std::back_inserter(replica_.told_commits_));
-  std::optional<Attendance>& own = replica_.current_lease_.attendance;
-  const std::optional<Attendance>& other = right.current_lease_.attendance;
-  if (!own || !other) return own.reset();
-  for (Attendance::Gateway& gateway : own->gateways) gateway.since.Forward(other->Since(gateway.node));
-  own->recovered_at.Forward(other->recovered_at);
+    sequencer_.reads(lock).AllowRecord(txn.id, txn.min_ts, {.low_water = {}, .pushed_to = lease.start.Next()});
+  host_.counters().locks_recovered.fetch_add(CountLocks(plan.locks), std::memory_order_relaxed);
+  recovered_.store(lease.sequence.value(), std::memory_order_release);
 }
 
 }  // namespace orrery::kv

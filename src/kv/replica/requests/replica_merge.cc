@@ -1,0 +1,44 @@
+#include "kv/replica/requests/replica_merge.h"
+
+#include <memory>
+#include <utility>
+
+namespace orrery::kv {
+
+Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
+                            LeaseSequence lease) {
+  const ActiveRequest active(activity_);
+  RETURN_IF_ERROR(gate_.AwaitLease(context));
+  const auto range = state_.descriptor();
+  BatchRequest whole;  // only for its latch, which conflicts with every request
+  whole.requests.emplace_back(ClearRangeRequest{{range->start, range->end}});
+  auto request = NewPendingRequest(whole, host_.clock().Now(), *range);
+  Status status = sequencer_.AcquireLatches(context, *request);
+  if (status.ok() && state_.descriptor()->generation != generation) status = AbortedError("the range has changed");
+  if (status.ok()) status = follower_reads_.RecallLoans(context);
+  if (!status.ok()) {
+    sequencer_.Abandon(*request);
+    return status;
+  }
+  const auto proposal = std::make_shared<Proposal>();
+  proposal->request = std::move(request);
+  proposal->command.lease_sequence = lease;
+  proposal->command.freeze = freeze;
+  return proposer_.ProposeAndWait(context, proposal);
+}
+
+Status ReplicaMerge::Thaw(const runtime::Context& context, uint64_t freeze) {
+  return proposer_.Propose(context, {.thaw = freeze});
+}
+
+Status ReplicaMerge::SetBoundary(const runtime::Context& context, Boundary boundary) {
+  if (state_.applied().mergeable == (boundary == Boundary::kMergeable)) return OkStatus();
+  return proposer_.Propose(context, {.boundary = boundary});
+}
+
+bool ReplicaMerge::HasLocks() const {
+  const StateLock lock(state_);
+  return sequencer_.concurrency(lock).lock_count() > 0 || lock->applied.stats.lock_count > 0;
+}
+
+}  // namespace orrery::kv
