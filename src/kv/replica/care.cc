@@ -107,9 +107,9 @@ void Replica::Care::ApplyAudit(const AuditCommand& audit, CycleOutput& out) {
     Condemn(ReplicaHealth::kDiffers, DataLossError("its data are not those of the other replicas"));
   }
   if (audit.id == 0) return;
-  if (!out.effects.empty()) replica_.applier_.Stage(out.effects);
-  ReplicaHost::AuditJob job{replica_.shared_from_this(), audit.id, replica_.current_descriptor_,
-                            replica_.applier_.state().stats, nullptr};
+  if (!out.effects.empty()) replica_.group_.applier().Stage(out.effects);
+  ReplicaHost::AuditJob job{replica_.shared_from_this(), audit.id, replica_.group_.descriptor(),
+                            replica_.group_.applied().stats, nullptr};
   out.loads.push_back({.before = std::move(out.effects),
                        .rows = {},
                        .prepared = nullptr,
@@ -124,7 +124,7 @@ ReplicaHealth Replica::Care::health() const { return std::max(replica_.fitness_.
 
 // Synced by itself: no vote that rests on what was lost must follow a crash that loses this.
 void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
-  if (replica_.dead_ || !replica_.fitness_.Worsen(health)) return;
+  if (replica_.group_.is_retired() || !replica_.fitness_.Worsen(health)) return;
   storage::WriteBatch batch;
   PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(replica_.range_),
             LocalReplicaRecord{replica_.id_, health});
@@ -134,14 +134,8 @@ void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
 }
 
 void Replica::Care::StartWithoutLog(const Status& why) {
-  replica_.quarantined_ = true;
-  replica_.raft_.reset();
-  RangeDescriptor descriptor;
-  const auto found =
-      ReadRecord(replica_.host_.engine(), ColumnFamily::kState, local_keys::Descriptor(replica_.range_), descriptor);
-  if (found.ok() && *found)
-    replica_.current_descriptor_ = std::make_shared<const RangeDescriptor>(std::move(descriptor));
-  const auto& range = replica_.current_descriptor_;
+  replica_.group_.StartWithoutLog();
+  const auto& range = replica_.group_.descriptor();
   if (range && range->replicas.size() == 1) replica_.fitness_.SetLast(true);
   Condemn(ReplicaHealth::kLogLost, why);
   const StateLock lock(replica_.state_);
@@ -160,8 +154,8 @@ void Replica::Care::Look(MonoTime now) {
 bool Replica::Care::LeaveLead(MonoTime now) {
   Replica& self = replica_;
   if (Planted(self.host_, PlantedBug::kKeepsDamagedLease)) return false;
-  if (self.dead_ || self.quarantined_ || self.soft_state_.role != raft::Role::kLeader || self.leaving_) return true;
-  const raft::GroupStatus status = self.raft_->GetStatus();
+  if (self.group_.is_stopped() || !self.group_.leads() || self.leaving_) return true;
+  const raft::GroupStatus status = self.group_.raft()->GetStatus();
   if (status.transfer_target) return true;
   ReplicaId successor;
   ReplicaHealth best = health();
@@ -181,7 +175,7 @@ bool Replica::Care::LeaveLead(MonoTime now) {
 }
 
 void Replica::Care::TellLoss(const Inbox& inbox, CycleOutput& out) {
-  if (replica_.dead_ || replica_.fitness_.own() != ReplicaHealth::kLogLost) return;
+  if (replica_.group_.is_retired() || replica_.fitness_.own() != ReplicaHealth::kLogLost) return;
   for (const RaftEnvelope& envelope : inbox.messages) {
     const raft::Message& message = envelope.message;
     if (message.type != raft::MessageType::kApp && message.type != raft::MessageType::kHeartbeat) continue;
@@ -192,9 +186,9 @@ void Replica::Care::TellLoss(const Inbox& inbox, CycleOutput& out) {
     TellLossTo(envelope.from, message.term, out);
   }
   // The leader of a quiet range says nothing that could be answered.
-  if (!inbox.tick || !replica_.current_descriptor_ || !replica_.fitness_.IsTimeToTell(out.now)) return;
-  for (const ReplicaDescriptor& peer : replica_.current_descriptor_->replicas) {
-    if (peer.replica != replica_.id_) TellLossTo(peer, replica_.log_.hard_state().term, out);
+  if (!inbox.tick || !replica_.group_.descriptor() || !replica_.fitness_.IsTimeToTell(out.now)) return;
+  for (const ReplicaDescriptor& peer : replica_.group_.descriptor()->replicas) {
+    if (peer.replica != replica_.id_) TellLossTo(peer, replica_.group_.log().hard_state().term, out);
   }
   const StateLock lock(replica_.state_);
   replica_.state_.mutable_rest(lock).in_doubt = true;  // nor does anybody say that it is removed

@@ -54,11 +54,11 @@ Fate Replica::Joint::FateOf(const Command& command) {
 CommittedTerms Replica::Joint::Tell() const {
   CommittedTerms told;
   told.range = replica_.range_;
-  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return told;
+  if (replica_.group_.is_stopped() || replica_.group_.is_installing() || !replica_.group_.raft()) return told;
   told.terms = replica_.joint_.terms;
-  told.last = {replica_.applier_.state().index, replica_.applier_.state().term};
-  for (RaftIndex i = told.last.index.Next(); i <= replica_.raft_->CommitIndex(); i = i.Next()) {
-    const auto term = replica_.log_.Term(i);
+  told.last = {replica_.group_.applied().index, replica_.group_.applied().term};
+  for (RaftIndex i = told.last.index.Next(); i <= replica_.group_.raft()->CommitIndex(); i = i.Next()) {
+    const auto term = replica_.group_.log().Term(i);
     if (!term.ok()) break;
     told.last = {i, *term};
     told.terms.Note({*term, i});
@@ -67,12 +67,12 @@ CommittedTerms Replica::Joint::Tell() const {
 }
 
 void Replica::Joint::Publish() {
-  if (replica_.dead_ || replica_.quarantined_ || replica_.installing_ || !replica_.raft_) return;
+  if (replica_.group_.is_stopped() || replica_.group_.is_installing() || !replica_.group_.raft()) return;
   JointState& state = replica_.joint_;
-  const RaftIndex commit = replica_.raft_->CommitIndex();
+  const RaftIndex commit = replica_.group_.raft()->CommitIndex();
   if (commit <= state.published.index) return;
   CommittedLog::Waiting waiting;
-  if (const auto term = replica_.log_.Term(commit); term.ok() && *term == state.published.term) {
+  if (const auto term = replica_.group_.log().Term(commit); term.ok() && *term == state.published.term) {
     state.published.index = commit;
     waiting = state.committed.AdvanceTo(commit);
   } else {

@@ -101,8 +101,7 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
         host_.driver().Enqueue(shared_from_this());
         if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
       }),
-      state_(range, id, host.limits().planted),
-      log_(host.engine(), range, host.counters().log_cache) {}
+      state_(range, id, host.limits().planted) {}
 
 Replica::~Replica() = default;
 

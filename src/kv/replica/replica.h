@@ -23,8 +23,7 @@
 #include "kv/replica/joint_state.h"
 #include "kv/replica/leaving.h"
 #include "kv/replica/proposal.h"
-#include "kv/replica/raft_log.h"
-#include "kv/replica/replica_applier.h"
+#include "kv/replica/ready_loop/raft_group.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
 #include "kv/replica/requests/lock_recovery.h"
@@ -96,8 +95,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Next Finish(CycleOutput& out) override;
   void OnStoreFailure(const Status& status, CycleOutput& out) override;
   // ---- Inside a cycle, to InheritFromLeftHalf.
-  raft::RawNode* raft() { return raft_.get(); }
-  RaftLog& log() { return log_; }
+  raft::RawNode* raft() { return group_.raft(); }
+  RaftLog& log() { return group_.log(); }
   void Retire(CycleOutput& out);  // the replica is gone from the engine; everything that waits is turned away (A6)
   Status ReloadAfterInstall();  // of a RaftSnapshot: reads descriptor, lease and applied state anew
   // The raft group's leadership, and so the lease, goes to that node, its locks first. OK: begun.
@@ -140,7 +139,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool IsFirstToCampaign() const;
   void CampaignAsFollower(MonoTime now);
   // replica_raft.cc, replica_together.cc: inside a cycle.
-  bool IsOnlyVoter() const;
   bool MayCommitAlone(const raft::Ready& ready) const;
   void ProposeAll(std::vector<std::shared_ptr<Proposal>> proposals, CycleOutput& out);
   bool WaitingMayGoOn() const;
@@ -199,13 +197,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Proposer proposer_{host_, state_, inbox_, gate_, activity_};
   LockRecovery recovery_{host_, state_, gate_, sequencer_, proposer_};
 
-  // Owned by the driver's cycle. Copies of guarded state that applying works on; published by PublishApplied.
-  std::unique_ptr<raft::RawNode> raft_;
-  RaftLog log_;
-  raft::ConfState membership_;
-  ReplicaApplier applier_{range_};
-  Lease current_lease_;
-  std::shared_ptr<const RangeDescriptor> current_descriptor_;
+  // Owned by the driver's cycle.
+  RaftGroup group_{host_, range_, id_};
   std::deque<std::shared_ptr<Proposal>> waiting_;  // to be proposed
   std::map<raft::EntryId, std::shared_ptr<Proposal>> in_flight_;
   std::vector<std::pair<std::shared_ptr<Proposal>, Status>> completed_;  // told after the effects are written
@@ -213,26 +206,22 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   std::map<ReplicaId, storage::SpaceLevel> full_peers_;  // below kEnough, as their last messages say
   bool majority_has_space_ = true;                      // of the voters that the leader hears from
   raft::PersistToken persist_token_;
-  std::unique_ptr<raft::Ready> installing_;  // with a snapshot that another task writes; the replica pauses
   std::vector<raft::Entry> committed_;
   std::vector<raft::Entry> alone_;  // of this cycle: what ApplyAlone is to apply
   bool applied_alone_ = false;      // it did
   bool needs_exclusive_ = false;    // for the first held entry
   JointState joint_;
   std::vector<ToldCommit> told_commits_;  // by what was applied, for recent_commits_
-  raft::SoftState soft_state_;
   uint64_t max_lease_applied_index_ = 0;
   bool lease_proposed_ = false;      // for this term
   std::optional<Leaving> leaving_;
-  std::optional<LeaseSequence> ended_lease_;  // of ours, by such a command: valid in raft's eyes, and yet over
   std::optional<Inherited> inherited_;  // for the lease that follows; in memory only, so a restart loses it
   bool truncation_proposed_ = false;
   MonoTime last_work_;               // of a leader: when it last had a reason to be awake
   bool was_quiet_ = false;         // as the store knows
   bool led_before_start_ = false;  // and nobody has since: this replica takes up the lead when it is woken
-  std::vector<std::pair<NodeId, NodeLife>> lives_;  // as they were when it fell quiet: of the leader; for it, of all members
-  bool quarantined_ = false;
-  bool dead_ = false;                // retired, as the cycle sees it
+  std::vector<std::pair<NodeId, NodeLife>>
+      lives_;  // as they were when it fell quiet: of the leader; for it, of all members
 };
 
 }  // namespace orrery::kv

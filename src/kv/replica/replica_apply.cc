@@ -5,13 +5,10 @@
 #include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
 #include "kv/replica/joint.h"
-#include "kv/replica/local_keys.h"
 #include "kv/replica/replica.h"
 #include "orrery/storage/load.h"
 
 namespace orrery::kv {
-
-using storage::ColumnFamily;
 
 namespace {
 
@@ -20,13 +17,6 @@ std::string RefusedConfChange() {
   raft::ConfChange change;
   change.steps.push_back({raft::ConfChangeKind::kRemoveLearner, ReplicaId(~uint64_t{0})});
   return wire::Encode(change);
-}
-
-// T40: a gateway has attended the recoveries of a merged range only if it has attended those of both halves.
-void MergeAttendance(std::optional<Attendance>& own, const std::optional<Attendance>& other) {
-  if (!own || !other) return own.reset();
-  for (Attendance::Gateway& gateway : own->gateways) gateway.since.Forward(other->Since(gateway.node));
-  own->recovered_at.Forward(other->recovered_at);
 }
 
 }  // namespace
@@ -45,7 +35,7 @@ Status Replica::DecodeCommand(std::string_view bytes, const raft::Entry& entry, 
 // An entry of this term and index is what was proposed here as such, whoever committed it: its command is still at hand, and its
 // bytes are for others and for restarts.
 bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
-  ORRERY_ASSERT(entry.index == applier_.state().index.Next(), "A3: entries are applied in order, once");
+  ORRERY_ASSERT(entry.index == group_.applied().index.Next(), "A3: entries are applied in order, once");
   const auto in_flight = in_flight_.find(raft::EntryId{entry.term, entry.index});
   const std::shared_ptr<Proposal> own = in_flight == in_flight_.end() ? nullptr : in_flight->second;
   Command decoded;
@@ -80,16 +70,15 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
     accepted = change.context.empty() || ApplyCommand(command, entry, own.get(), out);
     raft::Entry effective = entry;
     if (!accepted) effective.payload = RefusedConfChange();
-    auto membership = raft_->ApplyConfChange(effective);
+    auto membership = group_.raft()->ApplyConfChange(effective);
     if (!membership.ok()) {
       Quarantine(membership.status(), out);
       return false;
     }
-    membership_ = std::move(*membership);
-    PutRecord(out.effects, ColumnFamily::kState, local_keys::Membership(range_), membership_);
+    group_.SetMembership(std::move(*membership), out.effects);
   }
   Joint(*this).NoteApplied(entry, out.effects);
-  applier_.Advance({entry.term, entry.index});
+  group_.applier().Advance({entry.term, entry.index});
   host_.counters().commands_applied.fetch_add(1, std::memory_order_relaxed);
   if (command.truncate.index) truncation_proposed_ = false;
   if (own && in_flight_.erase(own->entry) != 0) Complete(own, accepted ? OkStatus() : state_.NotLeaseholder(), out);
@@ -104,7 +93,7 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
   auto load = storage::TakeLoad(effects);
   if (!load) return;
   if (command.new_rows == LoadedVersions::kHot) load->rows.PromiseNewestVersions();
-  if (!out.effects.empty()) applier_.Stage(out.effects);
+  if (!out.effects.empty()) group_.applier().Stage(out.effects);
   host_.counters().loads_ingested.fetch_add(1, std::memory_order_relaxed);
   out.loads.push_back({std::move(out.effects), std::move(load->rows), own ? std::move(own->load) : nullptr});
   out.effects.Clear();
@@ -112,9 +101,9 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
 
 // Whether the command took effect. T4: only under the lease it was evaluated under. T20: at most once.
 bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out) {
-  if (!applier_.Admits(command, current_lease_)) return false;
+  if (!group_.applier().Admits(command, group_.lease())) return false;
   if (command.lease) {
-    command.lease->attendance = current_lease_.attendance;
+    command.lease->attendance = group_.lease().attendance;
     ApplyLease(*command.lease, out);
     return true;
   }
@@ -129,7 +118,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (auto* sink = host_.changes()) {
     sink->OnApplied({range_, entry.index, command.lease_sequence, command.closed_ts, *effects});
   }
-  host_.recent_writes().Add(range_, *effects, applier_.state().write_ts_max);
+  host_.recent_writes().Add(range_, *effects, group_.applied().write_ts_max);
   if (command.merge) host_.recent_writes().Forget(range_);
   if (command.split && Planted(host_, PlantedBug::kSplitLosesChanges)) {
     host_.recent_writes().Forget(range_);
@@ -139,12 +128,13 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
   if (Planted(host_, PlantedBug::kAppliesOutOfOrder) && !out.is_exclusive) std::swap(out.effects, *effects);
   out.effects.Append(*effects);
-  applier_.Apply(command, entry.index);
-  HearCommits(command, applier_.state().write_ts_max, told_commits_);
-  if (command.truncate.index) log_.StageTruncation(out.effects, command.truncate);
+  group_.applier().Apply(command, entry.index);
+  HearCommits(command, group_.applied().write_ts_max, told_commits_);
+  if (command.truncate.index) group_.log().StageTruncation(out.effects, command.truncate);
   if (command.attendance) {
-    current_lease_.attendance = command.attendance;
-    PutRecord(out.effects, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
+    Lease attended = group_.lease();
+    attended.attendance = command.attendance;
+    group_.SetLease(attended, out.effects);
   }
   if (command.split) ApplySplit(command, out);
   if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
@@ -154,25 +144,23 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
 }
 
 void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
-  ORRERY_ASSERT(lease.start >= current_lease_.start, "T5: lease starts never go back");
-  applier_.BeginLease();
-  PutRecord(out.effects, ColumnFamily::kState, local_keys::LeaseRecord(range_), lease);
+  group_.applier().BeginLease();
   host_.clock().Forward(lease.start);
-  const bool ours = lease.holder.replica == id_ && lease.term == soft_state_.term;
+  const bool ours = lease.holder.replica == id_ && lease.term == group_.soft_state().term;
   if (ours) {
     max_lease_applied_index_ = 0;
     truncation_proposed_ = false;
   }
   TakeOver(lease, ours ? Holder::kThisReplica : Holder::kAnother);
-  current_lease_ = lease;
+  group_.SetLease(lease, out.effects);
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
   // A merge begins a lease while its own entry is being applied.
   const auto is_void = [&](const Proposal& p) {
-    const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, applier_.state().index.Next()};
+    const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, group_.applied().index.Next()};
     return p.command.lease_sequence < lease.sequence && !p.command.lease && !is_this_merge;
   };
   FailInFlight(is_void, state_.NotLeaseholder(), out);
-  out.after.push_back([this, descriptor = current_descriptor_, holder = lease.holder.node] {
+  out.after.push_back([this, descriptor = group_.descriptor(), holder = lease.holder.node] {
     host_.OnLeaseChanged(*descriptor, holder);
   });
 }
@@ -181,16 +169,15 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
 void Replica::ApplySplit(const Command& command, CycleOutput& out) {
   ORRERY_ASSERT(out.is_exclusive, "a split changes the replica of its right half");
   const SplitTrigger& split = *command.split;
-  host_.StageRightHalf(command, current_lease_, applier_.state(), out.effects);
-  const bool ours = soft_state_.role == raft::Role::kLeader && current_lease_.holder.replica == id_;
+  host_.StageRightHalf(command, group_.lease(), group_.applied(), out.effects);
+  const bool ours = group_.leads() && group_.lease().holder.replica == id_;
   LockHandover right_locks;
-  current_descriptor_ = std::make_shared<const RangeDescriptor>(split.left);
-  PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), split.left);
+  group_.SetDescriptor(split.left, out.effects);
   {
     const StateLock lock(state_);
     // Exact: the split has latched the whole range.
     if (ours) right_locks = sequencer_.ExportLocks(lock, split.right.start, ~size_t{0}).locks;
-    state_.PublishSplit(lock, current_descriptor_);  // B33: at once, no request of the right half is let in any more
+    state_.PublishSplit(lock, group_.descriptor());  // B33: at once, no request of the right half is let in any more
     Woken woken;
     sequencer_.concurrency(lock).OnSplit(split.right.start, woken);
     sequencer_.Wake(lock, woken);
@@ -202,13 +189,12 @@ void Replica::ApplySplit(const Command& command, CycleOutput& out) {
 }
 
 void Replica::ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out) {
-  current_descriptor_ = std::make_shared<const RangeDescriptor>(change.descriptor);
-  PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), change.descriptor);
-  out.after.push_back([this, descriptor = current_descriptor_] { host_.OnDescriptorChanged(*descriptor); });
+  group_.SetDescriptor(change.descriptor, out.effects);
+  out.after.push_back([this, descriptor = group_.descriptor()] { host_.OnDescriptorChanged(*descriptor); });
 }
 
 bool Replica::FreezeAdmits(const Command& command) const {
-  const AppliedStateRecord& state = applier_.state();
+  const AppliedStateRecord& state = group_.applied();
   if (!state.freeze) return !command.freeze || state.mergeable;
   if (Planted(host_, PlantedBug::kServesWhileFrozen)) return true;
   return command.thaw == state.freeze->id || command.lock_handover || command.truncate.index || command.audit;
@@ -216,9 +202,9 @@ bool Replica::FreezeAdmits(const Command& command) const {
 
 // False if the command merges a range whose frozen replica this store has lost. This replica is then quarantined.
 bool Replica::CheckRightRange(const Command& command, CycleOutput& out) {
-  if (!command.merge || command.lease_sequence != current_lease_.sequence) return true;
+  if (!command.merge || command.lease_sequence != group_.lease().sequence) return true;
   if (const std::shared_ptr<Replica> right = host_.Find(command.merge->right)) {
-    const auto& freeze = right->applier_.state().freeze;
+    const auto& freeze = right->group_.applied().freeze;
     if (freeze && freeze->id == command.merge->freeze) return true;
     if (Planted(host_, PlantedBug::kMergesUnconfirmed)) return true;
   }
@@ -231,18 +217,17 @@ void Replica::ApplyMerge(const Command& command, RaftIndex index, CycleOutput& o
   ORRERY_ASSERT(command.merge.has_value(), "R4: only a merge trigger absorbs a range");
   const MergeTrigger merge = command.merge.value_or(MergeTrigger());
   const std::shared_ptr<Replica> right = host_.Find(merge.right);
-  applier_.Absorb(right->applier_.state(), index);
+  group_.applier().Absorb(right->group_.applied(), index);
   std::ranges::move(right->ExportCommits(), std::back_inserter(told_commits_));
-  MergeAttendance(current_lease_.attendance, right->current_lease_.attendance);
-  current_descriptor_ = std::make_shared<const RangeDescriptor>(merge.merged);
-  PutRecord(out.effects, ColumnFamily::kState, local_keys::Descriptor(range_), merge.merged);
+  group_.SetDescriptor(merge.merged, out.effects);
   Care(*this).Condemn(right->fitness().own(), DataLossError("merged with a corrupt replica"));
   host_.OnMergeApplied(right, out);
 
   // R5. A new lease for the same holder accounts for all that the right range had only in memory: reads, finished
   // transactions, unreplicated locks and observed clocks. The locks count as lost until they are recovered.
-  if (!Planted(host_, PlantedBug::kMergeForgetsReads)) current_lease_.start.Forward(command.right_read_bound);
-  Lease lease = current_lease_;
+  const bool forgets_reads = Planted(host_, PlantedBug::kMergeForgetsReads);
+  group_.AbsorbLease(right->group_.lease(), forgets_reads ? Timestamp() : command.right_read_bound);
+  Lease lease = group_.lease();
   lease.sequence = lease.sequence.Next();
   ApplyLease(lease, out);
 }

@@ -23,8 +23,8 @@ void ForgetSequences(LockHandover& handed_over) {
 
 // B11, R6. Inside a cycle. A lease with nothing to hand over goes at once.
 Status Replica::TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now) {
-  if (!raft_ || !current_descriptor_) return FailedPreconditionError("the replica is not initialised");
-  const ReplicaDescriptor* to = current_descriptor_->FindNode(target);
+  if (!group_.raft() || !group_.descriptor()) return FailedPreconditionError("the replica is not initialised");
+  const ReplicaDescriptor* to = group_.descriptor()->FindNode(target);
   if (!to || to->type != ReplicaType::kVoter) return InvalidArgumentError("the target holds no voter of this range");
   if (to->replica == id_) return OkStatus();
   if (full_peers_.contains(to->replica)) return FailedPreconditionError("the disk of the target is full");
@@ -63,13 +63,13 @@ Status Replica::TransferNow(ReplicaId target, MonoTime now) {
     lent_until = follower_reads_.lent(lock).read_max();
   }
   host_.clock().Forward(lent_until);
-  const Status status = raft_->TransferLeadership(target, now);
+  const Status status = group_.raft()->TransferLeadership(target, now);
   UpdateServing(now);  // B11: stops before the message leaves
   // R6: all reads under this lease lie at or below our clock (T3), those of earlier ones below its start. So the next
   // lease need not start where the promise ends, ahead of all clocks. After serving has stopped: a reader whose clock
   // reading comes after this one sees that, too, and does not answer (T27).
-  const bool knows_all = current_lease_.term == soft_state_.term && current_lease_.holder.replica == id_;
-  if (status.ok() && knows_all) raft_->SetReadsEnd(host_.clock().Now());
+  const bool knows_all = group_.lease().term == group_.soft_state().term && group_.lease().holder.replica == id_;
+  if (status.ok() && knows_all) group_.raft()->SetReadsEnd(host_.clock().Now());
   return status;
 }
 
@@ -78,7 +78,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   if (!leaving_) return;
   const ReplicaId target = leaving_->target;
   if (leaving_->proposed) {
-    if (!inherited_ || inherited_->sequence != ended_lease_) return;  // not applied yet
+    if (!inherited_ || !group_.HasEnded(inherited_->sequence)) return;  // not applied yet
     lease_proposed_ = false;  // should the transfer fail, a new lease of ours inherits as anybody's would
     (void)TransferNow(target, now).ok();
     return;
@@ -97,7 +97,7 @@ void Replica::ContinueHandOver(MonoTime now) {
   if (!required && !(idle && locks.complete)) return OpenAdmission();
   if (!idle) return (void)TransferNow(target, now).ok();
   auto proposal = std::make_shared<Proposal>();
-  proposal->command.lease_sequence = current_lease_.sequence;
+  proposal->command.lease_sequence = group_.lease().sequence;
   const size_t carried = CountLocks(locks.locks);
   if (!host_.HasFeature(kLockSequences)) ForgetSequences(locks.locks);
   proposal->command.lock_handover = std::move(locks.locks);
@@ -109,12 +109,12 @@ void Replica::ContinueHandOver(MonoTime now) {
   // From here on nothing is served or proposed under this lease, whatever becomes of the proposal.
   leaving_->proposed = true;
   leaving_->locks_carried = carried;
-  ended_lease_ = current_lease_.sequence;
+  group_.EndLease();
   UpdateServing(now);
 }
 
 // B44: only under the lease that follows the one that was handed over. Any other knows nothing of what happened
-// to these locks and records in between. `current_lease_` is still the previous lease.
+// to these locks and records in between. The group's lease is still the previous one.
 void Replica::TakeOver(const Lease& lease, Holder holder) {
   const std::optional<Inherited> inherited = std::exchange(inherited_, std::nullopt);
   const bool takes_over = holder != Holder::kAnother && inherited && inherited->sequence.Next() == lease.sequence;
@@ -126,11 +126,12 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
   const StateLock lock(state_);
   Woken woken;
   sequencer_.concurrency(lock).OnLeaseLost(woken);  // what late requests of an earlier lease of ours have left
-  sequencer_.concurrency(lock).OnLeaseAcquired(current_lease_.start);
+  sequencer_.concurrency(lock).OnLeaseAcquired(group_.lease().start);
   sequencer_.concurrency(lock).fence().BeginLease(lease.start);
-  recovery_.BeginLease(
-      lock, lease.sequence,
-      current_lease_.term == lease.term ? lease.start : std::max(current_lease_.start, raft_->PriorReadPromise()));
+  recovery_.BeginLease(lock, lease.sequence,
+                       group_.lease().term == lease.term
+                           ? lease.start
+                           : std::max(group_.lease().start, group_.raft()->PriorReadPromise()));
   const Timestamp reads_low_water = Planted(host_, PlantedBug::kNoLowWater) ? Timestamp() : lease.start;
   sequencer_.reads(lock).RaiseLowWater({reads_low_water, lease.start});  // T8, B26, B27
   if (takes_over) {
@@ -144,7 +145,7 @@ void Replica::TakeOver(const Lease& lease, Holder holder) {
 }
 
 void Replica::InheritFromLeftHalf(LockHandover locks) {
-  inherited_ = Inherited{.sequence = current_lease_.sequence, .locks = std::move(locks), .is_of_split = true};
+  inherited_ = Inherited{.sequence = group_.lease().sequence, .locks = std::move(locks), .is_of_split = true};
 }
 
 // ---- Admission.
@@ -158,7 +159,7 @@ void Replica::OpenAdmission() {
 void Replica::MaybeOpenAdmission(MonoTime now) {
   if (leaving_ || !gate_.IsLeaving()) return;
   const bool serves = gate_.lease().is_serving();
-  const bool elsewhere = soft_state_.leader && soft_state_.leader != id_;
+  const bool elsewhere = group_.soft_state().leader && group_.soft_state().leader != id_;
   const bool late = gate_.IsOverdue(now);
   if (serves || elsewhere || late) OpenAdmission();
 }

@@ -40,7 +40,7 @@ bool Replica::LivesAreUnchanged() const {
 }
 
 bool Replica::LeaderLives() const {
-  const auto* leader = current_descriptor_ ? current_descriptor_->FindReplica(soft_state_.leader) : nullptr;
+  const auto* leader = group_.descriptor() ? group_.descriptor()->FindReplica(group_.soft_state().leader) : nullptr;
   return !leader || host_.LifeOf(leader->node).live;
 }
 
@@ -48,36 +48,37 @@ bool Replica::LeaderLives() const {
 // replica. A lease's term is that of the leader who holds it. A crash may have taken what was applied last: then the
 // leader has to say once more what is committed.
 bool Replica::MayStartQuiet() const {
-  if (host_.limits().quiesce_after <= Duration(0) || !current_descriptor_) return false;
-  if (applier_.state().index != log_.LastIndex() || applier_.state().freeze || MustBeReplaced(fitness_.own()))
+  if (host_.limits().quiesce_after <= Duration(0) || !group_.descriptor()) return false;
+  if (group_.applied().index != group_.log().LastIndex() || group_.applied().freeze || MustBeReplaced(fitness_.own()))
     return false;
-  const bool settled = current_descriptor_->VoterCount() > 1 && current_descriptor_->IsSettled();
-  return settled && current_descriptor_->FindReplica(id_) && current_lease_.term == log_.hard_state().term &&
-         current_descriptor_->FindReplica(current_lease_.holder.replica);
+  const bool settled = group_.descriptor()->VoterCount() > 1 && group_.descriptor()->IsSettled();
+  return settled && group_.descriptor()->FindReplica(id_) && group_.lease().term == group_.log().hard_state().term &&
+         group_.descriptor()->FindReplica(group_.lease().holder.replica);
 }
 
 // Nobody leads as long as this replica does not: its former leases are over, and the others wait for it or for its
 // node's death. For one election timeout after the start its own promises bind it.
 void Replica::ResumeLead(MonoTime now) {
-  if (!led_before_start_ || raft_->IsQuiet()) return;
+  if (!led_before_start_ || group_.raft()->IsQuiet()) return;
   led_before_start_ = false;
-  const raft::GroupStatus status = raft_->GetStatus();
-  if (!status.leader && status.term == current_lease_.term) CampaignAsFollower(now);
+  const raft::GroupStatus status = group_.raft()->GetStatus();
+  if (!status.leader && status.term == group_.lease().term) CampaignAsFollower(now);
 }
 
 void Replica::CampaignAsFollower(MonoTime now) {
   // Bound by a promise that has not run out: as soon as it has.
-  if (raft_ && soft_state_.role == raft::Role::kFollower) (void)raft_->Campaign(now).ok();
+  if (group_.raft() && group_.soft_state().role == raft::Role::kFollower) (void)group_.raft()->Campaign(now).ok();
 }
 
 // Of the followers that can stand in for a lost leader one goes first, so that they do not take each other's
 // votes; the others' timers are the reserve. Ranges differ in whom they choose.
 bool Replica::IsFirstToCampaign() const {
-  if (!current_descriptor_) return false;
+  if (!group_.descriptor()) return false;
   const ReplicaDescriptor* first = nullptr;
   uint64_t lowest = 0;
-  for (const auto& r : current_descriptor_->replicas) {
-    if (r.replica == soft_state_.leader || r.type != ReplicaType::kVoter || !host_.LifeOf(r.node).live) continue;
+  for (const auto& r : group_.descriptor()->replicas) {
+    if (r.replica == group_.soft_state().leader || r.type != ReplicaType::kVoter || !host_.LifeOf(r.node).live)
+      continue;
     const uint64_t place = Hash64(ToString(r.replica), range_.value());
     if (first && place >= lowest) continue;
     first = &r;
@@ -90,38 +91,38 @@ bool Replica::IsFirstToCampaign() const {
 // that is well, as all promises to it have run out: the leader is woken instead, and speaks to everybody.
 bool Replica::AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out) {
   raft::Message& message = envelope.message;
-  const bool leads = soft_state_.role == raft::Role::kLeader;
+  const bool leads = group_.leads();
   if (message.quiesce && message.type == raft::MessageType::kHeartbeat && !leads) {
     const NodeLife life = host_.LifeOf(envelope.from.node);
     lives_ = {{envelope.from.node, life}};
     if (!life.live || activity_.has_requests() || MustBeReplaced(fitness_.own()))
       message.quiesce = false;  // as any other
   }
-  if (message.type != raft::MessageType::kPreVote || !raft_->IsQuiet() || leads) return true;
-  if (message.from == soft_state_.leader || !LivesAreUnchanged() || !LeaderLives()) return true;
-  raft_->Wake(out.now);
+  if (message.type != raft::MessageType::kPreVote || !group_.raft()->IsQuiet() || leads) return true;
+  if (message.from == group_.soft_state().leader || !LivesAreUnchanged() || !LeaderLives()) return true;
+  group_.raft()->Wake(out.now);
   return false;
 }
 
 // At each tick. Nothing to do for a while, and nothing that ticks are needed for.
 void Replica::MaybeQuiesce(MonoTime now) {
   const Duration patience = host_.limits().quiesce_after;
-  if (patience <= Duration(0) || soft_state_.role != raft::Role::kLeader) return;
-  const bool moves = leaving_ || applier_.state().freeze || !gate_.lease().is_owned();
+  if (patience <= Duration(0) || !group_.leads()) return;
+  const bool moves = leaving_ || group_.applied().freeze || !gate_.lease().is_owned();
   if (moves || activity_.has_requests() || !in_flight_.empty() || !waiting_.empty() || !completed_.empty())
     last_work_ = now;
   if (now - last_work_ < patience) return;
   if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;
   std::vector<ReplicaId> absent;
   std::vector<std::pair<NodeId, NodeLife>> lives;
-  for (const auto& r : current_descriptor_->replicas) {
+  for (const auto& r : group_.descriptor()->replicas) {
     if (!r.is_settled()) return;  // a change of replicas is under way
     if (MustBeReplaced(r.replica == id_ ? fitness_.own() : fitness_.Of(r.replica))) return;
     if (r.replica == id_) continue;
     lives.emplace_back(r.node, host_.LifeOf(r.node));
     if (!lives.back().second.live) absent.push_back(r.replica);
   }
-  if (raft_->Quiesce(absent, now)) {
+  if (group_.raft()->Quiesce(absent, now)) {
     lives_ = std::move(lives);
     const StateLock lock(state_);
     state_.mutable_rest(lock).member_missing = !absent.empty();
@@ -131,28 +132,28 @@ void Replica::MaybeQuiesce(MonoTime now) {
 
 // At the end of a cycle. True if the range has to go on at once.
 bool Replica::NoteQuiet(CycleOutput& out) {
-  if (raft_->IsQuiet()) {
+  if (group_.raft()->IsQuiet()) {
     activity_.MarkQuiet();
     if (!was_quiet_) {
       was_quiet_ = true;
-      log_.ForgetCache();
+      group_.log().ForgetCache();
       (void)gate_.lease().NoteLapse(out.now, false);
       {
         const StateLock lock(state_);
-        sequencer_.commits(lock).Forget(applier_.state().write_ts_max);  // nobody waits to hear of them
+        sequencer_.commits(lock).Forget(group_.applied().write_ts_max);  // nobody waits to hear of them
       }
       host_.counters().times_quiet.fetch_add(1, std::memory_order_relaxed);
       host_.OnQuietChanged(*this, ReplicaHost::Quiet::kYes);
     }
     // Known to be quiet from here on: who comes or goes later finds it so.
-    if (activity_.has_requests() || !LivesAreUnchanged()) raft_->Wake(out.now);
+    if (activity_.has_requests() || !LivesAreUnchanged()) group_.raft()->Wake(out.now);
   }
-  if (raft_->IsQuiet() || !was_quiet_) return false;
+  if (group_.raft()->IsQuiet() || !was_quiet_) return false;
   was_quiet_ = false;
   // Who is not counted only looks: when he has gone, the next tick finds the range at rest again.
   const bool is_looked_at = activity_.has_requests() && !activity_.has_worked();
   last_work_ = is_looked_at ? out.now - host_.limits().quiesce_after : out.now;
-  if (soft_state_.role == raft::Role::kLeader) gate_.lease().BeginRenewal();
+  if (group_.leads()) gate_.lease().BeginRenewal();
   activity_.MarkAwake();
   {
     const StateLock lock(state_);
@@ -161,7 +162,7 @@ bool Replica::NoteQuiet(CycleOutput& out) {
     rest.since_start = rest.in_doubt = false;
   }
   host_.OnQuietChanged(*this, ReplicaHost::Quiet::kNo);
-  return raft_->HasReady();
+  return group_.raft()->HasReady();
 }
 
 }  // namespace orrery::kv

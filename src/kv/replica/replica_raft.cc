@@ -5,13 +5,11 @@
 
 #include "kv/replica/care.h"
 #include "kv/replica/joint.h"
-#include "kv/replica/local_keys.h"
 #include "kv/replica/replica.h"
 #include "orrery/base/assert.h"
 
 namespace orrery::kv {
 
-using storage::ColumnFamily;
 using storage::SpaceLevel;
 
 namespace {
@@ -25,50 +23,25 @@ constexpr size_t kOtherFieldsBytes = 160;  // of an ordinary command, beside its
 }  // namespace
 
 Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
-  auto& engine = host_.engine();
-  RangeDescriptor descriptor;
-  auto found = ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range_), descriptor);
-  if (!found.ok()) return found.status();
-  if (*found) {
-    current_descriptor_ = std::make_shared<const RangeDescriptor>(std::move(descriptor));
-    auto lease = ReadRecord(engine, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
-    if (!lease.ok()) return lease.status();
-    auto state = applier_.Load(engine);
-    if (!state.ok()) return state.status();
-    auto conf = ReadRecord(engine, ColumnFamily::kState, local_keys::Membership(range_), membership_);
-    if (!conf.ok()) return conf.status();
-    if (!*state || !*conf) return DataLossError("range " + ToString(range_) + " has lost part of its state");
-  }
+  RETURN_IF_ERROR(group_.LoadState().status());
   RETURN_IF_ERROR(Joint(*this).Load());
-  RETURN_IF_ERROR(log_.Load(membership_));
-  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
-  raft::Config config;
-  config.id = id_;
-  config.applied = applier_.state().index;
-  config.start_time = host_.mono_clock().MonoNow();
-  config.seed = host_.limits().seed * 1000003 + range_.value() * 131 + id_.value();
-  config.group = range_.value();
-  config.start_mode = mode;
-  config.election_timeout = host_.limits().election_timeout;
-  config.heartbeat_interval = host_.limits().heartbeat_interval;
-  config.commit_news_period = host_.limits().commit_news_period;
-  config.lease_duration = host_.limits().lease_duration;
-  config.initial_read_promise = read_promise;
-  config.max_uncommitted_bytes = host_.limits().proposed_bytes_max;
+  RETURN_IF_ERROR(group_.LoadLog());
+  group_.NoteApplied();
+  raft::Config config = group_.NewConfig(mode, read_promise);
   config.start_quiet = was_quiet_ = as == LoadAs::kAsleep && MayStartQuiet();
   if (was_quiet_) {
-    config.known_leader = current_lease_.holder.replica;
+    config.known_leader = group_.lease().holder.replica;
     led_before_start_ = config.known_leader == id_;
     activity_.MarkQuiet();
   }
-  ASSIGN_OR_RETURN(raft_, raft::RawNode::Create(config, log_));
-  host_.clock().Forward(current_lease_.start);
-  host_.clock().Forward(applier_.state().write_ts_max);
+  RETURN_IF_ERROR(group_.Start(config));
+  host_.clock().Forward(group_.lease().start);
+  host_.clock().Forward(group_.applied().write_ts_max);
   host_.recent_writes().Forget(range_);
   const StateLock lock(state_);
   PublishState(lock);
-  sequencer_.commits(lock).Forget(applier_.state().write_ts_max);
-  state_.PublishRaft(lock, raft_->GetStatus(), log_.bytes());
+  sequencer_.commits(lock).Forget(group_.applied().write_ts_max);
+  state_.PublishRaft(lock, group_.raft()->GetStatus(), group_.log().bytes());
   state_.NoteLeaderContact(lock, config.start_time);
   last_work_ = config.start_time;
   Rest& rest = state_.mutable_rest(lock);
@@ -77,22 +50,12 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
 }
 
 Status Replica::ReloadAfterInstall() {
-  RangeDescriptor descriptor;
-  auto& engine = host_.engine();
-  auto found = ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range_), descriptor);
-  if (!found.ok()) return found.status();
-  if (!*found) return DataLossError("a RaftSnapshot brought no descriptor");
-  current_descriptor_ = std::make_shared<const RangeDescriptor>(std::move(descriptor));
-  found = ReadRecord(engine, ColumnFamily::kState, local_keys::LeaseRecord(range_), current_lease_);
-  if (!found.ok()) return found.status();
-  found = applier_.Load(engine);
-  if (!found.ok()) return found.status();
-  found = ReadRecord(engine, ColumnFamily::kState, local_keys::Membership(range_), membership_);
-  if (!found.ok()) return found.status();
+  ASSIGN_OR_RETURN(const bool is_initialised, group_.LoadState());
+  if (!is_initialised) return DataLossError("a RaftSnapshot brought no descriptor");
   RETURN_IF_ERROR(Joint(*this).Load());
-  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
-  host_.clock().Forward(current_lease_.start);
-  host_.clock().Forward(applier_.state().write_ts_max);
+  group_.NoteApplied();
+  host_.clock().Forward(group_.lease().start);
+  host_.clock().Forward(group_.applied().write_ts_max);
   host_.recent_writes().Forget(range_);
   if (fitness_.own() != ReplicaHealth::kSound) {
     fitness_.OnRowsReplaced();
@@ -100,7 +63,7 @@ Status Replica::ReloadAfterInstall() {
   }
   const StateLock lock(state_);
   PublishState(lock);
-  sequencer_.commits(lock).Forget(applier_.state().write_ts_max);
+  sequencer_.commits(lock).Forget(group_.applied().write_ts_max);
   state_.NoteRowsReplaced(lock);
   inherited_.reset();
   return OkStatus();
@@ -113,11 +76,11 @@ void Replica::RunErrand(const Errand& errand, CycleOutput& out) {
 }
 
 void Replica::Collect(CycleOutput& out) {
-  if (installing_) return TakeReady(out);
+  if (group_.is_installing()) return TakeReady(out);
   Inbox inbox = inbox_.TakeFor(out);
-  if (raft_ && !(inbox.errands.empty() && inbox.proposals.empty())) raft_->Wake(out.now);
+  if (group_.raft() && !(inbox.errands.empty() && inbox.proposals.empty())) group_.raft()->Wake(out.now);
   for (const Errand& errand : inbox.errands) RunErrand(errand, out);
-  if (dead_ || quarantined_) {
+  if (group_.is_stopped()) {
     for (auto& proposal : inbox.proposals) {
       Complete(proposal, ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt}), out);
     }
@@ -136,20 +99,20 @@ void Replica::Collect(CycleOutput& out) {
       state_.NoteLeaderContact(lock, out.now);
     }
     if (!AdmitWhileQuiet(envelope, out)) continue;
-    const Status status = raft_->Step(std::move(envelope.message), out.now);
+    const Status status = group_.raft()->Step(std::move(envelope.message), out.now);
     if (status.code() == Code::kDataLoss) return Quarantine(status, out);
   }
   ResumeLead(out.now);
   if (inbox.tick) {
     if (activity_.has_worked()) last_work_ = out.now;
     RaisePromise();
-    raft_->Tick(out.now);
+    group_.raft()->Tick(out.now);
     UpdateSpace(out);
     Care(*this).Look(out.now);
     Joint(*this).Look(out.now);
     MaybeTruncate();
     MaybeQuiesce(out.now);
-  } else if (log_.large_bytes() > 0) {
+  } else if (group_.log().large_bytes() > 0) {
     MaybeTruncate();
   }
   ProposeAll(std::move(inbox.proposals), out);
@@ -162,14 +125,14 @@ void Replica::Collect(CycleOutput& out) {
 
 void Replica::TakeReady(CycleOutput& out) {
   persist_token_ = {};
-  if (!installing_ && !raft_->HasReady()) return;
-  raft::Ready ready = installing_ ? std::move(*std::exchange(installing_, nullptr)) : raft_->TakeReady();
+  if (!group_.HasReady()) return;
+  raft::Ready ready = group_.TakeReady();
   if (!ready.storage_error.ok()) return Quarantine(ready.storage_error, out);
   if (ready.soft_state) {
-    const bool was_leader = soft_state_.role == raft::Role::kLeader;
-    const bool same_term = soft_state_.term == ready.soft_state->term;
-    soft_state_ = *ready.soft_state;
-    if (was_leader && (soft_state_.role != raft::Role::kLeader || !same_term)) {
+    const bool was_leader = group_.leads();
+    const bool same_term = group_.soft_state().term == ready.soft_state->term;
+    group_.SetSoftState(*ready.soft_state);
+    if (was_leader && (!group_.leads() || !same_term)) {
       if (!Planted(host_, PlantedBug::kServesPastLease)) StopServing();
       leaving_.reset();
     }
@@ -185,65 +148,65 @@ void Replica::TakeReady(CycleOutput& out) {
     const StatusOr<bool> installed = host_.InstallStagedSnapshot(*this, *ready.snapshot, out);
     if (!installed.ok()) return Quarantine(installed.status(), out);
     if (!*installed) {
-      installing_ = std::make_unique<raft::Ready>(std::move(ready));
+      group_.PauseFor(std::move(ready));
       return;
     }
     FailInFlight([](const Proposal&) { return true; },
                  AmbiguousError("the range was replaced by a RaftSnapshot; the outcome of a write is not known"), out);
-    out.after.push_back([this] { host_.OnDescriptorChanged(*current_descriptor_); });
+    out.after.push_back([this] { host_.OnDescriptorChanged(*group_.descriptor()); });
   }
   out.entry_count += ready.entries.size();
   if (MayCommitAlone(ready)) {
     alone_ = std::move(ready.entries);
   } else {
-    log_.StageEntries(out.log, std::move(ready.entries));
-    if (ready.hard_state) log_.StageHardState(out.log, *ready.hard_state);
+    group_.log().StageEntries(out.log, std::move(ready.entries));
+    if (ready.hard_state) group_.log().StageHardState(out.log, *ready.hard_state);
   }
   out.sync = out.sync || ready.must_sync;
   Route(std::move(ready.messages_after_persist), out.messages_after_persist);
   committed_ = std::move(ready.committed_entries);
   if (Planted(host_, PlantedBug::kTruncatesEarly) && !committed_.empty())
-    log_.StageTruncation(out.log, {committed_.back().index, committed_.back().term});
+    group_.log().StageTruncation(out.log, {committed_.back().index, committed_.back().term});
   persist_token_ = ready.token;
-  out.read_promise.Forward(raft_->ReadPromise());
+  out.read_promise.Forward(group_.raft()->ReadPromise());
 }
 
 bool Replica::ApplyAwaited(CycleOutput& out) {
-  if (dead_ || quarantined_ || (committed_.empty() && joint_.held.empty()) || in_flight_.empty()) return false;
+  if (group_.is_stopped() || (committed_.empty() && joint_.held.empty()) || in_flight_.empty()) return false;
   ApplyCommitted(out);
-  return !dead_ && !quarantined_;
+  return !group_.is_stopped();
 }
 
 void Replica::Persisted(CycleOutput& out) {
-  log_.OnWritten();
-  if (applied_alone_ || dead_ || quarantined_ || !persist_token_) return;
-  raft_->OnPersisted(std::exchange(persist_token_, {}), out.now);
-  auto more = raft_->TakeCommitted();
+  group_.log().OnWritten();
+  if (applied_alone_ || group_.is_stopped() || !persist_token_) return;
+  group_.raft()->OnPersisted(std::exchange(persist_token_, {}), out.now);
+  auto more = group_.raft()->TakeCommitted();
   if (!more.ok()) return Quarantine(more.status(), out);
   std::move(more->begin(), more->end(), std::back_inserter(committed_));
   Joint(*this).Publish();
 }
 
 void Replica::Apply(CycleOutput& out) {
-  if (std::exchange(applied_alone_, false) || dead_ || quarantined_) return;
+  if (std::exchange(applied_alone_, false) || group_.is_stopped()) return;
   ApplyCommitted(out);
 }
 
 void Replica::ApplyCommitted(CycleOutput& out) {
-  if (installing_) return;
+  if (group_.is_installing()) return;
   Joint(*this).TakeHeld(committed_);
   if (committed_.empty()) return;
   size_t applied = 0;
   while (applied < committed_.size() && ApplyEntry(committed_[applied], out)) ++applied;
-  if (dead_ || quarantined_) return;
+  if (group_.is_stopped()) return;
   Joint(*this).Hold(committed_, applied);
   if (committed_.empty()) return;
-  applier_.Stage(out.effects);
-  log_.SetApplied({applier_.state().index, applier_.state().term}, membership_);
+  group_.applier().Stage(out.effects);
+  group_.NoteApplied();
 }
 
 void Replica::PublishState(const StateLock& lock) {
-  state_.Publish(lock, current_descriptor_, current_lease_, applier_.state());
+  state_.Publish(lock, group_.descriptor(), group_.lease(), group_.applied());
 }
 
 // T32. Commits alone: a client waits for them, and has nothing more to say in that transaction.
@@ -277,24 +240,24 @@ void Replica::PublishApplied(CycleOutput& out) {
   for (auto& [proposal, status] : completed_) out.Finish(std::move(proposal), std::move(status));
   completed_.clear();
   if (!committed_.empty()) {
-    raft_->OnApplied(committed_.back().index);
+    group_.raft()->OnApplied(committed_.back().index);
     committed_.clear();
   }
 }
 
 DrivenRange::Next Replica::Finish(CycleOutput& out) {
-  if (dead_ || quarantined_) return Next::kNone;
+  if (group_.is_stopped()) return Next::kNone;
   PublishApplied(out);
-  if (installing_) return Next::kNone;
+  if (group_.is_installing()) return Next::kNone;
   bool leaving_may_go_on = false;
-  raft::GroupStatus raft_status = raft_->GetStatus();
+  raft::GroupStatus raft_status = group_.raft()->GetStatus();
   Joint(*this).Publish();
   {
     const StateLock lock(state_);
-    state_.PublishRaft(lock, std::move(raft_status), log_.bytes());
+    state_.PublishRaft(lock, std::move(raft_status), group_.log().bytes());
     if (leaving_) {
       leaving_may_go_on = leaving_->proposed
-                              ? inherited_ && inherited_->sequence == ended_lease_
+                              ? inherited_ && group_.HasEnded(inherited_->sequence)
                               : sequencer_.concurrency(lock).idle() && follower_reads_.lent(lock).over_at() <= out.now;
     }
   }
@@ -303,8 +266,8 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   const bool woken = NoteQuiet(out);
   const Next posted = inbox_.Needs();
   if (std::exchange(needs_exclusive_, false) || posted == Next::kExclusive) return Next::kExclusive;
-  const bool has_work = woken || raft_->HasReady() || posted != Next::kNone || WaitingMayGoOn() || leaving_may_go_on ||
-                        LeaseIsDue(out.now);
+  const bool has_work = woken || group_.raft()->HasReady() || posted != Next::kNone || WaitingMayGoOn() ||
+                        leaving_may_go_on || LeaseIsDue(out.now);
   return has_work ? Next::kShared : Next::kNone;
 }
 
@@ -323,14 +286,14 @@ void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
     out.Finish(proposal, result.ok() ? AmbiguousError("the store failed") : result);
   }
   completed_.clear();
-  quarantined_ = true;
+  group_.Quarantine();
   OpenAdmission();
 }
 
 // ---- Proposals.
 
 void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status, CycleOutput& out) {
-  if (dead_ || quarantined_) {  // no Finish will follow
+  if (group_.is_stopped()) {  // no Finish will follow
     const StateLock lock(state_);
     if (proposal->request) {
       sequencer_.Release(lock, *proposal->request);
@@ -380,7 +343,7 @@ void Replica::ProposeAll(std::vector<std::shared_ptr<Proposal>> proposals, Cycle
 bool Replica::WaitingMayGoOn() const {
   if (waiting_.empty()) return false;
   Command& command = waiting_.front()->command;
-  const auto fits = [&](size_t bytes) { return raft_->MayPropose(bytes).code() != Code::kResourceExhausted; };
+  const auto fits = [&](size_t bytes) { return group_.raft()->MayPropose(bytes).code() != Code::kResourceExhausted; };
   if (!fits(command.effects.size())) return false;  // nearly always, and without another look
   constexpr size_t kLengthBytes = 16;  // of the effects, and numbers that grow until they are proposed
   std::string effects = std::exchange(command.effects, {});
@@ -391,31 +354,30 @@ bool Replica::WaitingMayGoOn() const {
 
 // T4: evaluated under the lease that is current, which rests on the term in which we propose.
 bool Replica::IsLeased(const Command& command) const {
-  return soft_state_.role == raft::Role::kLeader && current_lease_.term == soft_state_.term &&
-         current_lease_.sequence == command.lease_sequence && current_lease_.holder.replica == id_ &&
-         current_lease_.sequence != ended_lease_;
+  return group_.HoldsLease() && group_.lease().sequence == command.lease_sequence;
 }
 
 Status Replica::ProposeOne(Proposal& proposal) {
   Command& command = proposal.command;
   if (Planted(host_, PlantedBug::kSequenceAtProposal) && !command.lease)
-    command.lease_sequence = current_lease_.sequence;
+    command.lease_sequence = group_.lease().sequence;
   if (!command.lease && !IsLeased(command)) return state_.NotLeaseholder();
   command.lease_applied_index = max_lease_applied_index_ + 1;
   if (host_.HasFeature(kToldCommits)) TellCommits(proposal.local, command);
   if (command.change_replicas) {
-    raft::ConfChange change = ConfChangeBetween(*current_descriptor_, command.change_replicas->descriptor);
+    raft::ConfChange change = ConfChangeBetween(*group_.descriptor(), command.change_replicas->descriptor);
     change.context = wire::Encode(command);
-    ASSIGN_OR_RETURN(proposal.entry, raft_->ProposeConfChange(change));
+    ASSIGN_OR_RETURN(proposal.entry, group_.raft()->ProposeConfChange(change));
   } else {
     // What followers do nothing with but to write it down, they may hear of later.
-    RETURN_IF_ERROR(raft_->MayPropose(command.effects.size()));  // before it is encoded, as it may be asked many times
+    RETURN_IF_ERROR(
+        group_.raft()->MayPropose(command.effects.size()));  // before it is encoded, as it may be asked many times
     const bool awaited = command.lease || command.split || command.lock_handover || command.merge || command.freeze;
     std::string payload;
     payload.reserve(command.effects.size() + kOtherFieldsBytes);
     wire::EncodeTo(command, payload);
     const auto news = awaited ? raft::CommitNews::kAtOnce : raft::CommitNews::kWithNext;
-    ASSIGN_OR_RETURN(proposal.entry, raft_->Propose(std::move(payload), news));
+    ASSIGN_OR_RETURN(proposal.entry, group_.raft()->Propose(std::move(payload), news));
   }
   ++max_lease_applied_index_;
   return OkStatus();
@@ -425,33 +387,33 @@ Status Replica::ProposeOne(Proposal& proposal) {
 // lease waits until timestamps above it are acceptable to everybody's clocks. One further ahead than that is of a time
 // when the clocks were ahead: MaybeProposeLease goes on from there.
 bool Replica::LeaseIsDue(MonoTime now) const {
-  if (soft_state_.role != raft::Role::kLeader || lease_proposed_ || leaving_ || !current_descriptor_) return false;
-  if (!raft_->LeaseAt(now).held) return false;
-  return raft_->PriorReadPromise().wall_ns <=
+  if (!group_.leads() || lease_proposed_ || leaving_ || !group_.descriptor()) return false;
+  if (!group_.raft()->LeaseAt(now).held) return false;
+  return group_.raft()->PriorReadPromise().wall_ns <=
          host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
 }
 
 // B13: a leader serves nothing until its own lease is applied under its own term; it may propose one once an
 // entry of its term is applied (LeaseStatus::held), so the sequence follows every earlier lease.
 void Replica::MaybeProposeLease(CycleOutput& out) {
-  const bool leads = soft_state_.role == raft::Role::kLeader;
-  if (leads && raft_->PriorReadPromise().wall_ns > host_.clock().PhysicalNowNs() + kPromiseWaitMax.count()) {
-    host_.clock().Forward(raft_->PriorReadPromise());
+  const bool leads = group_.leads();
+  if (leads && group_.raft()->PriorReadPromise().wall_ns > host_.clock().PhysicalNowNs() + kPromiseWaitMax.count()) {
+    host_.clock().Forward(group_.raft()->PriorReadPromise());
   }
   if (!LeaseIsDue(out.now)) return;
-  const ReplicaDescriptor* self = current_descriptor_->FindReplica(id_);
+  const ReplicaDescriptor* self = group_.descriptor()->FindReplica(id_);
   if (!self) return;
   Lease lease;
-  lease.sequence = current_lease_.sequence.Next();
+  lease.sequence = group_.lease().sequence.Next();
   lease.holder = *self;
-  lease.term = soft_state_.term;
+  lease.term = group_.soft_state().term;
   lease.start = host_.clock().Now();
-  lease.start.Forward(current_lease_.start);       // T5
-  lease.start.Forward(raft_->PriorReadPromise());  // B29: and the bound is on disk from now on
-  max_lease_applied_index_ = applier_.state().lease_applied_index;
+  lease.start.Forward(group_.lease().start);               // T5
+  lease.start.Forward(group_.raft()->PriorReadPromise());  // B29: and the bound is on disk from now on
+  max_lease_applied_index_ = group_.applied().lease_applied_index;
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease = lease;
-  proposal->command.lease_sequence = current_lease_.sequence;
+  proposal->command.lease_sequence = group_.lease().sequence;
   if (ProposeOne(*proposal).ok()) {
     lease_proposed_ = true;
     in_flight_.emplace(proposal->entry, std::move(proposal));
@@ -461,33 +423,33 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
 // A8: keeps what live followers still need, unless the log has grown over its limit. A bulk load's entries go as soon as nobody needs
 // them: what is dropped while it is still in a memtable is never written to a table, nor compacted.
 void Replica::MaybeTruncate() {
-  if (soft_state_.role != raft::Role::kLeader || truncation_proposed_ || current_lease_.term != soft_state_.term) return;
+  if (!group_.leads() || truncation_proposed_ || group_.lease().term != group_.soft_state().term) return;
   const auto& limits = host_.limits();
-  const uint64_t held = applier_.state().index.value() - log_.FirstIndex().Prev().value();
-  const bool over_limit = log_.bytes() > limits.raft_log_bytes_max;
+  const uint64_t held = group_.applied().index.value() - group_.log().FirstIndex().Prev().value();
+  const bool over_limit = group_.log().bytes() > limits.raft_log_bytes_max;
   const bool many = held >= 2 * limits.raft_log_entries_min;
-  const bool large = log_.large_bytes() > 0;
+  const bool large = group_.log().large_bytes() > 0;
   if (!many && !over_limit && !large) return;
-  const raft::GroupStatus status = raft_->GetStatus();
-  RaftIndex keep_from = applier_.state().index;
+  const raft::GroupStatus status = group_.raft()->GetStatus();
+  RaftIndex keep_from = group_.applied().index;
   for (const auto& peer : status.peers) {
     if (!over_limit || peer.recently_active) keep_from = std::min(keep_from, peer.match);
   }
   // A few large entries behind is not yet hopelessly behind; and a RaftSnapshot costs as much as the range holds.
   const uint64_t patience = (many ? 4 : 16) * limits.raft_log_bytes_max;
   const auto held_bytes =
-      uint64_t(std::max<int64_t>(0, applier_.state().stats.key_bytes + applier_.state().stats.version_bytes));
-  if (log_.bytes() > std::max(patience, held_bytes)) keep_from = applier_.state().index;
-  if (keep_from < log_.FirstIndex()) return;
+      uint64_t(std::max<int64_t>(0, group_.applied().stats.key_bytes + group_.applied().stats.version_bytes));
+  if (group_.log().bytes() > std::max(patience, held_bytes)) keep_from = group_.applied().index;
+  if (keep_from < group_.log().FirstIndex()) return;
   const uint64_t behind = many && !large ? limits.raft_log_entries_min : 1;
   const uint64_t target = std::min(
-      keep_from.value(), applier_.state().index.value() > behind ? applier_.state().index.value() - behind : 0);
-  const uint64_t first = log_.FirstIndex().value();
+      keep_from.value(), group_.applied().index.value() > behind ? group_.applied().index.value() - behind : 0);
+  const uint64_t first = group_.log().FirstIndex().value();
   if (large ? target < first : target <= first + behind) return;
-  const auto term = log_.Term(RaftIndex(target));
+  const auto term = group_.log().Term(RaftIndex(target));
   if (!term.ok()) return;
   auto proposal = std::make_shared<Proposal>();
-  proposal->command.lease_sequence = current_lease_.sequence;
+  proposal->command.lease_sequence = group_.lease().sequence;
   proposal->command.truncate = {RaftIndex(target), *term};
   if (ProposeOne(*proposal).ok()) {
     truncation_proposed_ = true;
@@ -511,12 +473,12 @@ void Replica::UpdateSpace(CycleOutput& out) {
   majority_has_space_ = true;
   ProposalSpace space;
   const SpaceLevel own = host_.disk_space();
-  if ((own != SpaceLevel::kEnough || !full_peers_.empty()) && soft_state_.role == raft::Role::kLeader) {
+  if ((own != SpaceLevel::kEnough || !full_peers_.empty()) && group_.leads()) {
     size_t voters = 0;
     size_t with_space = 0;
     size_t not_exhausted = 0;
     ReplicaId successor;
-    for (const auto& peer : raft_->GetStatus().peers) {
+    for (const auto& peer : group_.raft()->GetStatus().peers) {
       if (peer.learner) continue;
       ++voters;
       if (peer.id != id_ && !peer.recently_active) continue;
@@ -544,23 +506,21 @@ void Replica::UpdateSpace(CycleOutput& out) {
 // physical clock counts: a new lease moves the hybrid clock up to the former promise, so that a promise measured
 // from there would run ahead by one more step with each lease, until other nodes refuse its timestamps.
 void Replica::RaisePromise() {
-  if (soft_state_.role != raft::Role::kLeader) return;
+  if (!group_.leads()) return;
   if (!activity_.TakeWork()) return;
-  raft_->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
+  group_.raft()->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
 }
 
 void Replica::ExtendPromise(int64_t wanted_ns) {
-  if (!raft_) return;
+  if (!group_.raft()) return;
   const int64_t ahead = host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
-  raft_->SetReadPromise({std::max(wanted_ns, ahead), 0});
-  (void)raft_->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
+  group_.raft()->SetReadPromise({std::max(wanted_ns, ahead), 0});
+  (void)group_.raft()->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
 }
 
 void Replica::UpdateServing(MonoTime now) {
-  const bool ours = soft_state_.role == raft::Role::kLeader && current_lease_.term == soft_state_.term &&
-                    current_lease_.holder.replica == id_ && current_lease_.sequence != ended_lease_ &&
-                    fitness_.own() < ReplicaHealth::kDiffers;
-  raft::LeaseStatus status = ours ? raft_->LeaseAt(now) : raft::LeaseStatus{};
+  const bool ours = group_.HoldsLease() && fitness_.own() < ReplicaHealth::kDiffers;
+  raft::LeaseStatus status = ours ? group_.raft()->LeaseAt(now) : raft::LeaseStatus{};
   if (Planted(host_, PlantedBug::kServesPastLease)) {
     if (!status.held && gate_.lease().IsValidAt(now)) return;
     status.valid_until = status.valid_until + kServedPastLease;
@@ -600,8 +560,8 @@ void Replica::StopServing() {
 // ---- Peers.
 
 std::optional<ReplicaDescriptor> Replica::PeerOf(ReplicaId peer) const {
-  if (current_descriptor_) {
-    if (const auto* found = current_descriptor_->FindReplica(peer)) return *found;
+  if (group_.descriptor()) {
+    if (const auto* found = group_.descriptor()->FindReplica(peer)) return *found;
   }
   if (const auto it = peers_heard_.find(peer); it != peers_heard_.end()) return it->second;
   return std::nullopt;
@@ -639,9 +599,9 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
                           fitness_.digests().OwnAt(host_.mono_clock().MonoNow()), {}};
     // A lease that is leaving admits nobody until its successor has the whole log.
     // In a series of splits each range begins with the next split, and the spare's delays would add up.
-    const bool is_young = applier_.state().index.value() < kInitialIndex.value() + kEntriesOfSplit;
+    const bool is_young = group_.applied().index.value() < kInitialIndex.value() + kEntriesOfSplit;
     if (envelope.message.type == raft::MessageType::kApp && !leaving_ && !is_young) {
-      envelope.enough = EnoughWithout(current_descriptor_.get(), host_.node(), peer->node);
+      envelope.enough = EnoughWithout(group_.descriptor().get(), host_.node(), peer->node);
     }
     if (envelope.message.type == raft::MessageType::kSnap) {
       host_.SendRaftSnapshot(shared_from_this(), std::move(envelope));
@@ -656,7 +616,7 @@ void Replica::Quarantine(const Status& status, CycleOutput& out) {
   if (status.code() == Code::kDataLoss) Care(*this).Condemn(ReplicaHealth::kLogLost, status);
   StopServing();
   OpenAdmission();
-  quarantined_ = true;
+  group_.Quarantine();
   if (CommandSink* const sink = host_.changes()) sink->OnMissed();  // what follows is not applied here
   committed_.clear();
   FailInFlight([](const Proposal&) { return true; }, AmbiguousError("replica quarantined: " + status.ToString()), out);
@@ -668,7 +628,7 @@ void Replica::Quarantine(const Status& status, CycleOutput& out) {
 void Replica::Retire(CycleOutput& out) {
   StopServing();
   OpenAdmission();
-  dead_ = true;
+  group_.Retire();
   committed_.clear();
   FailInFlight([](const Proposal&) { return true; }, AmbiguousError("the replica was removed"), out);
   auto rest = std::move(completed_);

@@ -19,10 +19,6 @@ bool ChangesTheRange(const Command& command) {
 
 }  // namespace
 
-bool Replica::IsOnlyVoter() const {
-  return membership_.voters == std::vector{id_} && !membership_.IsJoint() && membership_.learners.empty();
-}
-
 // ---- One voter.
 
 // Whether the entries to be written can do without the log: they are committed when they are durable, nobody else can
@@ -31,9 +27,9 @@ bool Replica::IsOnlyVoter() const {
 // entries all were proposed here, and are still in flight.
 bool Replica::MayCommitAlone(const raft::Ready& ready) const {
   if (ready.entries.empty() || ready.snapshot || !ready.committed_entries.empty()) return false;
-  if (soft_state_.role != raft::Role::kLeader || !IsOnlyVoter() || !joint_.held.empty()) return false;
+  if (!group_.leads() || !group_.IsOnlyVoter() || !joint_.held.empty()) return false;
   if (const CommandSink* const sink = host_.changes(); sink != nullptr && sink->needs_log()) return false;
-  const raft::HardState& written = log_.hard_state();
+  const raft::HardState& written = group_.log().hard_state();
   if (ready.hard_state && (ready.hard_state->term != written.term || ready.hard_state->vote != written.vote)) return false;
   const bool ordinary = std::all_of(in_flight_.begin(), in_flight_.end(), [](const auto& item) {
     const Command& command = item.second->command;
@@ -47,11 +43,11 @@ bool Replica::MayCommitAlone(const raft::Ready& ready) const {
 // Raft hears of the write before it is done. What follows from that stays within this cycle until it is (B4): if the write
 // fails, the store is lost and no other cycle follows.
 void Replica::ApplyAlone(CycleOutput& out) {
-  if (alone_.empty() || dead_) return;
+  if (alone_.empty() || group_.is_retired()) return;
   std::vector<raft::Entry> entries = std::exchange(alone_, {});
-  raft_->OnPersisted(persist_token_, out.now);
+  group_.raft()->OnPersisted(persist_token_, out.now);
   persist_token_ = {};
-  auto committed = raft_->TakeCommitted();
+  auto committed = group_.raft()->TakeCommitted();
   if (committed.ok()) {
     committed_ = std::move(*committed);
     ApplyCommitted(out);
@@ -60,10 +56,10 @@ void Replica::ApplyAlone(CycleOutput& out) {
     Quarantine(committed.status(), out);
   }
   // Very many at once are applied in several cycles.
-  if (!quarantined_ && applier_.state().index == entries.back().index) {
-    log_.StageReset(out.log, {applier_.state().index, applier_.state().term});
+  if (!group_.is_quarantined() && group_.applied().index == entries.back().index) {
+    group_.log().StageReset(out.log, {group_.applied().index, group_.applied().term});
   } else {
-    log_.StageEntries(out.log, std::move(entries));
+    group_.log().StageEntries(out.log, std::move(entries));
   }
 }
 
@@ -74,23 +70,23 @@ void Replica::ApplyAlone(CycleOutput& out) {
 // ranges were found to be on the same stores. Entries of earlier terms are all applied: this term's lease was applied
 // behind them.
 bool Replica::MayProposeTogether(const Proposal& proposal) const {
-  if (dead_ || quarantined_ || !raft_ || leaving_) return false;
-  if (!IsLeased(proposal.command) || current_descriptor_->generation != proposal.cut_at) return false;
-  if (membership_ != ConfStateOf(*current_descriptor_)) return false;
+  if (group_.is_stopped() || !group_.raft() || leaving_) return false;
+  if (!IsLeased(proposal.command) || group_.descriptor()->generation != proposal.cut_at) return false;
+  if (group_.membership() != ConfStateOf(*group_.descriptor())) return false;
   const bool steady = std::all_of(in_flight_.begin(), in_flight_.end(),
                                   [](const auto& item) { return !ChangesTheRange(item.second->command); });
-  return steady && raft_->MayPropose(proposal.command.effects.size() + kCommandBytesMax).ok();
+  return steady && group_.raft()->MayPropose(proposal.command.effects.size() + kCommandBytesMax).ok();
 }
 
 // A lone voter's entry is committed by the sync of this cycle, which is one write for all parts: they need no names.
 std::optional<Sibling> Replica::NextPlace() const {
-  if (IsOnlyVoter()) return std::nullopt;
-  const raft::EntryId next = raft_->NextEntry();
-  return Sibling{range_, current_descriptor_->start, next.index, next.term};
+  if (group_.IsOnlyVoter()) return std::nullopt;
+  const raft::EntryId next = group_.raft()->NextEntry();
+  return Sibling{range_, group_.descriptor()->start, next.index, next.term};
 }
 
 void Replica::ProposeTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) {
-  raft_->Wake(out.now);
+  group_.raft()->Wake(out.now);
   const Status status = ProposeOne(*proposal);
   ORRERY_ASSERT(status.ok(), "a part of a commit over several ranges is proposed with the others");
   in_flight_.emplace(proposal->entry, proposal);
