@@ -23,6 +23,7 @@
 #include "kv/replica/joint_state.h"
 #include "kv/replica/leaving.h"
 #include "kv/replica/proposal.h"
+#include "kv/replica/ready_loop/proposal_queue.h"
 #include "kv/replica/ready_loop/raft_group.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
@@ -140,15 +141,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void CampaignAsFollower(MonoTime now);
   // replica_raft.cc, replica_together.cc: inside a cycle.
   bool MayCommitAlone(const raft::Ready& ready) const;
-  void ProposeAll(std::vector<std::shared_ptr<Proposal>> proposals, CycleOutput& out);
-  bool WaitingMayGoOn() const;
-  bool IsLeased(const Command& command) const;
-  Status ProposeOne(Proposal& proposal);
   bool NotePeerSpace(const RaftEnvelope& envelope);
   void UpdateSpace(CycleOutput& out);
   bool LeaseIsDue(MonoTime now) const;
   void MaybeProposeLease(CycleOutput& out);
-  void MaybeTruncate();
   void RaisePromise();
   void ExtendPromise(int64_t wanted_ns);
   void RunErrand(const Errand& errand, CycleOutput& out);
@@ -166,8 +162,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void TakeOver(const Lease& lease, Holder holder);
   void OpenAdmission();
   void MaybeOpenAdmission(MonoTime now);
-  void Complete(const std::shared_ptr<Proposal>& proposal, Status status, CycleOutput& out);
-  void FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status, CycleOutput& out);
   void Quarantine(const Status& status, CycleOutput& out);
   Status DecodeCommand(std::string_view bytes, const raft::Entry& entry, Command& command);
   // replica_apply.cc: inside a cycle.
@@ -199,9 +193,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
 
   // Owned by the driver's cycle.
   RaftGroup group_{host_, range_, id_};
-  std::deque<std::shared_ptr<Proposal>> waiting_;  // to be proposed
-  std::map<raft::EntryId, std::shared_ptr<Proposal>> in_flight_;
-  std::vector<std::pair<std::shared_ptr<Proposal>, Status>> completed_;  // told after the effects are written
+  ProposalQueue proposals_{host_, group_, state_, sequencer_};
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
   std::map<ReplicaId, storage::SpaceLevel> full_peers_;  // below kEnough, as their last messages say
   bool majority_has_space_ = true;                      // of the voters that the leader hears from
@@ -212,11 +204,9 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool needs_exclusive_ = false;    // for the first held entry
   JointState joint_;
   std::vector<ToldCommit> told_commits_;  // by what was applied, for recent_commits_
-  uint64_t max_lease_applied_index_ = 0;
   bool lease_proposed_ = false;      // for this term
   std::optional<Leaving> leaving_;
   std::optional<Inherited> inherited_;  // for the lease that follows; in memory only, so a restart loses it
-  bool truncation_proposed_ = false;
   MonoTime last_work_;               // of a leader: when it last had a reason to be awake
   bool was_quiet_ = false;         // as the store knows
   bool led_before_start_ = false;  // and nobody has since: this replica takes up the lead when it is woken

@@ -36,8 +36,7 @@ Status Replica::DecodeCommand(std::string_view bytes, const raft::Entry& entry, 
 // bytes are for others and for restarts.
 bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
   ORRERY_ASSERT(entry.index == group_.applied().index.Next(), "A3: entries are applied in order, once");
-  const auto in_flight = in_flight_.find(raft::EntryId{entry.term, entry.index});
-  const std::shared_ptr<Proposal> own = in_flight == in_flight_.end() ? nullptr : in_flight->second;
+  const std::shared_ptr<Proposal> own = proposals_.FindInFlight({entry.term, entry.index});
   Command decoded;
   Command& command = own && entry.kind == raft::EntryKind::kNormal ? own->command : decoded;
   bool accepted = false;
@@ -80,8 +79,8 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
   Joint(*this).NoteApplied(entry, out.effects);
   group_.applier().Advance({entry.term, entry.index});
   host_.counters().commands_applied.fetch_add(1, std::memory_order_relaxed);
-  if (command.truncate.index) truncation_proposed_ = false;
-  if (own && in_flight_.erase(own->entry) != 0) Complete(own, accepted ? OkStatus() : state_.NotLeaseholder(), out);
+  if (command.truncate.index) proposals_.NoteTruncationApplied();
+  if (own) proposals_.CompleteApplied(own, accepted, out);
   return true;
 }
 
@@ -147,10 +146,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   group_.applier().BeginLease();
   host_.clock().Forward(lease.start);
   const bool ours = lease.holder.replica == id_ && lease.term == group_.soft_state().term;
-  if (ours) {
-    max_lease_applied_index_ = 0;
-    truncation_proposed_ = false;
-  }
+  if (ours) proposals_.BeginOwnLease();
   TakeOver(lease, ours ? Holder::kThisReplica : Holder::kAnother);
   group_.SetLease(lease, out.effects);
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
@@ -159,7 +155,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
     const bool is_this_merge = p.command.merge && p.entry == raft::EntryId{lease.term, group_.applied().index.Next()};
     return p.command.lease_sequence < lease.sequence && !p.command.lease && !is_this_merge;
   };
-  FailInFlight(is_void, state_.NotLeaseholder(), out);
+  proposals_.Fail(is_void, state_.NotLeaseholder(), out);
   out.after.push_back([this, descriptor = group_.descriptor(), holder = lease.holder.node] {
     host_.OnLeaseChanged(*descriptor, holder);
   });

@@ -101,11 +101,10 @@ void Replica::ContinueHandOver(MonoTime now) {
   const size_t carried = CountLocks(locks.locks);
   if (!host_.HasFeature(kLockSequences)) ForgetSequences(locks.locks);
   proposal->command.lock_handover = std::move(locks.locks);
-  if (!ProposeOne(*proposal).ok()) {
+  if (!proposals_.ProposeNow(proposal).ok()) {
     if (required) return (void)TransferNow(target, now).ok();
     return OpenAdmission();
   }
-  in_flight_.emplace(proposal->entry, std::move(proposal));
   // From here on nothing is served or proposed under this lease, whatever becomes of the proposal.
   leaving_->proposed = true;
   leaving_->locks_carried = carried;

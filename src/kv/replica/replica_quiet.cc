@@ -109,8 +109,7 @@ void Replica::MaybeQuiesce(MonoTime now) {
   const Duration patience = host_.limits().quiesce_after;
   if (patience <= Duration(0) || !group_.leads()) return;
   const bool moves = leaving_ || group_.applied().freeze || !gate_.lease().is_owned();
-  if (moves || activity_.has_requests() || !in_flight_.empty() || !waiting_.empty() || !completed_.empty())
-    last_work_ = now;
+  if (moves || activity_.has_requests() || !proposals_.is_empty()) last_work_ = now;
   if (now - last_work_ < patience) return;
   if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;
   std::vector<ReplicaId> absent;

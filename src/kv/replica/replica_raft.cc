@@ -17,8 +17,7 @@ namespace {
 constexpr Duration kServedPastLease = 3s;  // by a planted bug
 // More than a restart explains.
 constexpr Duration kPromiseWaitMax = 5s;
-constexpr uint64_t kEntriesOfSplit = 8;    // with the election and the lease before it
-constexpr size_t kOtherFieldsBytes = 160;  // of an ordinary command, beside its effects
+constexpr uint64_t kEntriesOfSplit = 8;  // with the election and the lease before it
 
 }  // namespace
 
@@ -82,7 +81,7 @@ void Replica::Collect(CycleOutput& out) {
   for (const Errand& errand : inbox.errands) RunErrand(errand, out);
   if (group_.is_stopped()) {
     for (auto& proposal : inbox.proposals) {
-      Complete(proposal, ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt}), out);
+      proposals_.Complete(proposal, ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt}), out);
     }
     return Care(*this).TellLoss(inbox, out);
   }
@@ -110,12 +109,12 @@ void Replica::Collect(CycleOutput& out) {
     UpdateSpace(out);
     Care(*this).Look(out.now);
     Joint(*this).Look(out.now);
-    MaybeTruncate();
+    proposals_.MaybeProposeTruncation();
     MaybeQuiesce(out.now);
   } else if (group_.log().large_bytes() > 0) {
-    MaybeTruncate();
+    proposals_.MaybeProposeTruncation();
   }
-  ProposeAll(std::move(inbox.proposals), out);
+  proposals_.ProposeAll(std::move(inbox.proposals), out);
   ContinueHandOver(out.now);
   MaybeProposeLease(out);
   TakeReady(out);
@@ -151,8 +150,9 @@ void Replica::TakeReady(CycleOutput& out) {
       group_.PauseFor(std::move(ready));
       return;
     }
-    FailInFlight([](const Proposal&) { return true; },
-                 AmbiguousError("the range was replaced by a RaftSnapshot; the outcome of a write is not known"), out);
+    proposals_.Fail([](const Proposal&) { return true; },
+                    AmbiguousError("the range was replaced by a RaftSnapshot; the outcome of a write is not known"),
+                    out);
     out.after.push_back([this] { host_.OnDescriptorChanged(*group_.descriptor()); });
   }
   out.entry_count += ready.entries.size();
@@ -172,7 +172,7 @@ void Replica::TakeReady(CycleOutput& out) {
 }
 
 bool Replica::ApplyAwaited(CycleOutput& out) {
-  if (group_.is_stopped() || (committed_.empty() && joint_.held.empty()) || in_flight_.empty()) return false;
+  if (group_.is_stopped() || (committed_.empty() && joint_.held.empty()) || !proposals_.has_in_flight()) return false;
   ApplyCommitted(out);
   return !group_.is_stopped();
 }
@@ -209,15 +209,8 @@ void Replica::PublishState(const StateLock& lock) {
   state_.Publish(lock, group_.descriptor(), group_.lease(), group_.applied());
 }
 
-// T32. Commits alone: a client waits for them, and has nothing more to say in that transaction.
 void Replica::AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) {
-  for (const auto& [proposal, status] : completed_) {
-    const std::optional<TxnRecord>& record = proposal->local.record;
-    const bool commits = record && record->status == TxnStatus::kCommitted && record->meta.id == proposal->txn.id;
-    if (!commits || !status.ok() || std::exchange(proposal->is_answered, true)) continue;
-    if (!Planted(host_, PlantedBug::kReadsBehindAnswers)) answer_gate().Close(record->meta.write_ts);
-    answered.push_back(proposal);
-  }
+  proposals_.AnswerAhead(answer_gate(), answered);
 }
 
 void Replica::PublishApplied(CycleOutput& out) {
@@ -226,19 +219,9 @@ void Replica::PublishApplied(CycleOutput& out) {
     const StateLock lock(state_);
     if (!committed_.empty()) PublishState(lock);
     sequencer_.commits(lock).Learn(told_commits_);
-    for (auto& [proposal, status] : completed_) {
-      if (status.ok()) {
-        sequencer_.ApplyLocalEffects(lock, proposal->local, proposal->txn, proposal->request.get(), to_wake);
-      } else if (proposal->request) {
-        Woken woken;
-        sequencer_.concurrency(lock).Finish(*proposal->request, woken);
-        to_wake.Add(woken);
-      }
-      proposal->request.reset();
-    }
+    proposals_.ReleaseCompleted(lock, to_wake);
   }
-  for (auto& [proposal, status] : completed_) out.Finish(std::move(proposal), std::move(status));
-  completed_.clear();
+  proposals_.FinishCompleted(out);
   if (!committed_.empty()) {
     group_.raft()->OnApplied(committed_.back().index);
     committed_.clear();
@@ -266,121 +249,16 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   const bool woken = NoteQuiet(out);
   const Next posted = inbox_.Needs();
   if (std::exchange(needs_exclusive_, false) || posted == Next::kExclusive) return Next::kExclusive;
-  const bool has_work = woken || group_.raft()->HasReady() || posted != Next::kNone || WaitingMayGoOn() ||
+  const bool has_work = woken || group_.raft()->HasReady() || posted != Next::kNone || proposals_.WaitingMayGoOn() ||
                         leaving_may_go_on || LeaseIsDue(out.now);
   return has_work ? Next::kShared : Next::kNone;
 }
 
 void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
   StopServing();
-  FailInFlight([](const Proposal&) { return true; }, AmbiguousError("the store failed: " + status.ToString()), out);
-  {
-    const StateLock lock(state_);
-    for (auto& [proposal, result] : completed_) {
-      if (!proposal->request) continue;
-      sequencer_.Release(lock, *proposal->request);
-      proposal->request.reset();
-    }
-  }
-  for (auto& [proposal, result] : completed_) {
-    out.Finish(proposal, result.ok() ? AmbiguousError("the store failed") : result);
-  }
-  completed_.clear();
+  proposals_.OnStoreFailure(status, out);
   group_.Quarantine();
   OpenAdmission();
-}
-
-// ---- Proposals.
-
-void Replica::Complete(const std::shared_ptr<Proposal>& proposal, Status status, CycleOutput& out) {
-  if (group_.is_stopped()) {  // no Finish will follow
-    const StateLock lock(state_);
-    if (proposal->request) {
-      sequencer_.Release(lock, *proposal->request);
-      proposal->request.reset();
-    }
-    return out.Finish(proposal, std::move(status));
-  }
-  completed_.emplace_back(proposal, std::move(status));
-}
-
-// What waits has not entered the log: certainly not executed.
-void Replica::FailInFlight(const std::function<bool(const Proposal&)>& which, const Status& status,
-                           CycleOutput& out) {
-  const auto stays = std::stable_partition(waiting_.begin(), waiting_.end(), [&](const auto& proposal) { return !which(*proposal); });
-  for (auto it = stays; it != waiting_.end(); ++it) Complete(*it, state_.NotLeaseholder(), out);
-  waiting_.erase(stays, waiting_.end());
-  for (auto it = in_flight_.begin(); it != in_flight_.end();) {
-    if (!which(*it->second)) {
-      ++it;
-      continue;
-    }
-    Complete(it->second, status, out);
-    it = in_flight_.erase(it);
-  }
-}
-
-// What is more than raft takes before some of it is committed waits, and all that came behind it: a large command would never
-// have its turn among small ones.
-void Replica::ProposeAll(std::vector<std::shared_ptr<Proposal>> proposals, CycleOutput& out) {
-  std::move(proposals.begin(), proposals.end(), std::back_inserter(waiting_));
-  for (; !waiting_.empty(); waiting_.pop_front()) {
-    const std::shared_ptr<Proposal>& proposal = waiting_.front();
-    Status status = ProposeOne(*proposal);
-    if (status.code() == Code::kResourceExhausted) return;
-    if (status.ok()) {
-      in_flight_.emplace(proposal->entry, proposal);
-      continue;
-    }
-    // It never entered the log: certainly not executed.
-    if (!proposal->command.change_replicas) status = state_.NotLeaseholder();
-    Complete(proposal, std::move(status), out);
-  }
-}
-
-// Of what waits, the first may be proposed now, or refused for good. Raft goes by the whole entry: whoever looked at the
-// effects alone would try again and again to propose what is a little too large, and never let time pass.
-bool Replica::WaitingMayGoOn() const {
-  if (waiting_.empty()) return false;
-  Command& command = waiting_.front()->command;
-  const auto fits = [&](size_t bytes) { return group_.raft()->MayPropose(bytes).code() != Code::kResourceExhausted; };
-  if (!fits(command.effects.size())) return false;  // nearly always, and without another look
-  constexpr size_t kLengthBytes = 16;  // of the effects, and numbers that grow until they are proposed
-  std::string effects = std::exchange(command.effects, {});
-  const size_t others = wire::Encode(command).size() + kLengthBytes;
-  command.effects = std::move(effects);
-  return fits(command.effects.size() + others);
-}
-
-// T4: evaluated under the lease that is current, which rests on the term in which we propose.
-bool Replica::IsLeased(const Command& command) const {
-  return group_.HoldsLease() && group_.lease().sequence == command.lease_sequence;
-}
-
-Status Replica::ProposeOne(Proposal& proposal) {
-  Command& command = proposal.command;
-  if (Planted(host_, PlantedBug::kSequenceAtProposal) && !command.lease)
-    command.lease_sequence = group_.lease().sequence;
-  if (!command.lease && !IsLeased(command)) return state_.NotLeaseholder();
-  command.lease_applied_index = max_lease_applied_index_ + 1;
-  if (host_.HasFeature(kToldCommits)) TellCommits(proposal.local, command);
-  if (command.change_replicas) {
-    raft::ConfChange change = ConfChangeBetween(*group_.descriptor(), command.change_replicas->descriptor);
-    change.context = wire::Encode(command);
-    ASSIGN_OR_RETURN(proposal.entry, group_.raft()->ProposeConfChange(change));
-  } else {
-    // What followers do nothing with but to write it down, they may hear of later.
-    RETURN_IF_ERROR(
-        group_.raft()->MayPropose(command.effects.size()));  // before it is encoded, as it may be asked many times
-    const bool awaited = command.lease || command.split || command.lock_handover || command.merge || command.freeze;
-    std::string payload;
-    payload.reserve(command.effects.size() + kOtherFieldsBytes);
-    wire::EncodeTo(command, payload);
-    const auto news = awaited ? raft::CommitNews::kAtOnce : raft::CommitNews::kWithNext;
-    ASSIGN_OR_RETURN(proposal.entry, group_.raft()->Propose(std::move(payload), news));
-  }
-  ++max_lease_applied_index_;
-  return OkStatus();
 }
 
 // An earlier leader's promise may lie in the future (a restart finds only the bound of what was promised). The
@@ -410,51 +288,11 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
   lease.start = host_.clock().Now();
   lease.start.Forward(group_.lease().start);               // T5
   lease.start.Forward(group_.raft()->PriorReadPromise());  // B29: and the bound is on disk from now on
-  max_lease_applied_index_ = group_.applied().lease_applied_index;
+  proposals_.ResumeAfterApplied();
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease = lease;
   proposal->command.lease_sequence = group_.lease().sequence;
-  if (ProposeOne(*proposal).ok()) {
-    lease_proposed_ = true;
-    in_flight_.emplace(proposal->entry, std::move(proposal));
-  }
-}
-
-// A8: keeps what live followers still need, unless the log has grown over its limit. A bulk load's entries go as soon as nobody needs
-// them: what is dropped while it is still in a memtable is never written to a table, nor compacted.
-void Replica::MaybeTruncate() {
-  if (!group_.leads() || truncation_proposed_ || group_.lease().term != group_.soft_state().term) return;
-  const auto& limits = host_.limits();
-  const uint64_t held = group_.applied().index.value() - group_.log().FirstIndex().Prev().value();
-  const bool over_limit = group_.log().bytes() > limits.raft_log_bytes_max;
-  const bool many = held >= 2 * limits.raft_log_entries_min;
-  const bool large = group_.log().large_bytes() > 0;
-  if (!many && !over_limit && !large) return;
-  const raft::GroupStatus status = group_.raft()->GetStatus();
-  RaftIndex keep_from = group_.applied().index;
-  for (const auto& peer : status.peers) {
-    if (!over_limit || peer.recently_active) keep_from = std::min(keep_from, peer.match);
-  }
-  // A few large entries behind is not yet hopelessly behind; and a RaftSnapshot costs as much as the range holds.
-  const uint64_t patience = (many ? 4 : 16) * limits.raft_log_bytes_max;
-  const auto held_bytes =
-      uint64_t(std::max<int64_t>(0, group_.applied().stats.key_bytes + group_.applied().stats.version_bytes));
-  if (group_.log().bytes() > std::max(patience, held_bytes)) keep_from = group_.applied().index;
-  if (keep_from < group_.log().FirstIndex()) return;
-  const uint64_t behind = many && !large ? limits.raft_log_entries_min : 1;
-  const uint64_t target = std::min(
-      keep_from.value(), group_.applied().index.value() > behind ? group_.applied().index.value() - behind : 0);
-  const uint64_t first = group_.log().FirstIndex().value();
-  if (large ? target < first : target <= first + behind) return;
-  const auto term = group_.log().Term(RaftIndex(target));
-  if (!term.ok()) return;
-  auto proposal = std::make_shared<Proposal>();
-  proposal->command.lease_sequence = group_.lease().sequence;
-  proposal->command.truncate = {RaftIndex(target), *term};
-  if (ProposeOne(*proposal).ok()) {
-    truncation_proposed_ = true;
-    in_flight_.emplace(proposal->entry, std::move(proposal));
-  }
+  lease_proposed_ = proposals_.ProposeNow(proposal).ok();
 }
 
 // Whether that is news.
@@ -619,10 +457,7 @@ void Replica::Quarantine(const Status& status, CycleOutput& out) {
   group_.Quarantine();
   if (CommandSink* const sink = host_.changes()) sink->OnMissed();  // what follows is not applied here
   committed_.clear();
-  FailInFlight([](const Proposal&) { return true; }, AmbiguousError("replica quarantined: " + status.ToString()), out);
-  auto rest = std::move(completed_);
-  completed_.clear();
-  for (auto& [proposal, result] : rest) Complete(proposal, result, out);
+  proposals_.FinishAll(AmbiguousError("replica quarantined: " + status.ToString()), out);
 }
 
 void Replica::Retire(CycleOutput& out) {
@@ -630,10 +465,7 @@ void Replica::Retire(CycleOutput& out) {
   OpenAdmission();
   group_.Retire();
   committed_.clear();
-  FailInFlight([](const Proposal&) { return true; }, AmbiguousError("the replica was removed"), out);
-  auto rest = std::move(completed_);
-  completed_.clear();
-  for (auto& [proposal, result] : rest) Complete(proposal, result, out);
+  proposals_.FinishAll(AmbiguousError("the replica was removed"), out);
   const StateLock lock(state_);
   state_.Retire(lock);
 }

@@ -31,8 +31,7 @@ bool Replica::MayCommitAlone(const raft::Ready& ready) const {
   if (const CommandSink* const sink = host_.changes(); sink != nullptr && sink->needs_log()) return false;
   const raft::HardState& written = group_.log().hard_state();
   if (ready.hard_state && (ready.hard_state->term != written.term || ready.hard_state->vote != written.vote)) return false;
-  const bool ordinary = std::all_of(in_flight_.begin(), in_flight_.end(), [](const auto& item) {
-    const Command& command = item.second->command;
+  const bool ordinary = proposals_.AllInFlight([](const Command& command) {
     return !ChangesTheRange(command) && !command.truncate.index && command.new_rows == LoadedVersions::kNone;
   });
   return ordinary && std::all_of(ready.entries.begin(), ready.entries.end(), [](const raft::Entry& entry) {
@@ -71,10 +70,9 @@ void Replica::ApplyAlone(CycleOutput& out) {
 // behind them.
 bool Replica::MayProposeTogether(const Proposal& proposal) const {
   if (group_.is_stopped() || !group_.raft() || leaving_) return false;
-  if (!IsLeased(proposal.command) || group_.descriptor()->generation != proposal.cut_at) return false;
+  if (!proposals_.IsLeased(proposal.command) || group_.descriptor()->generation != proposal.cut_at) return false;
   if (group_.membership() != ConfStateOf(*group_.descriptor())) return false;
-  const bool steady = std::all_of(in_flight_.begin(), in_flight_.end(),
-                                  [](const auto& item) { return !ChangesTheRange(item.second->command); });
+  const bool steady = proposals_.AllInFlight([](const Command& command) { return !ChangesTheRange(command); });
   return steady && group_.raft()->MayPropose(proposal.command.effects.size() + kCommandBytesMax).ok();
 }
 
@@ -87,13 +85,12 @@ std::optional<Sibling> Replica::NextPlace() const {
 
 void Replica::ProposeTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) {
   group_.raft()->Wake(out.now);
-  const Status status = ProposeOne(*proposal);
+  const Status status = proposals_.ProposeNow(proposal);
   ORRERY_ASSERT(status.ok(), "a part of a commit over several ranges is proposed with the others");
-  in_flight_.emplace(proposal->entry, proposal);
 }
 
 void Replica::RefuseTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) {
-  Complete(proposal, NotTogether(), out);
+  proposals_.Complete(proposal, NotTogether(), out);
 }
 
 }  // namespace orrery::kv
