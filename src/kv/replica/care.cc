@@ -161,7 +161,7 @@ bool Replica::Care::LeaveLead(MonoTime now) {
   ReplicaHealth best = health();
   RaftIndex known;
   for (const auto& peer : status.peers) {
-    if (peer.learner || peer.id == self.id_ || !peer.recently_active || self.full_peers_.contains(peer.id)) continue;
+    if (peer.learner || peer.id == self.id_ || !peer.recently_active || self.peer_space_.IsFull(peer.id)) continue;
     // It would wait for a RaftSnapshot that nobody can send: damaged data are not passed on.
     if (peer.state == raft::ProgressState::kSnapshot) continue;
     const ReplicaHealth theirs = self.fitness_.Of(peer.id);

@@ -23,6 +23,7 @@
 #include "kv/replica/joint_state.h"
 #include "kv/replica/leaving.h"
 #include "kv/replica/proposal.h"
+#include "kv/replica/ready_loop/peer_space.h"
 #include "kv/replica/ready_loop/proposal_queue.h"
 #include "kv/replica/ready_loop/raft_group.h"
 #include "kv/replica/requests/follower_reads.h"
@@ -141,8 +142,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void CampaignAsFollower(MonoTime now);
   // replica_raft.cc, replica_together.cc: inside a cycle.
   bool MayCommitAlone(const raft::Ready& ready) const;
-  bool NotePeerSpace(const RaftEnvelope& envelope);
-  void UpdateSpace(CycleOutput& out);
+  void UpdateSpace(MonoTime now);
   bool LeaseIsDue(MonoTime now) const;
   void MaybeProposeLease(CycleOutput& out);
   void RaisePromise();
@@ -194,9 +194,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // Owned by the driver's cycle.
   RaftGroup group_{host_, range_, id_};
   ProposalQueue proposals_{host_, group_, state_, sequencer_};
+  PeerSpace peer_space_;
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
-  std::map<ReplicaId, storage::SpaceLevel> full_peers_;  // below kEnough, as their last messages say
-  bool majority_has_space_ = true;                      // of the voters that the leader hears from
   raft::PersistToken persist_token_;
   std::vector<raft::Entry> committed_;
   std::vector<raft::Entry> alone_;  // of this cycle: what ApplyAlone is to apply

@@ -27,7 +27,7 @@ Status Replica::TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now
   const ReplicaDescriptor* to = group_.descriptor()->FindNode(target);
   if (!to || to->type != ReplicaType::kVoter) return InvalidArgumentError("the target holds no voter of this range");
   if (to->replica == id_) return OkStatus();
-  if (full_peers_.contains(to->replica)) return FailedPreconditionError("the disk of the target is full");
+  if (peer_space_.IsFull(to->replica)) return FailedPreconditionError("the disk of the target is full");
   if (fitness_.Of(to->replica) > Care(*this).health())
     return FailedPreconditionError("the target's replica is less fit");
   return BeginHandOver(to->replica, move, now);

@@ -111,7 +111,7 @@ void Replica::MaybeQuiesce(MonoTime now) {
   const bool moves = leaving_ || group_.applied().freeze || !gate_.lease().is_owned();
   if (moves || activity_.has_requests() || !proposals_.is_empty()) last_work_ = now;
   if (now - last_work_ < patience) return;
-  if (host_.disk_space() != storage::SpaceLevel::kEnough || !full_peers_.empty()) return;
+  if (host_.disk_space() != storage::SpaceLevel::kEnough || peer_space_.any_is_full()) return;
   std::vector<ReplicaId> absent;
   std::vector<std::pair<NodeId, NodeLife>> lives;
   for (const auto& r : group_.descriptor()->replicas) {

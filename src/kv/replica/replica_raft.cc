@@ -90,7 +90,7 @@ void Replica::Collect(CycleOutput& out) {
     fitness_.NotePeer(envelope.from.replica, envelope.health);
     if (envelope.digest) fitness_.digests().Hear(envelope.from.replica, *envelope.digest);
     if (envelope.health == ReplicaHealth::kLogLost) continue;
-    if (NotePeerSpace(envelope)) UpdateSpace(out);
+    if (peer_space_.Note(envelope.from.replica, envelope.disk_space)) UpdateSpace(out.now);
     const bool from_leader = envelope.message.type == raft::MessageType::kApp ||
                              envelope.message.type == raft::MessageType::kHeartbeat;
     if (from_leader) {
@@ -106,7 +106,7 @@ void Replica::Collect(CycleOutput& out) {
     if (activity_.has_worked()) last_work_ = out.now;
     RaisePromise();
     group_.raft()->Tick(out.now);
-    UpdateSpace(out);
+    UpdateSpace(out.now);
     Care(*this).Look(out.now);
     Joint(*this).Look(out.now);
     proposals_.MaybeProposeTruncation();
@@ -295,47 +295,12 @@ void Replica::MaybeProposeLease(CycleOutput& out) {
   lease_proposed_ = proposals_.ProposeNow(proposal).ok();
 }
 
-// Whether that is news.
-bool Replica::NotePeerSpace(const RaftEnvelope& envelope) {
-  const ReplicaId peer = envelope.from.replica;
-  if (envelope.disk_space == 0) return full_peers_.erase(peer) != 0;
-  const SpaceLevel level = envelope.disk_space == 1 ? SpaceLevel::kFull : SpaceLevel::kExhausted;
-  return std::exchange(full_peers_[peer], level) != level;
-}
-
-// N10. A full disk takes no new data while what is left of it still serves raft's own records, commits, resolved
-// locks and deletions; an exhausted one no deletions either. A leader with a full disk hands over to a voter that has
-// room. Full followers get no entries as long as the others are a majority (as if the messages were lost); if they are
-// needed for one, all new data is refused before it is proposed: afterwards nobody could say what becomes of it.
-void Replica::UpdateSpace(CycleOutput& out) {
-  majority_has_space_ = true;
-  ProposalSpace space;
+void Replica::UpdateSpace(MonoTime now) {
   const SpaceLevel own = host_.disk_space();
-  if ((own != SpaceLevel::kEnough || !full_peers_.empty()) && group_.leads()) {
-    size_t voters = 0;
-    size_t with_space = 0;
-    size_t not_exhausted = 0;
-    ReplicaId successor;
-    for (const auto& peer : group_.raft()->GetStatus().peers) {
-      if (peer.learner) continue;
-      ++voters;
-      if (peer.id != id_ && !peer.recently_active) continue;
-      const auto full = full_peers_.find(peer.id);
-      const SpaceLevel level = peer.id == id_ ? own : full == full_peers_.end() ? SpaceLevel::kEnough : full->second;
-      not_exhausted += level != SpaceLevel::kExhausted;
-      if (level != SpaceLevel::kEnough) continue;
-      ++with_space;
-      if (peer.id != id_) successor = peer.id;
-    }
-    majority_has_space_ = with_space * 2 > voters;
-    const SpaceLevel majority = not_exhausted * 2 <= voters ? SpaceLevel::kExhausted
-                                : majority_has_space_       ? SpaceLevel::kEnough
-                                                            : SpaceLevel::kFull;
-    space = {std::max(own, majority), own >= majority};
-    const bool leads_in_vain = majority_has_space_ && own != SpaceLevel::kEnough;
-    if (leads_in_vain && successor) (void)BeginHandOver(successor, LeaseMove::kRequired, out.now).ok();  // or at the next tick
-  }
-  proposer_.SetSpace(space);
+  const bool is_in_question = group_.leads() && (own != SpaceLevel::kEnough || peer_space_.any_is_full());
+  const auto verdict = is_in_question ? peer_space_.Judge(id_, own, group_.raft()->GetStatus()) : peer_space_.Reset();
+  if (verdict.successor) (void)BeginHandOver(verdict.successor, LeaseMove::kRequired, now).ok();  // or at the next tick
+  proposer_.SetSpace(verdict.space);
 }
 
 // ---- The lease.
@@ -432,7 +397,7 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
     const auto peer = PeerOf(message.to);
     if (!peer) continue;
     const bool has_entries = message.type == raft::MessageType::kApp && !message.entries.empty();
-    if (has_entries && majority_has_space_ && full_peers_.contains(message.to)) continue;
+    if (has_entries && peer_space_.DeniesEntries(message.to)) continue;
     RaftEnvelope envelope{range_, self, *peer, std::move(message), uint8_t(host_.disk_space()), Care(*this).health(),
                           fitness_.digests().OwnAt(host_.mono_clock().MonoNow()), {}};
     // A lease that is leaving admits nobody until its successor has the whole log.
