@@ -669,4 +669,18 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
   return proposer_.ProposeAndWait(context, proposal);
 }
 
+std::shared_ptr<const void> Replica::KeepAwake() { return std::make_shared<const ActiveRequest>(activity_); }
+
+Status Replica::EnsureLease(const runtime::Context& context) {
+  const ActiveRequest active(activity_);
+  return gate_.AwaitLease(context);
+}
+
+bool Replica::OwnsLease() const { return gate_.IsLeaseholder() || (activity_.is_quiet() && gate_.lease().is_owned()); }
+
+bool Replica::MembershipIsInDoubt() const {
+  const StateLock lock(state_);
+  return lock->rest.in_doubt || !(lock->raft_status.quiet || fitness_.own() == ReplicaHealth::kLogLost);
+}
+
 }  // namespace orrery::kv

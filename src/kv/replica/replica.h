@@ -25,6 +25,7 @@
 #include "kv/replica/proposal.h"
 #include "kv/replica/ready_loop/peer_space.h"
 #include "kv/replica/ready_loop/proposal_queue.h"
+#include "kv/replica/ready_loop/quiescence.h"
 #include "kv/replica/ready_loop/raft_group.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
@@ -129,17 +130,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   Status FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
   Status FinishWrite(const runtime::Context&, const BatchRequest&, Attempt&, eval::Evaluation&, BatchResponse&);
   void FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e, BatchResponse& response);
-  // replica_quiet.cc
-  void OnWake(WakeReason reason, MonoTime now);
-  bool AdmitWhileQuiet(RaftEnvelope& envelope, CycleOutput& out);  // inside a cycle, from here on
-  void MaybeQuiesce(MonoTime now);
-  bool NoteQuiet(CycleOutput& out);
-  bool LivesAreUnchanged() const;
-  bool LeaderLives() const;
-  bool MayStartQuiet() const;
-  void ResumeLead(MonoTime now);
-  bool IsFirstToCampaign() const;
-  void CampaignAsFollower(MonoTime now);
   // replica_raft.cc, replica_together.cc: inside a cycle.
   bool MayCommitAlone(const raft::Ready& ready) const;
   void UpdateSpace(MonoTime now);
@@ -195,6 +185,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   RaftGroup group_{host_, range_, id_};
   ProposalQueue proposals_{host_, group_, state_, sequencer_};
   PeerSpace peer_space_;
+  Quiescence quiescence_{host_, group_, fitness_, state_, gate_.lease(), activity_, sequencer_};
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
   raft::PersistToken persist_token_;
   std::vector<raft::Entry> committed_;
@@ -206,11 +197,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool lease_proposed_ = false;      // for this term
   std::optional<Leaving> leaving_;
   std::optional<Inherited> inherited_;  // for the lease that follows; in memory only, so a restart loses it
-  MonoTime last_work_;               // of a leader: when it last had a reason to be awake
-  bool was_quiet_ = false;         // as the store knows
-  bool led_before_start_ = false;  // and nobody has since: this replica takes up the lead when it is woken
-  std::vector<std::pair<NodeId, NodeLife>>
-      lives_;  // as they were when it fell quiet: of the leader; for it, of all members
 };
 
 }  // namespace orrery::kv

@@ -27,12 +27,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   RETURN_IF_ERROR(group_.LoadLog());
   group_.NoteApplied();
   raft::Config config = group_.NewConfig(mode, read_promise);
-  config.start_quiet = was_quiet_ = as == LoadAs::kAsleep && MayStartQuiet();
-  if (was_quiet_) {
-    config.known_leader = group_.lease().holder.replica;
-    led_before_start_ = config.known_leader == id_;
-    activity_.MarkQuiet();
-  }
+  quiescence_.Start(as, config);
   RETURN_IF_ERROR(group_.Start(config));
   host_.clock().Forward(group_.lease().start);
   host_.clock().Forward(group_.applied().write_ts_max);
@@ -42,9 +37,8 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   sequencer_.commits(lock).Forget(group_.applied().write_ts_max);
   state_.PublishRaft(lock, group_.raft()->GetStatus(), group_.log().bytes());
   state_.NoteLeaderContact(lock, config.start_time);
-  last_work_ = config.start_time;
   Rest& rest = state_.mutable_rest(lock);
-  rest.since_start = rest.in_doubt = was_quiet_;
+  rest.since_start = rest.in_doubt = quiescence_.is_quiet();
   return OkStatus();
 }
 
@@ -70,7 +64,7 @@ Status Replica::ReloadAfterInstall() {
 
 void Replica::RunErrand(const Errand& errand, CycleOutput& out) {
   if (const auto* action = std::get_if<CycleAction>(&errand)) return (*action)(out);
-  if (const auto* reason = std::get_if<WakeReason>(&errand)) return OnWake(*reason, out.now);
+  if (const auto* reason = std::get_if<WakeReason>(&errand)) return quiescence_.OnWake(*reason, out.now);
   ExtendPromise(std::get<PromiseWanted>(errand).wall_ns);
 }
 
@@ -97,20 +91,21 @@ void Replica::Collect(CycleOutput& out) {
       const StateLock lock(state_);
       state_.NoteLeaderContact(lock, out.now);
     }
-    if (!AdmitWhileQuiet(envelope, out)) continue;
+    if (!quiescence_.AdmitWhileQuiet(envelope, out.now)) continue;
     const Status status = group_.raft()->Step(std::move(envelope.message), out.now);
     if (status.code() == Code::kDataLoss) return Quarantine(status, out);
   }
-  ResumeLead(out.now);
+  quiescence_.ResumeLead(out.now);
   if (inbox.tick) {
-    if (activity_.has_worked()) last_work_ = out.now;
+    if (activity_.has_worked()) quiescence_.NoteWork(out.now);
     RaisePromise();
     group_.raft()->Tick(out.now);
     UpdateSpace(out.now);
     Care(*this).Look(out.now);
     Joint(*this).Look(out.now);
     proposals_.MaybeProposeTruncation();
-    MaybeQuiesce(out.now);
+    const bool has_work = leaving_ || !proposals_.is_empty();
+    quiescence_.MaybeQuiesce({.has_work = has_work, .has_full_peer = peer_space_.any_is_full()}, out.now);
   } else if (group_.log().large_bytes() > 0) {
     proposals_.MaybeProposeTruncation();
   }
@@ -246,7 +241,7 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   }
   UpdateServing(out.now);
   MaybeOpenAdmission(out.now);
-  const bool woken = NoteQuiet(out);
+  const bool woken = quiescence_.NoteQuiet(out.now, [this](auto quiet) { host_.OnQuietChanged(*this, quiet); });
   const Next posted = inbox_.Needs();
   if (std::exchange(needs_exclusive_, false) || posted == Next::kExclusive) return Next::kExclusive;
   const bool has_work = woken || group_.raft()->HasReady() || posted != Next::kNone || proposals_.WaitingMayGoOn() ||
@@ -328,7 +323,7 @@ void Replica::UpdateServing(MonoTime now) {
     if (!status.held && gate_.lease().IsValidAt(now)) return;
     status.valid_until = status.valid_until + kServedPastLease;
   }
-  if (gate_.lease().NoteLapse(now, !was_quiet_ && !leaving_)) ++host_.counters().leases_expired;
+  if (gate_.lease().NoteLapse(now, !quiescence_.is_quiet() && !leaving_)) ++host_.counters().leases_expired;
   NoteOwnership(status.held);
   if (!status.held) {
     if (gate_.lease().is_serving()) StopServing();

@@ -27,7 +27,7 @@ void QuietWaker::Watch(const Replica& replica, Heard heard) {
 }
 
 // A range that goes quiet while its nodes change compares them once more when it is known to be quiet
-// (Replica::NoteQuiet), so that no change falls between the two.
+// (Quiescence::NoteQuiet), so that no change falls between the two.
 void QuietWaker::WatchNodes() {
   std::map<NodeId, NodeLife> before;
   {
