@@ -120,8 +120,6 @@ void Replica::Care::ApplyAudit(const AuditCommand& audit, CycleOutput& out) {
   out.effects.Clear();
 }
 
-ReplicaHealth Replica::Care::health() const { return std::max(replica_.fitness_.own(), replica_.host_.store_health()); }
-
 // Synced by itself: no vote that rests on what was lost must follow a crash that loses this.
 void Replica::Care::Condemn(ReplicaHealth health, const Status& why) {
   if (replica_.group_.is_retired() || !replica_.fitness_.Worsen(health)) return;
@@ -144,7 +142,7 @@ void Replica::Care::StartWithoutLog(const Status& why) {
 }
 
 void Replica::Care::Look(MonoTime now) {
-  if (health() == ReplicaHealth::kSound) return;
+  if (HealthOf(replica_.host_, replica_.fitness_) == ReplicaHealth::kSound) return;
   const bool is_last = !LeaveLead(now) && MustBeReplaced(replica_.fitness_.own());
   if (replica_.fitness_.SetLast(is_last)) replica_.host_.OnFitnessChanged(replica_, OkStatus());
 }
@@ -154,11 +152,11 @@ void Replica::Care::Look(MonoTime now) {
 bool Replica::Care::LeaveLead(MonoTime now) {
   Replica& self = replica_;
   if (Planted(self.host_, PlantedBug::kKeepsDamagedLease)) return false;
-  if (self.group_.is_stopped() || !self.group_.leads() || self.leaving_) return true;
+  if (self.group_.is_stopped() || !self.group_.leads() || self.range_lease_.is_leaving()) return true;
   const raft::GroupStatus status = self.group_.raft()->GetStatus();
   if (status.transfer_target) return true;
   ReplicaId successor;
-  ReplicaHealth best = health();
+  ReplicaHealth best = HealthOf(replica_.host_, replica_.fitness_);
   RaftIndex known;
   for (const auto& peer : status.peers) {
     if (peer.learner || peer.id == self.id_ || !peer.recently_active || self.peer_space_.IsFull(peer.id)) continue;
@@ -171,7 +169,7 @@ bool Replica::Care::LeaveLead(MonoTime now) {
     known = peer.match;
     successor = peer.id;
   }
-  return successor && self.BeginHandOver(successor, LeaseMove::kRequired, now).ok();
+  return successor && self.range_lease_.BeginHandOver(successor, LeaseMove::kRequired, now).ok();
 }
 
 void Replica::Care::TellLoss(const Inbox& inbox, CycleOutput& out) {

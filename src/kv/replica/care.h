@@ -24,7 +24,6 @@ class Replica::Care {
   void SetDigest(uint64_t audit, uint64_t digest);
 
   // ---- Inside a cycle, or before the first one.
-  ReplicaHealth health() const;  // the replica's, or its store's if that is worse
   void Condemn(ReplicaHealth health, const Status& why);
   // In the place of Load: it takes no part (kLogLost), but says so to whoever leads the range.
   void StartWithoutLog(const Status& why);

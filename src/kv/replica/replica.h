@@ -21,12 +21,12 @@
 #include "kv/replica/fitness.h"
 #include "kv/replica/host.h"
 #include "kv/replica/joint_state.h"
-#include "kv/replica/leaving.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/ready_loop/peer_space.h"
 #include "kv/replica/ready_loop/proposal_queue.h"
 #include "kv/replica/ready_loop/quiescence.h"
 #include "kv/replica/ready_loop/raft_group.h"
+#include "kv/replica/ready_loop/range_lease.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lease_gate.h"
 #include "kv/replica/requests/lock_recovery.h"
@@ -101,12 +101,11 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   raft::RawNode* raft() { return group_.raft(); }
   RaftLog& log() { return group_.log(); }
   void Retire(CycleOutput& out);  // the replica is gone from the engine; everything that waits is turned away (A6)
-  Status ReloadAfterInstall();  // of a RaftSnapshot: reads descriptor, lease and applied state anew
-  // The raft group's leadership, and so the lease, goes to that node, its locks first. OK: begun.
-  Status TransferLeadershipTo(NodeId target, LeaseMove move, MonoTime now);
+  Status ReloadAfterInstall();    // of a RaftSnapshot: reads descriptor, lease and applied state anew
   bool IsLeaving() const { return gate_.IsLeaving(); }  // such a move is under way: requests wait
-  void InheritFromLeftHalf(LockHandover locks);  // of a split, before it is driven: the leaseholder's locks on it
-  void InheritCommits(Replica& left);
+  RangeLease& range_lease() { return range_lease_; }
+  // Of the right half of a split, before it is driven. `locks`: the leaseholder's on it. `left` may be null.
+  void InheritFromLeftHalf(Replica* left, LockHandover locks);
   Status Recount(const runtime::Context& context);  // makes estimated statistics exact
   Status EraseTxnRecord(const runtime::Context& context, const TxnRecord& record);  // unneeded; leaves its mark
 
@@ -133,25 +132,10 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica_raft.cc, replica_together.cc: inside a cycle.
   bool MayCommitAlone(const raft::Ready& ready) const;
   void UpdateSpace(MonoTime now);
-  bool LeaseIsDue(MonoTime now) const;
-  void MaybeProposeLease(CycleOutput& out);
-  void RaisePromise();
-  void ExtendPromise(int64_t wanted_ns);
   void RunErrand(const Errand& errand, CycleOutput& out);
   void TakeReady(CycleOutput& out);
   void Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMessageBatch>& out);
   std::optional<ReplicaDescriptor> PeerOf(ReplicaId peer) const;
-  void UpdateServing(MonoTime now);
-  void NoteOwnership(bool owns);
-  void StopServing();
-  // replica_handover.cc: the lease goes on with its locks. Inside a cycle, but for the last two.
-  Status BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now);
-  void ContinueHandOver(MonoTime now);
-  Status TransferNow(ReplicaId target, MonoTime now);
-  enum class Holder : uint8_t { kThisReplica, kAnother };
-  void TakeOver(const Lease& lease, Holder holder);
-  void OpenAdmission();
-  void MaybeOpenAdmission(MonoTime now);
   void Quarantine(const Status& status, CycleOutput& out);
   Status DecodeCommand(std::string_view bytes, const raft::Entry& entry, Command& command);
   // replica_apply.cc: inside a cycle.
@@ -186,6 +170,8 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   ProposalQueue proposals_{host_, group_, state_, sequencer_};
   PeerSpace peer_space_;
   Quiescence quiescence_{host_, group_, fitness_, state_, gate_.lease(), activity_, sequencer_};
+  RangeLease range_lease_{host_,  group_, proposals_, peer_space_,     quiescence_, fitness_,
+                          state_, gate_,  sequencer_, follower_reads_, recovery_};
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
   raft::PersistToken persist_token_;
   std::vector<raft::Entry> committed_;
@@ -194,9 +180,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   bool needs_exclusive_ = false;    // for the first held entry
   JointState joint_;
   std::vector<ToldCommit> told_commits_;  // by what was applied, for recent_commits_
-  bool lease_proposed_ = false;      // for this term
-  std::optional<Leaving> leaving_;
-  std::optional<Inherited> inherited_;  // for the lease that follows; in memory only, so a restart loses it
 };
 
 }  // namespace orrery::kv

@@ -136,7 +136,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
     group_.SetLease(attended, out.effects);
   }
   if (command.split) ApplySplit(command, out);
-  if (command.lock_handover) inherited_ = Inherited{command.lease_sequence, std::move(*command.lock_handover)};
+  if (command.lock_handover) range_lease_.Inherit({command.lease_sequence, std::move(*command.lock_handover)});
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
   if (command.merge) ApplyMerge(command, entry.index, out);
   return true;
@@ -147,7 +147,7 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
   host_.clock().Forward(lease.start);
   const bool ours = lease.holder.replica == id_ && lease.term == group_.soft_state().term;
   if (ours) proposals_.BeginOwnLease();
-  TakeOver(lease, ours ? Holder::kThisReplica : Holder::kAnother);
+  range_lease_.TakeOver(lease, ours ? RangeLease::Holder::kThisReplica : RangeLease::Holder::kAnother);
   group_.SetLease(lease, out.effects);
   // What was evaluated under an earlier lease can no longer take effect (T4): certainly not executed.
   // A merge begins a lease while its own entry is being applied.
@@ -235,8 +235,10 @@ std::vector<ToldCommit> Replica::ExportCommits() {
   return commits;
 }
 
-void Replica::InheritCommits(Replica& left) {
-  std::vector<ToldCommit> commits = left.ExportCommits();
+void Replica::InheritFromLeftHalf(Replica* left, LockHandover locks) {
+  range_lease_.Inherit({.sequence = group_.lease().sequence, .locks = std::move(locks), .is_of_split = true});
+  if (!left) return;
+  std::vector<ToldCommit> commits = left->ExportCommits();
   const StateLock lock(state_);
   sequencer_.commits(lock) = {};
   sequencer_.commits(lock).Learn(commits);

@@ -14,9 +14,6 @@ using storage::SpaceLevel;
 
 namespace {
 
-constexpr Duration kServedPastLease = 3s;  // by a planted bug
-// More than a restart explains.
-constexpr Duration kPromiseWaitMax = 5s;
 constexpr uint64_t kEntriesOfSplit = 8;  // with the election and the lease before it
 
 }  // namespace
@@ -58,14 +55,14 @@ Status Replica::ReloadAfterInstall() {
   PublishState(lock);
   sequencer_.commits(lock).Forget(group_.applied().write_ts_max);
   state_.NoteRowsReplaced(lock);
-  inherited_.reset();
+  range_lease_.DropInheritance();
   return OkStatus();
 }
 
 void Replica::RunErrand(const Errand& errand, CycleOutput& out) {
   if (const auto* action = std::get_if<CycleAction>(&errand)) return (*action)(out);
   if (const auto* reason = std::get_if<WakeReason>(&errand)) return quiescence_.OnWake(*reason, out.now);
-  ExtendPromise(std::get<PromiseWanted>(errand).wall_ns);
+  range_lease_.ExtendPromise(std::get<PromiseWanted>(errand).wall_ns);
 }
 
 void Replica::Collect(CycleOutput& out) {
@@ -98,22 +95,22 @@ void Replica::Collect(CycleOutput& out) {
   quiescence_.ResumeLead(out.now);
   if (inbox.tick) {
     if (activity_.has_worked()) quiescence_.NoteWork(out.now);
-    RaisePromise();
+    if (group_.leads() && activity_.TakeWork()) range_lease_.RaisePromise();
     group_.raft()->Tick(out.now);
     UpdateSpace(out.now);
     Care(*this).Look(out.now);
     Joint(*this).Look(out.now);
     proposals_.MaybeProposeTruncation();
-    const bool has_work = leaving_ || !proposals_.is_empty();
+    const bool has_work = range_lease_.is_leaving() || !proposals_.is_empty();
     quiescence_.MaybeQuiesce({.has_work = has_work, .has_full_peer = peer_space_.any_is_full()}, out.now);
   } else if (group_.log().large_bytes() > 0) {
     proposals_.MaybeProposeTruncation();
   }
   proposals_.ProposeAll(std::move(inbox.proposals), out);
-  ContinueHandOver(out.now);
-  MaybeProposeLease(out);
+  range_lease_.ContinueHandOver(out.now);
+  range_lease_.MaybeProposeLease(out.now);
   TakeReady(out);
-  UpdateServing(out.now);
+  range_lease_.UpdateServing(out.now);
   Joint(*this).Publish();
 }
 
@@ -123,14 +120,9 @@ void Replica::TakeReady(CycleOutput& out) {
   raft::Ready ready = group_.TakeReady();
   if (!ready.storage_error.ok()) return Quarantine(ready.storage_error, out);
   if (ready.soft_state) {
-    const bool was_leader = group_.leads();
-    const bool same_term = group_.soft_state().term == ready.soft_state->term;
+    const raft::SoftState before = group_.soft_state();
     group_.SetSoftState(*ready.soft_state);
-    if (was_leader && (!group_.leads() || !same_term)) {
-      if (!Planted(host_, PlantedBug::kServesPastLease)) StopServing();
-      leaving_.reset();
-    }
-    if (!same_term) lease_proposed_ = false;
+    range_lease_.OnSoftStateChanged(before);
   }
   Route(std::exchange(ready.messages, {}), out.messages);
   if (ready.snapshot) {
@@ -233,126 +225,32 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   {
     const StateLock lock(state_);
     state_.PublishRaft(lock, std::move(raft_status), group_.log().bytes());
-    if (leaving_) {
-      leaving_may_go_on = leaving_->proposed
-                              ? inherited_ && group_.HasEnded(inherited_->sequence)
-                              : sequencer_.concurrency(lock).idle() && follower_reads_.lent(lock).over_at() <= out.now;
-    }
+    leaving_may_go_on = range_lease_.MayContinueHandOver(lock, out.now);
   }
-  UpdateServing(out.now);
-  MaybeOpenAdmission(out.now);
+  range_lease_.UpdateServing(out.now);
+  range_lease_.MaybeOpenAdmission(out.now);
   const bool woken = quiescence_.NoteQuiet(out.now, [this](auto quiet) { host_.OnQuietChanged(*this, quiet); });
   const Next posted = inbox_.Needs();
   if (std::exchange(needs_exclusive_, false) || posted == Next::kExclusive) return Next::kExclusive;
   const bool has_work = woken || group_.raft()->HasReady() || posted != Next::kNone || proposals_.WaitingMayGoOn() ||
-                        leaving_may_go_on || LeaseIsDue(out.now);
+                        leaving_may_go_on || range_lease_.LeaseIsDue(out.now);
   return has_work ? Next::kShared : Next::kNone;
 }
 
 void Replica::OnStoreFailure(const Status& status, CycleOutput& out) {
-  StopServing();
+  range_lease_.StopServing();
   proposals_.OnStoreFailure(status, out);
   group_.Quarantine();
-  OpenAdmission();
-}
-
-// An earlier leader's promise may lie in the future (a restart finds only the bound of what was promised). The
-// lease waits until timestamps above it are acceptable to everybody's clocks. One further ahead than that is of a time
-// when the clocks were ahead: MaybeProposeLease goes on from there.
-bool Replica::LeaseIsDue(MonoTime now) const {
-  if (!group_.leads() || lease_proposed_ || leaving_ || !group_.descriptor()) return false;
-  if (!group_.raft()->LeaseAt(now).held) return false;
-  return group_.raft()->PriorReadPromise().wall_ns <=
-         host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
-}
-
-// B13: a leader serves nothing until its own lease is applied under its own term; it may propose one once an
-// entry of its term is applied (LeaseStatus::held), so the sequence follows every earlier lease.
-void Replica::MaybeProposeLease(CycleOutput& out) {
-  const bool leads = group_.leads();
-  if (leads && group_.raft()->PriorReadPromise().wall_ns > host_.clock().PhysicalNowNs() + kPromiseWaitMax.count()) {
-    host_.clock().Forward(group_.raft()->PriorReadPromise());
-  }
-  if (!LeaseIsDue(out.now)) return;
-  const ReplicaDescriptor* self = group_.descriptor()->FindReplica(id_);
-  if (!self) return;
-  Lease lease;
-  lease.sequence = group_.lease().sequence.Next();
-  lease.holder = *self;
-  lease.term = group_.soft_state().term;
-  lease.start = host_.clock().Now();
-  lease.start.Forward(group_.lease().start);               // T5
-  lease.start.Forward(group_.raft()->PriorReadPromise());  // B29: and the bound is on disk from now on
-  proposals_.ResumeAfterApplied();
-  auto proposal = std::make_shared<Proposal>();
-  proposal->command.lease = lease;
-  proposal->command.lease_sequence = group_.lease().sequence;
-  lease_proposed_ = proposals_.ProposeNow(proposal).ok();
+  range_lease_.OpenAdmission();
 }
 
 void Replica::UpdateSpace(MonoTime now) {
   const SpaceLevel own = host_.disk_space();
   const bool is_in_question = group_.leads() && (own != SpaceLevel::kEnough || peer_space_.any_is_full());
   const auto verdict = is_in_question ? peer_space_.Judge(id_, own, group_.raft()->GetStatus()) : peer_space_.Reset();
-  if (verdict.successor) (void)BeginHandOver(verdict.successor, LeaseMove::kRequired, now).ok();  // or at the next tick
+  if (verdict.successor)
+    (void)range_lease_.BeginHandOver(verdict.successor, LeaseMove::kRequired, now).ok();  // or at the next tick
   proposer_.SetSpace(verdict.space);
-}
-
-// ---- The lease.
-
-// Called at each tick: a range that is read keeps its promise ahead of the clock, an idle one lets it lapse. The
-// physical clock counts: a new lease moves the hybrid clock up to the former promise, so that a promise measured
-// from there would run ahead by one more step with each lease, until other nodes refuse its timestamps.
-void Replica::RaisePromise() {
-  if (!group_.leads()) return;
-  if (!activity_.TakeWork()) return;
-  group_.raft()->SetReadPromise({host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count(), 0});
-}
-
-void Replica::ExtendPromise(int64_t wanted_ns) {
-  if (!group_.raft()) return;
-  const int64_t ahead = host_.clock().PhysicalNowNs() + PromiseAhead(host_.clock().max_offset()).count();
-  group_.raft()->SetReadPromise({std::max(wanted_ns, ahead), 0});
-  (void)group_.raft()->ReadIndex(0).ok();  // carries it to the others now, not with the next heartbeat
-}
-
-void Replica::UpdateServing(MonoTime now) {
-  const bool ours = group_.HoldsLease() && fitness_.own() < ReplicaHealth::kDiffers;
-  raft::LeaseStatus status = ours ? group_.raft()->LeaseAt(now) : raft::LeaseStatus{};
-  if (Planted(host_, PlantedBug::kServesPastLease)) {
-    if (!status.held && gate_.lease().IsValidAt(now)) return;
-    status.valid_until = status.valid_until + kServedPastLease;
-  }
-  if (gate_.lease().NoteLapse(now, !quiescence_.is_quiet() && !leaving_)) ++host_.counters().leases_expired;
-  NoteOwnership(status.held);
-  if (!status.held) {
-    if (gate_.lease().is_serving()) StopServing();
-    return;
-  }
-  if (!leaving_) follower_reads_.ResumeLending();
-  if (gate_.lease().Extend(now, status.valid_until, status.promised_read_ts)) {
-    const StateLock lock(state_);
-    gate_.NotifyLeaseChanged(lock);
-  }
-}
-
-void Replica::NoteOwnership(bool owns) {
-  if (gate_.lease().SetOwned(owns)) host_.counters().leases.fetch_add(owns ? 1 : -1, std::memory_order_relaxed);
-  if (owns || !gate_.lease().EndRenewal()) return;
-  const StateLock lock(state_);
-  gate_.NotifyLeaseChanged(lock);  // the lease that was waited for is lost
-}
-
-void Replica::StopServing() {
-  if (gate_.lease().NoteLapse(host_.mono_clock().MonoNow(), !leaving_)) ++host_.counters().leases_expired;
-  NoteOwnership(false);
-  gate_.lease().Stop();
-  const StateLock lock(state_);
-  const size_t held = CountLocks(sequencer_.concurrency(lock).ExportLocks("", SIZE_MAX).locks);
-  const size_t carried = leaving_ ? std::min(leaving_->locks_carried, held) : 0;
-  host_.counters().locks_lost.fetch_add(held - carried, std::memory_order_relaxed);
-  sequencer_.OnLeaseLost(lock);
-  gate_.NotifyLeaseChanged(lock);
 }
 
 // ---- Peers.
@@ -393,12 +291,18 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
     if (!peer) continue;
     const bool has_entries = message.type == raft::MessageType::kApp && !message.entries.empty();
     if (has_entries && peer_space_.DeniesEntries(message.to)) continue;
-    RaftEnvelope envelope{range_, self, *peer, std::move(message), uint8_t(host_.disk_space()), Care(*this).health(),
-                          fitness_.digests().OwnAt(host_.mono_clock().MonoNow()), {}};
+    RaftEnvelope envelope{range_,
+                          self,
+                          *peer,
+                          std::move(message),
+                          uint8_t(host_.disk_space()),
+                          HealthOf(host_, fitness_),
+                          fitness_.digests().OwnAt(host_.mono_clock().MonoNow()),
+                          {}};
     // A lease that is leaving admits nobody until its successor has the whole log.
     // In a series of splits each range begins with the next split, and the spare's delays would add up.
     const bool is_young = group_.applied().index.value() < kInitialIndex.value() + kEntriesOfSplit;
-    if (envelope.message.type == raft::MessageType::kApp && !leaving_ && !is_young) {
+    if (envelope.message.type == raft::MessageType::kApp && !range_lease_.is_leaving() && !is_young) {
       envelope.enough = EnoughWithout(group_.descriptor().get(), host_.node(), peer->node);
     }
     if (envelope.message.type == raft::MessageType::kSnap) {
@@ -412,8 +316,8 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
 // B58: proof of lost data, or a log that cannot be read: this replica takes no further part.
 void Replica::Quarantine(const Status& status, CycleOutput& out) {
   if (status.code() == Code::kDataLoss) Care(*this).Condemn(ReplicaHealth::kLogLost, status);
-  StopServing();
-  OpenAdmission();
+  range_lease_.StopServing();
+  range_lease_.OpenAdmission();
   group_.Quarantine();
   if (CommandSink* const sink = host_.changes()) sink->OnMissed();  // what follows is not applied here
   committed_.clear();
@@ -421,8 +325,8 @@ void Replica::Quarantine(const Status& status, CycleOutput& out) {
 }
 
 void Replica::Retire(CycleOutput& out) {
-  StopServing();
-  OpenAdmission();
+  range_lease_.StopServing();
+  range_lease_.OpenAdmission();
   group_.Retire();
   committed_.clear();
   proposals_.FinishAll(AmbiguousError("the replica was removed"), out);

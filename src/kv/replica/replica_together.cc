@@ -69,7 +69,7 @@ void Replica::ApplyAlone(CycleOutput& out) {
 // ranges were found to be on the same stores. Entries of earlier terms are all applied: this term's lease was applied
 // behind them.
 bool Replica::MayProposeTogether(const Proposal& proposal) const {
-  if (group_.is_stopped() || !group_.raft() || leaving_) return false;
+  if (group_.is_stopped() || !group_.raft() || range_lease_.is_leaving()) return false;
   if (!proposals_.IsLeased(proposal.command) || group_.descriptor()->generation != proposal.cut_at) return false;
   if (group_.membership() != ConfStateOf(*group_.descriptor())) return false;
   const bool steady = proposals_.AllInFlight([](const Command& command) { return !ChangesTheRange(command); });

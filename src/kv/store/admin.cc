@@ -245,7 +245,7 @@ Status RangeChanger::AdminTransferLease(const runtime::Context& context, const R
   // Shared: if the store stops, this ends before the action, or there is none any more.
   const auto begun = std::make_shared<runtime::OneShot<Begun>>();
   replica->Post([begun, target, move](Replica& self, CycleOutput& out) {
-    begun->Set({self.TransferLeadershipTo(target, move, out.now)});
+    begun->Set({self.range_lease().TransferLeadershipTo(target, move, out.now)});
   });
   store().driver().Enqueue(replica);
   store().driver().Nudge();

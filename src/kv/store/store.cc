@@ -461,8 +461,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
       RepeatProbe(*before, *replica);
       before->Retire(out);
     }
-    replica->InheritFromLeftHalf(std::move(locks));
-    if (left) replica->InheritCommits(*left);
+    replica->InheritFromLeftHalf(left.get(), std::move(locks));
     replicas_.Insert(replica);
     Replica::Care(*replica).Condemn(health, DataLossError("split off from a damaged replica"));
     if (then == AfterSplit::kCampaign) {
