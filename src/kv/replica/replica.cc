@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
 #include "kv/replica/eval/batch_traits.h"
 #include "kv/replica/eval/late_requests.h"
@@ -114,7 +113,7 @@ BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest&
   if (ReadAtOnce(batch, response)) return response;
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
   Status status = Execute(context, batch, response);
-  if (status.code() == Code::kDataLoss) status = Care(*this).FailOver(context, status);
+  if (status.code() == Code::kDataLoss) status = care_.FailOver(context, status);
   if (status.ok()) return response;
   BatchResponse failed = Fail(status, batch);
   failed.ts = response.ts;
@@ -681,6 +680,30 @@ bool Replica::OwnsLease() const { return gate_.IsLeaseholder() || (activity_.is_
 bool Replica::MembershipIsInDoubt() const {
   const StateLock lock(state_);
   return lock->rest.in_doubt || !(lock->raft_status.quiet || fitness_.own() == ReplicaHealth::kLogLost);
+}
+
+void Replica::DropPart(CommitPart& part) {
+  if (part.proposal) sequencer_.Abandon(*part.proposal->request);
+  part.proposal.reset();
+  part.active.reset();
+}
+
+// While the lease lasts, the locks do. Whoever comes under a later one writes above what this one has promised to its
+// readers (B29), and then looks for what refers to the row: above the commit, whose latch he meets until it is applied.
+bool Replica::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
+  {
+    const StateLock lock(state_);
+    if (lock->lease.sequence != sequence || lock->applied.freeze) return false;
+  }
+  return gate_.IsPromised(commit_ts.wall_ns) && gate_.IsLeaseholder();
+}
+
+void Replica::DropLocks(const Transaction& committed, const std::vector<Span>& spans) {
+  eval::LocalEffects effects;
+  effects.record = TxnRecord{committed.meta, TxnStatus::kCommitted, host_.clock().Peek(), spans, committed.ignored};
+  ToWake to_wake;
+  const StateLock lock(state_);
+  sequencer_.ApplyLocalEffects(lock, effects, committed.meta, nullptr, to_wake);
 }
 
 }  // namespace orrery::kv

@@ -17,11 +17,13 @@
 #include <string>
 #include <vector>
 
+#include "kv/replica/care.h"
 #include "kv/replica/commit_part.h"
 #include "kv/replica/fitness.h"
 #include "kv/replica/host.h"
-#include "kv/replica/joint_state.h"
 #include "kv/replica/proposal.h"
+#include "kv/replica/ready_loop/at_rest.h"
+#include "kv/replica/ready_loop/joint.h"
 #include "kv/replica/ready_loop/peer_space.h"
 #include "kv/replica/ready_loop/proposal_queue.h"
 #include "kv/replica/ready_loop/quiescence.h"
@@ -53,6 +55,11 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // The same for a part of a commit over several ranges, but for the proposal: on OK its latches are held, until it is
   // proposed or dropped. NotTogether if it would have to wait for more than latches.
   Status HoldPart(const runtime::Context& context, CommitPart& part);
+  void DropPart(CommitPart& part);
+  // Of a part that only confirmed locks in memory: whether nobody can take away what they keep without meeting a commit
+  // at `commit_ts`, and their end with it.
+  bool KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const;
+  void DropLocks(const Transaction& committed, const std::vector<Span>& spans);
   FollowerReads& follower_reads() { return follower_reads_; }
   RequestSequencer& sequencer() { return sequencer_; }
   Proposer& proposer() { return proposer_; }
@@ -78,7 +85,9 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   uint64_t raft_log_bytes() const { return StateLock(state_)->log_bytes; }
   MonoTime last_leader_contact() const { return StateLock(state_)->leader_contact; }
   const Fitness& fitness() const { return fitness_; }
-  class AtRest; class Care; class Joint;  // at_rest.h; care.h: damage; joint.h: commits over several ranges
+  ReplicaCare& care() { return care_; }
+  JointEntries& joint() { return joint_; }
+  AtRest at_rest() { return {host_, group_, state_, gate_, activity_, sequencer_}; }
   // ---- Work for the driver; the caller lets it drive.
   ReplicaInbox& inbox() { return inbox_; }
   void Post(std::function<void(Replica&, CycleOutput&)> action) {
@@ -145,6 +154,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
+  void ApplyAudit(const AuditCommand& audit, CycleOutput& out);
   bool FreezeAdmits(const Command& command) const;
   bool CheckRightRange(const Command& command, CycleOutput& out);
   void ApplyMerge(const Command& command, RaftIndex index, CycleOutput& out);
@@ -168,17 +178,21 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // Owned by the driver's cycle.
   RaftGroup group_{host_, range_, id_};
   ProposalQueue proposals_{host_, group_, state_, sequencer_};
+  JointEntries joint_{host_, group_};
   PeerSpace peer_space_;
   Quiescence quiescence_{host_, group_, fitness_, state_, gate_.lease(), activity_, sequencer_};
   RangeLease range_lease_{host_,  group_, proposals_, peer_space_,     quiescence_, fitness_,
                           state_, gate_,  sequencer_, follower_reads_, recovery_};
+  ReplicaCare care_{host_,           fitness_,    group_,
+                    range_lease_,    peer_space_, state_,
+                    inbox_,          gate_,       activity_,
+                    follower_reads_, proposer_,   [this](const Status& why) { host_.OnFitnessChanged(*this, why); }};
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
   raft::PersistToken persist_token_;
   std::vector<raft::Entry> committed_;
   std::vector<raft::Entry> alone_;  // of this cycle: what ApplyAlone is to apply
   bool applied_alone_ = false;      // it did
   bool needs_exclusive_ = false;    // for the first held entry
-  JointState joint_;
   std::vector<ToldCommit> told_commits_;  // by what was applied, for recent_commits_
 };
 

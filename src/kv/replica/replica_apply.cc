@@ -2,9 +2,7 @@
 // nothing here looks at clocks, configuration or local chance.
 #include <utility>
 
-#include "kv/replica/care.h"
 #include "kv/replica/command_effects.h"
-#include "kv/replica/joint.h"
 #include "kv/replica/replica.h"
 #include "orrery/storage/load.h"
 
@@ -42,7 +40,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
   bool accepted = false;
   if (entry.kind == raft::EntryKind::kNormal) {
     if (!entry.payload.empty()) {
-      const auto first = std::exchange(joint_.first, nullptr);
+      const auto first = joint_.TakeFirst();
       if (first) decoded = std::move(*first);
       const Status status = own || first ? OkStatus() : DecodeCommand(entry.payload, entry, decoded);
       if (!status.ok()) {
@@ -51,9 +49,10 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
       }
       needs_exclusive_ = (command.split || command.merge) && !out.is_exclusive;  // they change another replica
       if (!needs_exclusive_ && !CheckRightRange(command, out)) return false;
-      const Fate fate = needs_exclusive_ ? Fate::kOpen : Joint(*this).FateOf(command);  // T31
+      const auto fate_of = [this](const Sibling& sibling) { return host_.FateOf(sibling, shared_from_this()); };
+      const Fate fate = needs_exclusive_ ? Fate::kOpen : joint_.FateOf(command, fate_of);  // T31
       if (fate == Fate::kOpen) {
-        if (!own) joint_.first = std::make_unique<Command>(std::move(decoded));
+        if (!own) joint_.CacheFirst(std::move(decoded));
         return false;
       }
       accepted = fate == Fate::kCommitted && ApplyCommand(command, entry, own.get(), out);
@@ -76,7 +75,7 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
     }
     group_.SetMembership(std::move(*membership), out.effects);
   }
-  Joint(*this).NoteApplied(entry, out.effects);
+  joint_.NoteApplied(entry, out.effects);
   group_.applier().Advance({entry.term, entry.index});
   host_.counters().commands_applied.fetch_add(1, std::memory_order_relaxed);
   if (command.truncate.index) proposals_.NoteTruncationApplied();
@@ -124,7 +123,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
     host_.recent_writes().Add(range_, {}, Timestamp());
   }
   StageLoad(command, *effects, own, out);
-  if (command.audit) Care(*this).ApplyAudit(*command.audit, out);
+  if (command.audit) ApplyAudit(*command.audit, out);
   if (Planted(host_, PlantedBug::kAppliesOutOfOrder) && !out.is_exclusive) std::swap(out.effects, *effects);
   out.effects.Append(*effects);
   group_.applier().Apply(command, entry.index);
@@ -140,6 +139,25 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
   if (command.merge) ApplyMerge(command, entry.index, out);
   return true;
+}
+
+// The snapshot must not hold what comes behind this command, nor lack what came before it: a point of its own in the
+// order of writes.
+void Replica::ApplyAudit(const AuditCommand& audit, CycleOutput& out) {
+  if (std::ranges::count(audit.differing, id_) > 0) {
+    care_.Condemn(ReplicaHealth::kDiffers, DataLossError("its data are not those of the other replicas"));
+  }
+  if (audit.id == 0) return;
+  if (!out.effects.empty()) group_.applier().Stage(out.effects);
+  ReplicaHost::AuditJob job{shared_from_this(), audit.id, group_.descriptor(), group_.applied().stats, nullptr};
+  out.loads.push_back({.before = std::move(out.effects),
+                       .rows = {},
+                       .prepared = nullptr,
+                       .then = [&host = host_, job = std::move(job)]() mutable {
+                         job.data = host.engine().NewSnapshot();
+                         host.MakeDigest(std::move(job));
+                       }});
+  out.effects.Clear();
 }
 
 void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
@@ -216,7 +234,7 @@ void Replica::ApplyMerge(const Command& command, RaftIndex index, CycleOutput& o
   group_.applier().Absorb(right->group_.applied(), index);
   std::ranges::move(right->ExportCommits(), std::back_inserter(told_commits_));
   group_.SetDescriptor(merge.merged, out.effects);
-  Care(*this).Condemn(right->fitness().own(), DataLossError("merged with a corrupt replica"));
+  care_.Condemn(right->fitness().own(), DataLossError("merged with a corrupt replica"));
   host_.OnMergeApplied(right, out);
 
   // R5. A new lease for the same holder accounts for all that the right range had only in memory: reads, finished

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "kv/replica/care.h"
-#include "kv/replica/joint.h"
 #include "kv/replica/replica.h"
 #include "orrery/base/assert.h"
 
@@ -20,7 +18,7 @@ constexpr uint64_t kEntriesOfSplit = 8;  // with the election and the lease befo
 
 Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   RETURN_IF_ERROR(group_.LoadState().status());
-  RETURN_IF_ERROR(Joint(*this).Load());
+  RETURN_IF_ERROR(joint_.Load());
   RETURN_IF_ERROR(group_.LoadLog());
   group_.NoteApplied();
   raft::Config config = group_.NewConfig(mode, read_promise);
@@ -42,7 +40,7 @@ Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
 Status Replica::ReloadAfterInstall() {
   ASSIGN_OR_RETURN(const bool is_initialised, group_.LoadState());
   if (!is_initialised) return DataLossError("a RaftSnapshot brought no descriptor");
-  RETURN_IF_ERROR(Joint(*this).Load());
+  RETURN_IF_ERROR(joint_.Load());
   group_.NoteApplied();
   host_.clock().Forward(group_.lease().start);
   host_.clock().Forward(group_.applied().write_ts_max);
@@ -74,7 +72,7 @@ void Replica::Collect(CycleOutput& out) {
     for (auto& proposal : inbox.proposals) {
       proposals_.Complete(proposal, ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt}), out);
     }
-    return Care(*this).TellLoss(inbox, out);
+    return care_.TellLoss(inbox, out);
   }
   for (auto& envelope : inbox.messages) {
     peers_heard_[envelope.from.replica] = envelope.from;
@@ -98,8 +96,8 @@ void Replica::Collect(CycleOutput& out) {
     if (group_.leads() && activity_.TakeWork()) range_lease_.RaisePromise();
     group_.raft()->Tick(out.now);
     UpdateSpace(out.now);
-    Care(*this).Look(out.now);
-    Joint(*this).Look(out.now);
+    care_.Look(out.now);
+    joint_.Look(out.now);
     proposals_.MaybeProposeTruncation();
     const bool has_work = range_lease_.is_leaving() || !proposals_.is_empty();
     quiescence_.MaybeQuiesce({.has_work = has_work, .has_full_peer = peer_space_.any_is_full()}, out.now);
@@ -111,7 +109,7 @@ void Replica::Collect(CycleOutput& out) {
   range_lease_.MaybeProposeLease(out.now);
   TakeReady(out);
   range_lease_.UpdateServing(out.now);
-  Joint(*this).Publish();
+  joint_.Publish();
 }
 
 void Replica::TakeReady(CycleOutput& out) {
@@ -159,7 +157,8 @@ void Replica::TakeReady(CycleOutput& out) {
 }
 
 bool Replica::ApplyAwaited(CycleOutput& out) {
-  if (group_.is_stopped() || (committed_.empty() && joint_.held.empty()) || !proposals_.has_in_flight()) return false;
+  if (group_.is_stopped() || (committed_.empty() && !joint_.holds_entries()) || !proposals_.has_in_flight())
+    return false;
   ApplyCommitted(out);
   return !group_.is_stopped();
 }
@@ -171,7 +170,7 @@ void Replica::Persisted(CycleOutput& out) {
   auto more = group_.raft()->TakeCommitted();
   if (!more.ok()) return Quarantine(more.status(), out);
   std::move(more->begin(), more->end(), std::back_inserter(committed_));
-  Joint(*this).Publish();
+  joint_.Publish();
 }
 
 void Replica::Apply(CycleOutput& out) {
@@ -181,12 +180,12 @@ void Replica::Apply(CycleOutput& out) {
 
 void Replica::ApplyCommitted(CycleOutput& out) {
   if (group_.is_installing()) return;
-  Joint(*this).TakeHeld(committed_);
+  joint_.TakeHeld(committed_);
   if (committed_.empty()) return;
   size_t applied = 0;
   while (applied < committed_.size() && ApplyEntry(committed_[applied], out)) ++applied;
   if (group_.is_stopped()) return;
-  Joint(*this).Hold(committed_, applied);
+  joint_.Hold(committed_, applied);
   if (committed_.empty()) return;
   group_.applier().Stage(out.effects);
   group_.NoteApplied();
@@ -221,7 +220,7 @@ DrivenRange::Next Replica::Finish(CycleOutput& out) {
   if (group_.is_installing()) return Next::kNone;
   bool leaving_may_go_on = false;
   raft::GroupStatus raft_status = group_.raft()->GetStatus();
-  Joint(*this).Publish();
+  joint_.Publish();
   {
     const StateLock lock(state_);
     state_.PublishRaft(lock, std::move(raft_status), group_.log().bytes());
@@ -315,7 +314,7 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
 
 // B58: proof of lost data, or a log that cannot be read: this replica takes no further part.
 void Replica::Quarantine(const Status& status, CycleOutput& out) {
-  if (status.code() == Code::kDataLoss) Care(*this).Condemn(ReplicaHealth::kLogLost, status);
+  if (status.code() == Code::kDataLoss) care_.Condemn(ReplicaHealth::kLogLost, status);
   range_lease_.StopServing();
   range_lease_.OpenAdmission();
   group_.Quarantine();

@@ -27,7 +27,7 @@ bool ChangesTheRange(const Command& command) {
 // entries all were proposed here, and are still in flight.
 bool Replica::MayCommitAlone(const raft::Ready& ready) const {
   if (ready.entries.empty() || ready.snapshot || !ready.committed_entries.empty()) return false;
-  if (!group_.leads() || !group_.IsOnlyVoter() || !joint_.held.empty()) return false;
+  if (!group_.leads() || !group_.IsOnlyVoter() || joint_.holds_entries()) return false;
   if (const CommandSink* const sink = host_.changes(); sink != nullptr && sink->needs_log()) return false;
   const raft::HardState& written = group_.log().hard_state();
   if (ready.hard_state && (ready.hard_state->term != written.term || ready.hard_state->vote != written.vote)) return false;

@@ -3,7 +3,6 @@
 // win (R9).
 #include <algorithm>
 
-#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"

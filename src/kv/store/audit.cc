@@ -42,7 +42,7 @@ std::string ReplicaOn(NodeId node, RangeId range) {
 // Removes the digests that report a shortfall, starts the repair, and returns the fault.
 StatusOr<std::string> JudgeShortfalls(const runtime::Context& context, Replica& replica, const RangeDescriptor& range,
                                       std::map<ReplicaId, uint64_t>& digests) {
-  Replica::Care care(replica);
+  ReplicaCare& care = replica.care();
   const auto voters = size_t(std::ranges::count_if(range.replicas, &ReplicaDescriptor::is_settled));
   const auto is_first = [&](const auto& digest) { return digest.second == digests.begin()->second; };
   if (digests.size() > std::max<size_t>(1, voters / 2) && digests.contains(replica.id()) &&
@@ -149,7 +149,7 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& con
   const Duration reading = Duration(int64_t(double(bytes) / double(options().audit_bytes_per_second) * 1e9));
   const int64_t began_wall_ns = store().runtime().clock().WallNowNs();
   const auto before = replica->descriptor();
-  Replica::Care care(*replica);
+  ReplicaCare& care = replica->care();
   const uint64_t audit = store().runtime().random().Next() | 1;
   ASSIGN_OR_RETURN(auto digests,
                    care.CompareData(context, audit, Now() + 2 * reading + KnobTime("store.digest_timeout")));
@@ -213,7 +213,7 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& con
   if (IsClearedByAudit(context, replica)) return RangeCheckResponse{.end = range.end};
   RETURN_IF_ERROR(context.Check());
   // The copy goes on if a sound replica takes the lease.
-  if (Status moved = Replica::Care(replica).FailOver(context, counted); moved.code() != Code::kDataLoss) return moved;
+  if (Status moved = replica.care().FailOver(context, counted); moved.code() != Code::kDataLoss) return moved;
   const std::string subject = ReplicaOn(options().node, range.range);
   return RangeCheckResponse{.end = range.end, .fault = subject + " is damaged: " + std::string(counted.message())};
 }
@@ -263,7 +263,7 @@ void ConsistencyQueue::Forget(RangeId range) {
 
 StatusOr<RangeDigest> StoreImpl::Digest(RangeId range) const {
   auto digest = ReadDigest(deps_.engine, range);
-  if (const ReplicaPtr replica = Find(range)) Replica::Care(*replica).NoteDamage(digest.status());
+  if (const ReplicaPtr replica = Find(range)) replica->care().NoteDamage(digest.status());
   return digest;
 }
 
@@ -274,7 +274,7 @@ void ConsistencyQueue::RunDigests(const runtime::Context& context, runtime::Chan
     auto job = jobs.Receive(context);
     if (!job.ok() || !*job) return;
     const auto digest = DigestSlowly(context, **job);
-    Replica::Care care(*(*job)->replica);
+    ReplicaCare& care = (*job)->replica->care();
     care.NoteDamage(digest.status());
     if (digest.ok()) care.SetDigest((*job)->audit, *digest);
     if (digest.status().code() == Code::kDataLoss)

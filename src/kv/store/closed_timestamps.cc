@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/at_rest.h"
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/store_impl.h"
@@ -99,7 +98,7 @@ void ClosedTimestamps::CloseAll(const runtime::Context& context, const std::vect
   for (size_t first = 0; first < led.size(); first += Knob("store.ranges_closed_together")) {
     const std::span portion =
         std::span(led).subspan(first, std::min(Knob("store.ranges_closed_together"), led.size() - first));
-    const auto close = [to](Replica& replica, CycleOutput& out) { return Replica::AtRest(replica).Close(to, out); };
+    const auto close = [to](Replica& replica, CycleOutput& out) { return replica.at_rest().Close(to, out); };
     for (LedAtRest& range : store().rest_survey().EndWrites(context, {portion.begin(), portion.end()}, close)) {
       if (range.closing.quiet_term) quiet.push_back(std::move(range));
       else awake.push_back(range.closing.closed);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/care.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
@@ -92,7 +91,7 @@ void MvccGcQueue::Visit(const runtime::Context& context, const Candidate& candid
   const MonoTime start = Now();
   const StatusOr<Timestamp> collected = Collect(context, replica);
   const Status status = collected.status();
-  Replica::Care(replica).NoteDamage(status);
+  replica.care().NoteDamage(status);
   if (status.ok()) {
     *candidate.progress = {candidate.progress->seen, *collected, std::nullopt};
   } else if (replica.OwnsLease() && !GetError<RangeKeyMismatchError>(status) && !context.cancelled()) {

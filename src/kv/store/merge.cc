@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"

@@ -2,7 +2,6 @@
 // that an idle range costs no timer.
 #include <algorithm>
 
-#include "kv/replica/joint.h"
 #include "kv/store/lease_drain.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
@@ -62,7 +61,7 @@ void StoreImpl::LookAfter(const runtime::Context& context, const ReplicaPtr& rep
   if (!replica->initialised()) return;
   if (!replica->OwnsLease()) return LookAfterFollower(context, replica);
   const runtime::Context limited = context.WithTimeout(180s);
-  Replica::Care care(*replica);
+  ReplicaCare& care = replica->care();
   if (replica->applied_state().freeze) return;
   if (!draining_ && changer_.BeginChange(replica->range())) {
     care.NoteDamage(split_queue_.MaybeSplit(limited, replica));
@@ -376,7 +375,7 @@ void StoreImpl::Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage:
 }
 
 void StoreImpl::OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) {
-  CommittedTerms log = Replica::Joint(*right).Tell();
+  CommittedTerms log = right->joint().Tell();
   Retire(right, kNoMoreReplicas, out.effects, out);
   counters_.merges.fetch_add(1, std::memory_order_relaxed);
   siblings_.Learn(std::move(log));

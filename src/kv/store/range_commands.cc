@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/at_rest.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
@@ -105,7 +104,7 @@ void RestSurvey::Hear(NodeId from, const RaftMessageBatch& batch) {
         if (replica && replica->id() < member.replica && replica->rest().quiet)
           store().replica_gc().Suspect(member.range);
         const bool is_at_rest = replica && replica->id() == member.replica &&
-                                Replica::AtRest(*replica).BindLaterLeaders(member.term, question.to, out);
+                                replica->at_rest().BindLaterLeaders(member.term, question.to, out);
         if (!is_at_rest) answer.awake.push_back(member.range);
       }
       out.messages[from].rest_answers.push_back(std::move(answer));

@@ -1,6 +1,5 @@
 #include "kv/store/siblings.h"
 
-#include "kv/replica/joint.h"
 #include "kv/store/range_changer.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -19,7 +18,7 @@ constexpr size_t kToldMax = 1000;  // ranges; what is forgotten is asked for aga
 Fate SiblingFates::FateOf(runtime::Runtime& runtime, const Sibling& sibling, const ReplicaPtr& asker) {
   const ReplicaPtr replica = replicas_.Find(sibling.range);
   if (replica) {
-    CommittedLog& log = Replica::Joint(*replica).committed();
+    CommittedLog& log = replica->joint().committed();
     if (options_.planted == PlantedBug::kTrustsIndexes && log.last_index() >= sibling.index) return Fate::kCommitted;
     const Fate fate = log.FateOf(sibling.entry(), asker);
     if (fate == Fate::kLost) ORRERY_PROBE(runtime, "store: a part of a joint entry is void");
@@ -51,7 +50,7 @@ void SiblingFates::HearOfLogs(RaftDriver& driver, NodeId from, RaftMessageBatch&
     if (!replica) continue;
     replica->Post([this, from](Replica& self, CycleOutput&) {
       RaftMessageBatch answer;
-      answer.told.push_back(Replica::Joint(self).Tell());
+      answer.told.push_back(self.joint().Tell());
       peers_.send(from, std::move(answer));
     });
     driver.Enqueue(replica);

@@ -244,7 +244,7 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
     const StatusOr<bool> read = chunk.sequence == 0 ? StatusOr<bool>(true) : reader.Next(data);
     if (!read.ok()) {
       if (!reader.has_read_all() || !store().consistency().IsClearedByAudit(context, *job.replica))
-        Replica::Care(*job.replica).NoteDamage(read.status());
+        job.replica->care().NoteDamage(read.status());
       return read.status();
     }
     const bool more = *read;

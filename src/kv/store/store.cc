@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/requests/replica_merge.h"
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
@@ -181,7 +180,7 @@ Status StoreImpl::LoadReplicas() {
   const Status before = DataLossError("found before this start");
   for (const auto& [range, record] : found) {
     auto replica = std::make_shared<Replica>(*this, range, record.replica);
-    Replica::Care care(*replica);
+    ReplicaCare& care = replica->care();
     Status loaded = before;
     if (record.health != ReplicaHealth::kLogLost) {
       care.Condemn(record.health, before);
@@ -463,7 +462,7 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
     }
     replica->InheritFromLeftHalf(left.get(), std::move(locks));
     replicas_.Insert(replica);
-    Replica::Care(*replica).Condemn(health, DataLossError("split off from a damaged replica"));
+    replica->care().Condemn(health, DataLossError("split off from a damaged replica"));
     if (then == AfterSplit::kCampaign) {
       replica->Post([](Replica& r, CycleOutput& cycle) { (void)r.raft()->Campaign(cycle.now).ok(); });
     }

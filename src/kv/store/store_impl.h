@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "kv/replica/care.h"
 #include "kv/replica/local_keys.h"
 #include "kv/store/closed_timestamps.h"
 #include "kv/store/garbage.h"

@@ -4,7 +4,6 @@
 #include <span>
 
 #include "kv/replica/commit_part.h"
-#include "kv/replica/joint.h"
 #include "kv/store/range_changer.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
@@ -38,7 +37,7 @@ BatchResponse Refused(const Status& status) {
 
 void Drop(std::vector<CommitPart>& parts) {
   for (CommitPart& part : parts) {
-    if (part.replica) Replica::Joint(*part.replica).DropPart(part);
+    if (part.replica) part.replica->DropPart(part);
   }
 }
 
@@ -161,7 +160,7 @@ BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchR
     });
     // All latches are held by now: who takes a confirmed row away after this finds what refers to it.
     const bool are_locked = std::all_of(parts.begin(), parts.end(), [&](const CommitPart& part) {
-      return part.writes || Replica::Joint(*part.replica).KeepsLocks(part.lease, reached);
+      return part.writes || part.replica->KeepsLocks(part.lease, reached);
     });
     if (status.ok() && !are_locked) status = NotTogether();
     if (at_one_ts && status.ok()) return ProposeTogether(context, request, parts);
@@ -215,7 +214,7 @@ BatchResponse JointCommits::ProposeTogether(const runtime::Context& context, con
     return Refused(failure.code() == Code::kAmbiguous ? failure : AmbiguousError(std::string(failure.message())));
   }
   for (CommitPart& part : parts) {
-    if (!part.writes) Replica::Joint(*part.replica).DropLocks(*request.header.txn, part.lock_spans);
+    if (!part.writes) part.replica->DropLocks(*request.header.txn, part.lock_spans);
   }
   host_.counters().commits_together.fetch_add(1, std::memory_order_relaxed);
   return Merge(request, parts);

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <span>
 
-#include "kv/replica/at_rest.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/export.h"
@@ -38,7 +37,7 @@ class LocalExports {
     std::vector<std::shared_ptr<const void>> woken;
     for (const ReplicaPtr& replica : replicas) {
       if (replica->rest().quiet) woken.push_back(replica->KeepAwake());
-      Replica::AtRest(*replica).RequestPromise(context_, request_.to);
+      replica->at_rest().RequestPromise(context_, request_.to);
     }
     for (const ReplicaPtr& replica : replicas) {
       const auto range = replica->descriptor();
@@ -126,7 +125,7 @@ ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const
     const runtime::Context brief = context.WithTimeout(KnobTime("store.quiesced_response_timeout"));
     std::vector<LedAtRest> at_rest = rest_survey_.EndWrites(
         brief, portion,
-        [from, to](Replica& replica, CycleOutput& out) { return Replica::AtRest(replica).EndWrites(from, to, out); });
+        [from, to](Replica& replica, CycleOutput& out) { return replica.at_rest().EndWrites(from, to, out); });
     rest_survey_.KeepConfirmed(brief, to, at_rest);
     std::set<RangeId> named;
     for (const LedAtRest& led : at_rest) {

@@ -1,16 +1,20 @@
-// Replica::AtRest: what a quiet range promises for good without being woken (docs/design/backup.md, "Ranges at rest").
+// AtRest: what a quiet range promises for good without being woken (docs/design/backup.md, "Ranges at rest").
 // All but RequestPromise run inside a cycle of the driver.
 #pragma once
 
 #include <optional>
 
-#include "kv/replica/replica.h"
+#include "kv/replica/ready_loop/raft_group.h"
+#include "kv/replica/requests/request_activity.h"
+#include "kv/replica/requests/request_sequencer.h"
 
 namespace orrery::kv {
 
-class Replica::AtRest {
+class AtRest {
  public:
-  explicit AtRest(Replica& replica) : replica_(replica) {}
+  AtRest(ReplicaHost& host, RaftGroup& group, const PublishedState& state, LeaseGate& gate,
+         const RequestActivity& activity, RequestSequencer& sequencer)
+      : host_(host), group_(group), state_(state), gate_(gate), activity_(activity), sequencer_(sequencer) {}
 
   // Of the leader, if nothing was written since `from`: its term. As long as nobody else leads, nothing will be written
   // up to `to`; whoever reads (from, to] has to know that a majority is quiet in this term, too.
@@ -23,7 +27,12 @@ class Replica::AtRest {
   void RequestPromise(const runtime::Context& context, Timestamp to);
 
  private:
-  Replica& replica_;
+  ReplicaHost& host_;
+  RaftGroup& group_;
+  const PublishedState& state_;
+  LeaseGate& gate_;
+  const RequestActivity& activity_;
+  RequestSequencer& sequencer_;
 };
 
 }  // namespace orrery::kv
