@@ -24,7 +24,7 @@ struct CommitPart {
 
   bool writes = false;           // else it only confirms locks that the transaction has in memory here
 
-  // Filled in by Replica::HoldPart.
+  // Filled in by BatchExecutor::HoldPart.
   std::shared_ptr<void> active;         // while it lives, the range does not go quiet
   std::shared_ptr<Proposal> proposal;   // null: no latches are held
   LeaseSequence lease;                  // of a part that does not write: under which it was confirmed

@@ -16,6 +16,36 @@ constexpr uint64_t kEntriesOfSplit = 8;  // with the election and the lease befo
 
 }  // namespace
 
+Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
+    : host_(host),
+      range_(range),
+      id_(id),
+      inbox_([this](ReplicaInbox::Urgency urgency) {
+        host_.driver().Enqueue(shared_from_this());
+        if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
+      }),
+      state_(range, id, host.limits().planted) {}
+
+Replica::~Replica() = default;
+
+BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
+  return executor_.Send(context, batch);
+}
+
+std::shared_ptr<const void> Replica::KeepAwake() { return std::make_shared<const ActiveRequest>(activity_); }
+
+Status Replica::EnsureLease(const runtime::Context& context) {
+  const ActiveRequest active(activity_);
+  return gate_.AwaitLease(context);
+}
+
+bool Replica::OwnsLease() const { return gate_.IsLeaseholder() || (activity_.is_quiet() && gate_.lease().is_owned()); }
+
+bool Replica::MembershipIsInDoubt() const {
+  const StateLock lock(state_);
+  return lock->rest.in_doubt || !(lock->raft_status.quiet || fitness_.own() == ReplicaHealth::kLogLost);
+}
+
 Status Replica::Load(raft::StartMode mode, Timestamp read_promise, LoadAs as) {
   RETURN_IF_ERROR(group_.LoadState().status());
   RETURN_IF_ERROR(joint_.Load());

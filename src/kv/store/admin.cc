@@ -73,7 +73,7 @@ class RangeChanger::AdminTxn {
     // What cannot be tidied up now is left to whoever meets the locks, and to the queue: the record says what became of
     // the transaction. A record that is left would wake its range once more when it is long quiet.
     if (Resolve(context, TxnStatus::kCommitted).ok()) {
-      (void)replica_->EraseTxnRecord(context, {.meta = txn_.meta, .status = TxnStatus::kCommitted}).ok();
+      (void)replica_->executor().EraseTxnRecord(context, {.meta = txn_.meta, .status = TxnStatus::kCommitted}).ok();
     }
     return OkStatus();
   }

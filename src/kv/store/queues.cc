@@ -231,7 +231,7 @@ StatusOr<bool> CleanupQueue::CleanUpTransactions(const runtime::Context& context
       RETURN_IF_ERROR(AskAndResolve(context, record.meta, std::nullopt));
     } else {
       RETURN_IF_ERROR(ResolveSpans(context, record, record.lock_spans));
-      RETURN_IF_ERROR(replica->EraseTxnRecord(context, record));
+      RETURN_IF_ERROR(replica->executor().EraseTxnRecord(context, record));
     }
   }
   for (const auto& lock : locks) {

@@ -37,7 +37,7 @@ BatchResponse Refused(const Status& status) {
 
 void Drop(std::vector<CommitPart>& parts) {
   for (CommitPart& part : parts) {
-    if (part.replica) part.replica->DropPart(part);
+    if (part.replica) part.replica->executor().DropPart(part);
   }
 }
 
@@ -146,7 +146,7 @@ BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchR
     Status status;
     for (CommitPart& part : parts) {
       part.batch.header.txn->meta.write_ts = write_ts;
-      status = part.replica->HoldPart(context, part);
+      status = part.replica->executor().HoldPart(context, part);
       // The range has moved since CutByRange. Nothing is proposed yet, so the coordinator can commit in two phases.
       if (GetError<NotLeaseholderError>(status) || GetError<RangeNotFoundError>(status)) status = NotTogether();
       if (!status.ok()) {
@@ -160,7 +160,7 @@ BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchR
     });
     // All latches are held by now: who takes a confirmed row away after this finds what refers to it.
     const bool are_locked = std::all_of(parts.begin(), parts.end(), [&](const CommitPart& part) {
-      return part.writes || part.replica->KeepsLocks(part.lease, reached);
+      return part.writes || part.replica->executor().KeepsLocks(part.lease, reached);
     });
     if (status.ok() && !are_locked) status = NotTogether();
     if (at_one_ts && status.ok()) return ProposeTogether(context, request, parts);
@@ -214,7 +214,7 @@ BatchResponse JointCommits::ProposeTogether(const runtime::Context& context, con
     return Refused(failure.code() == Code::kAmbiguous ? failure : AmbiguousError(std::string(failure.message())));
   }
   for (CommitPart& part : parts) {
-    if (!part.writes) part.replica->DropLocks(*request.header.txn, part.lock_spans);
+    if (!part.writes) part.replica->executor().DropLocks(*request.header.txn, part.lock_spans);
   }
   host_.counters().commits_together.fetch_add(1, std::memory_order_relaxed);
   return Merge(request, parts);

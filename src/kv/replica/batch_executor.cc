@@ -1,4 +1,4 @@
-#include "kv/replica/replica.h"
+#include "kv/replica/batch_executor.h"
 
 #include <algorithm>
 
@@ -59,7 +59,7 @@ Status TranslateError(const Status& status, const BatchRequest& batch) {
 
 }  // namespace
 
-struct Replica::Attempt {
+struct BatchExecutor::Attempt {
   std::shared_ptr<PendingRequest> request;
   std::shared_ptr<const RangeDescriptor> descriptor;
   Timestamp base_ts;     // chosen for a batch without transaction
@@ -92,23 +92,11 @@ struct Replica::Attempt {
   }
 };
 
-Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
-    : host_(host),
-      range_(range),
-      id_(id),
-      inbox_([this](ReplicaInbox::Urgency urgency) {
-        host_.driver().Enqueue(shared_from_this());
-        if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
-      }),
-      state_(range, id, host.limits().planted) {}
-
-Replica::~Replica() = default;
-
-BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
+BatchResponse BatchExecutor::Send(const runtime::Context& context, const BatchRequest& batch) {
   if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0]))
     return follower_reads_.GiveBackLoan();
   const ActiveRequest active(activity_, batch);
-  if (const Status passed = answer_gate().Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
+  if (const Status passed = answer_gate_.Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
   if (ReadAtOnce(batch, response)) return response;
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
@@ -126,20 +114,20 @@ BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest&
   return failed;
 }
 
-BatchResponse Replica::Fail(const Status& status, const BatchRequest&) const {
+BatchResponse BatchExecutor::Fail(const Status& status, const BatchRequest&) const {
   BatchResponse response;
   response.error = FromStatus(status);
   response.now = host_.clock().Peek();
-  if (const auto here = descriptor()) {
+  if (const auto here = state_.descriptor()) {
     if (std::holds_alternative<RangeKeyMismatchError>(response.error->detail)) response.descriptors.push_back(*here);
   }
   return response;
 }
 
 // B43: the conditions under which Execute admits a timestamp, without waiting.
-bool Replica::MayServeAt(Timestamp ts) { return gate_.IsPromised(ts.wall_ns) && host_.clock().Update(ts).ok(); }
+bool BatchExecutor::MayServeAt(Timestamp ts) { return gate_.IsPromised(ts.wall_ns) && host_.clock().Update(ts).ok(); }
 
-Status Replica::Execute(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response) {
+Status BatchExecutor::Execute(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response) {
   Attempt attempt;
   attempt.writes = HasWrites(batch);
   std::vector<std::string_view> beside;
@@ -206,9 +194,9 @@ Status Replica::Execute(const runtime::Context& context, const BatchRequest& bat
   return UnavailableError("the request was disturbed too often");
 }
 
-Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
+Status BatchExecutor::HoldPart(const runtime::Context& context, CommitPart& part) {
   part.active = std::make_shared<ActiveRequest>(activity_, part.batch);
-  RETURN_IF_ERROR(answer_gate().Pass(context, part.batch.header));
+  RETURN_IF_ERROR(answer_gate_.Pass(context, part.batch.header));
   if (gate_.IsLeaving()) return NotTogether();
   RETURN_IF_ERROR(gate_.AwaitLease(context));
   ASSIGN_OR_RETURN(const LeaseSequence recovered, recovery_.Await(context, part.batch));
@@ -232,7 +220,7 @@ Status Replica::HoldPart(const runtime::Context& context, CommitPart& part) {
 
 // T16. A transaction from before our lease, whose record can no longer be, would take or wait for locks in vain:
 // whoever meets them takes them for a dead one's. It goes on under another id, better now than at its commit.
-Status Replica::CheckMayLock(const BatchRequest& batch) {
+Status BatchExecutor::CheckMayLock(const BatchRequest& batch) {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
   if (txn.min_ts.wall_ns > gate_.lease().start_ns()) return OkStatus();  // nearly always
@@ -251,12 +239,12 @@ Status Replica::CheckMayLock(const BatchRequest& batch) {
 }
 
 // Whether a commit in one phase takes the time at which it is evaluated.
-bool Replica::CommitsLater(const BatchRequest& batch, const Attempt& attempt) {
+bool BatchExecutor::CommitsLater(const BatchRequest& batch, const Attempt& attempt) {
   return attempt.one_phase && !attempt.part && batch.header.txn &&
          IsolationLevel(batch.header.txn->meta.isolation) != IsolationLevel::kSerializable;
 }
 
-void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch, Attempt& attempt) {
+void BatchExecutor::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch, Attempt& attempt) {
   attempt.lease_sequence = lock->lease.sequence;
   attempt.lease_start = lock->lease.start;
   attempt.gc_threshold = lock->applied.gc_threshold;
@@ -305,10 +293,10 @@ void Replica::ChooseTimestamps(const StateLock& lock, const BatchRequest& batch,
 }
 
 // tidy: long function: the order of its steps (latch, route, choose timestamps, evaluate, finish) is the protocol.
-Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt,
-                            BatchResponse& response) {
-  const auto before = descriptor();
-  if (!before) return ToStatus(KvError{RangeNotFoundError{range_}, std::nullopt});
+Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt,
+                                  BatchResponse& response) {
+  const auto before = state_.descriptor();
+  if (!before) return ToStatus(KvError{RangeNotFoundError{state_.range()}, std::nullopt});
   const Timestamp writes_from = CommitsLater(batch, attempt) ? host_.clock().Now() : Timestamp();
   attempt.request =
       NewPendingRequest(batch, attempt.base_ts, *before, attempt.end_latches, writes_from, host_.limits().planted);
@@ -361,7 +349,7 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
     view.planted = host_.limits().planted;
     view.versions_counted_max = host_.limits().versions_counted_max;
     view.is_damaged = MustBeReplaced(fitness_.own());
-    view.stats = [this] { return applied_state().stats; };
+    view.stats = [this] { return state_.applied().stats; };
     view.record_mark = [this, &attempt](std::string_view id) {
       if (attempt.one_phase && id == attempt.txn.id) return attempt.record_mark;
       const StateLock lock(state_);
@@ -488,8 +476,8 @@ Status Replica::ExecuteOnce(const runtime::Context& context, const BatchRequest&
 }
 
 // T6: what was read, at which timestamp, before the latches go. A scan that hit a limit read only so far.
-void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, const Attempt& attempt,
-                            const std::vector<Response>& responses) {
+void BatchExecutor::RememberReads(const StateLock& lock, const BatchRequest& batch, const Attempt& attempt,
+                                  const std::vector<Response>& responses) {
   // It promises nothing about what is locked.
   if (batch.header.wait == WaitPolicy::kReadCommitted && !batch.header.txn) return;
   if (Planted(host_, PlantedBug::kForgetsExports) && IsExport(batch)) return;
@@ -522,8 +510,8 @@ void Replica::RememberReads(const StateLock& lock, const BatchRequest& batch, co
   }
 }
 
-void Replica::FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e,
-                           BatchResponse& response) {
+void BatchExecutor::FillResponse(const BatchRequest& batch, const Attempt& attempt, eval::Evaluation& e,
+                                 BatchResponse& response) {
   response.responses = std::move(e.responses);
   if (batch.header.txn) {
     if (e.txn_out) {
@@ -559,8 +547,8 @@ std::shared_ptr<Proposal> NewProposal(eval::Evaluation& e) {
 
 }  // namespace
 
-Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e,
-                           BatchResponse& response) {
+Status BatchExecutor::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Evaluation& e,
+                                 BatchResponse& response) {
   const auto* push = batch.requests.empty() ? nullptr : std::get_if<PushTxnRequest>(&batch.requests.back());
   {
     ToWake to_wake;
@@ -580,8 +568,8 @@ Status Replica::FinishRead(const BatchRequest& batch, Attempt& attempt, eval::Ev
   return OkStatus();
 }
 
-Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt,
-                            eval::Evaluation& e, BatchResponse& response) {
+Status BatchExecutor::FinishWrite(const runtime::Context& context, const BatchRequest& batch, Attempt& attempt,
+                                  eval::Evaluation& e, BatchResponse& response) {
   const bool effective = !e.overlay.batch().empty() || e.split || e.change_replicas || !e.gc_threshold.IsZero();
   if (!effective) return FinishRead(batch, attempt, e, response);
   auto proposal = NewProposal(e);
@@ -630,14 +618,14 @@ Status Replica::FinishWrite(const runtime::Context& context, const BatchRequest&
   return OkStatus();
 }
 
-Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord& record) {
+Status BatchExecutor::EraseTxnRecord(const runtime::Context& context, const TxnRecord& record) {
   const ActiveRequest active(activity_);
   RETURN_IF_ERROR(gate_.AwaitLease(context));
   PushTxnRequest query;  // takes the latch on the record
   query.pushee = record.meta;
   BatchRequest batch;
   batch.requests.push_back(std::move(query));
-  const auto before = descriptor();
+  const auto before = state_.descriptor();
   auto request = NewPendingRequest(batch, host_.clock().Now(), *before);
   Status status = sequencer_.AcquireLatches(context, *request);
   auto proposal = std::make_shared<Proposal>();
@@ -668,21 +656,7 @@ Status Replica::EraseTxnRecord(const runtime::Context& context, const TxnRecord&
   return proposer_.ProposeAndWait(context, proposal);
 }
 
-std::shared_ptr<const void> Replica::KeepAwake() { return std::make_shared<const ActiveRequest>(activity_); }
-
-Status Replica::EnsureLease(const runtime::Context& context) {
-  const ActiveRequest active(activity_);
-  return gate_.AwaitLease(context);
-}
-
-bool Replica::OwnsLease() const { return gate_.IsLeaseholder() || (activity_.is_quiet() && gate_.lease().is_owned()); }
-
-bool Replica::MembershipIsInDoubt() const {
-  const StateLock lock(state_);
-  return lock->rest.in_doubt || !(lock->raft_status.quiet || fitness_.own() == ReplicaHealth::kLogLost);
-}
-
-void Replica::DropPart(CommitPart& part) {
+void BatchExecutor::DropPart(CommitPart& part) {
   if (part.proposal) sequencer_.Abandon(*part.proposal->request);
   part.proposal.reset();
   part.active.reset();
@@ -690,7 +664,7 @@ void Replica::DropPart(CommitPart& part) {
 
 // While the lease lasts, the locks do. Whoever comes under a later one writes above what this one has promised to its
 // readers (B29), and then looks for what refers to the row: above the commit, whose latch he meets until it is applied.
-bool Replica::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
+bool BatchExecutor::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
   {
     const StateLock lock(state_);
     if (lock->lease.sequence != sequence || lock->applied.freeze) return false;
@@ -698,7 +672,7 @@ bool Replica::KeepsLocks(LeaseSequence sequence, Timestamp commit_ts) const {
   return gate_.IsPromised(commit_ts.wall_ns) && gate_.IsLeaseholder();
 }
 
-void Replica::DropLocks(const Transaction& committed, const std::vector<Span>& spans) {
+void BatchExecutor::DropLocks(const Transaction& committed, const std::vector<Span>& spans) {
   eval::LocalEffects effects;
   effects.record = TxnRecord{committed.meta, TxnStatus::kCommitted, host_.clock().Peek(), spans, committed.ignored};
   ToWake to_wake;

@@ -2,7 +2,7 @@
 // that is not in the answer. What it cannot do at once is left to Execute.
 #include <algorithm>
 
-#include "kv/replica/replica.h"
+#include "kv/replica/batch_executor.h"
 #include "kv/replica/requests/get_all.h"
 
 namespace orrery::kv {
@@ -12,7 +12,7 @@ namespace orrery::kv {
 // the key has at this timestamp does not change while it is looked up. Intents that were there before make MvccGet
 // fail, even if they are resolved meanwhile to above the timestamp (T11), and the request goes the whole way. False:
 // no answer, and nothing but the note of the read has happened.
-bool Replica::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
+bool BatchExecutor::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
   const BatchHeader& header = batch.header;
   if (!IsPlainRead(batch)) return false;
   if (!gate_.lease().IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;

@@ -2,13 +2,13 @@
 // taken.
 #include <algorithm>
 
-#include "kv/replica/replica.h"
+#include "kv/replica/batch_executor.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
 // SKIP LOCKED with a limit of keys: many may be next, and the first that are free are wanted.
-bool Replica::WantsSomeOf(const BatchRequest& batch) {
+bool BatchExecutor::WantsSomeOf(const BatchRequest& batch) {
   const BatchHeader& header = batch.header;
   if (header.wait != WaitPolicy::kSkip || header.max_keys == 0 || !header.txn || batch.requests.size() < 2)
     return false;
@@ -24,7 +24,7 @@ bool Replica::WantsSomeOf(const BatchRequest& batch) {
 
 // The workers of a queue all begin at its head, so each meets the jobs of most others. Keys that are seen to be taken
 // cost a look; the others are locked as if each had been asked for alone.
-BatchResponse Replica::TakeFirstFree(const runtime::Context& context, const BatchRequest& batch) {
+BatchResponse BatchExecutor::TakeFirstFree(const runtime::Context& context, const BatchRequest& batch) {
   const bool has_record = std::holds_alternative<HeartbeatTxnRequest>(batch.requests.back());
   const size_t count = batch.requests.size() - (has_record ? 1 : 0);
   BatchResponse out;
@@ -60,7 +60,7 @@ BatchResponse Replica::TakeFirstFree(const runtime::Context& context, const Batc
 }
 
 // Whether another transaction, which is at work, holds the key or is about to, as far as can be seen without waiting.
-bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength) {
+bool BatchExecutor::IsTaken(const BatchHeader& header, const std::string& key, LockStrength strength) {
   eval::RangeView view;
   std::optional<LockWait> wait;
   {
@@ -94,9 +94,9 @@ bool Replica::IsTaken(const BatchHeader& header, const std::string& key, LockStr
 
 // Of a transaction that commits now: rows it has locked, and found that they are not what it was looking for any more.
 // The commit takes such locks out of this range's memory; any others would have to be resolved.
-bool Replica::AreInMemoryHere(const std::vector<std::string_view>& locked) const {
+bool BatchExecutor::AreInMemoryHere(const std::vector<std::string_view>& locked) const {
   if (locked.empty()) return true;
-  const auto here = descriptor();
+  const auto here = state_.descriptor();
   return here && std::all_of(locked.begin(), locked.end(), [&](std::string_view key) {
            return here->ContainsKey(key) &&
                   storage::MvccCheckForConflicts(host_.engine(), key, nullptr, LockStrength::kExclusive).ok();
