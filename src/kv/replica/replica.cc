@@ -1,9 +1,9 @@
-// The replica inside a cycle of the driver: messages, proposals and ticks in; entries, messages and commands
-// out; the lease that rests on the group's leadership.
+// The replica inside a cycle of the driver: messages, proposals and ticks in; entries, messages and commands out.
+#include "kv/replica/replica.h"
+
 #include <algorithm>
 #include <iterator>
 
-#include "kv/replica/replica.h"
 #include "orrery/base/assert.h"
 
 namespace orrery::kv {
