@@ -175,6 +175,10 @@ class Parser {
     } else if (Peek() == "{") {
       Skip();
     } else {
+      if (owner && Contains(head, "friend")) {
+        const size_t name = key == head.end() ? 1 : key - head.begin() + 1;
+        classes_[*owner].friends.push_back(Names(head, name, head.size()).front());
+      }
       SkipStatement();
     }
   }

@@ -22,9 +22,10 @@ struct Class {
   std::string path;
   int line = 0;
   bool is_alias = false;
-  std::vector<std::string> bases;   // as written, without template arguments
-  std::vector<Method> methods;      // one for each declaration that is not deleted
-  std::optional<size_t> enclosing;  // the index of the class whose body contains this definition
+  std::vector<std::string> bases;    // as written, without template arguments
+  std::vector<std::string> friends;  // the friend classes, as written
+  std::vector<Method> methods;       // one for each declaration that is not deleted
+  std::optional<size_t> enclosing;   // the index of the class whose body contains this definition
 };
 
 // Appends the classes that `file` defines.

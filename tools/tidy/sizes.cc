@@ -15,15 +15,18 @@ std::string ScopeOf(const std::string& name) {
   return separator == std::string::npos ? "" : name.substr(0, separator);
 }
 
-// Links classes to their bases and nested classes. Classes are identified by their index.
+// Links classes to their bases, nested classes and friends. Classes are identified by their index.
 class ClassGraph {
  public:
   explicit ClassGraph(const std::vector<Class>& classes)
-      : classes_(classes), bases_(classes.size()), nested_(classes.size()) {
+      : classes_(classes), bases_(classes.size()), nested_(classes.size()), friends_(classes.size()) {
     for (size_t i = 0; i < classes.size(); ++i) by_name_[classes[i].name].push_back(i);
     for (size_t i = 0; i < classes.size(); ++i) {
       for (const std::string& name : classes[i].bases) {
         if (const auto base = Resolve(name, i)) bases_[i].push_back(*base);
+      }
+      for (const std::string& name : classes[i].friends) {
+        if (const auto found = Resolve(name, i)) friends_[i].push_back(*found);
       }
       if (classes[i].is_alias) continue;
       const auto enclosing = classes[i].enclosing ? classes[i].enclosing : Find(ScopeOf(classes[i].name), i);
@@ -31,6 +34,15 @@ class ClassGraph {
     }
   }
 
+  // A friend can use the private fields of a class like one of its methods. Friendship is not inherited or transitive.
+  int CountWithFriends(size_t index) const {
+    std::set<size_t> counted;
+    int count = Count(index, counted);
+    for (const size_t other : friends_[index]) count += Count(other, counted);
+    return count;
+  }
+
+ private:
   // Counts the methods of a class, its bases and its nested classes, except for the classes already in `counted`.
   int Count(size_t index, std::set<size_t>& counted) const {
     std::vector<size_t> lineage;
@@ -43,7 +55,6 @@ class ClassGraph {
     return count;
   }
 
- private:
   void AddLineage(size_t index, std::set<size_t>& counted, std::vector<size_t>& lineage,
                   std::multiset<std::string>& names) const {
     if (!counted.insert(index).second) return;
@@ -89,6 +100,7 @@ class ClassGraph {
   std::map<std::string, std::vector<size_t>> by_name_;
   std::vector<std::vector<size_t>> bases_;
   std::vector<std::vector<size_t>> nested_;
+  std::vector<std::vector<size_t>> friends_;
 };
 
 bool IsInSqlLayer(const std::string& path) {
@@ -113,8 +125,7 @@ std::vector<ClassSize> MeasureClasses(const std::vector<Class>& classes) {
   std::vector<ClassSize> sizes;
   for (size_t i = 0; i < classes.size(); ++i) {
     if (classes[i].is_alias) continue;
-    std::set<size_t> counted;
-    sizes.push_back({classes[i].name, classes[i].path, classes[i].line, graph.Count(i, counted)});
+    sizes.push_back({classes[i].name, classes[i].path, classes[i].line, graph.CountWithFriends(i)});
   }
   std::ranges::stable_sort(sizes, std::greater(), &ClassSize::methods);
   return sizes;
@@ -143,8 +154,8 @@ void CheckClasses(const std::vector<ClassSize>& sizes, const std::vector<std::st
     if (size.methods <= kClassMethodsMax || excused.contains(&size)) continue;
     findings.push_back({size.path, size.line,
                         size.name + " has " + std::to_string(size.methods) +
-                            " methods with its bases and nested classes (limit " + std::to_string(kClassMethodsMax) +
-                            ")"});
+                            " methods with its bases, nested classes and friends (limit " +
+                            std::to_string(kClassMethodsMax) + ")"});
   }
 }
 

@@ -22,8 +22,8 @@ struct ClassSize {
   int methods = 0;
 };
 
-// Counts the methods of each class, with those of its bases and nested classes. An override and the method that it
-// overrides count as one. The largest class comes first.
+// Counts the methods of each class, with those of its bases, nested classes and friends. An override and the method
+// that it overrides count as one. The largest class comes first.
 std::vector<ClassSize> MeasureClasses(const std::vector<Class>& classes);
 
 // Reports the classes over the limit that `listed`, the lines of kLargeClassesPath, does not excuse, and the lines that

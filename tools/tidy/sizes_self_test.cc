@@ -71,6 +71,14 @@ int TestRelatives() {
                                   {"b.cc", "namespace n { struct A { struct C; }; struct A::C { void F(); }; }"}});
 }
 
+int TestFriends() {
+  const std::string other = "struct B { friend struct C; void F(); void G(); }; struct C { void H(); };";
+  return ExpectMethods(3, other + "class A { friend class B; void F(); };") +
+         ExpectMethods(2, other + "class A { friend n::B; };") +
+         ExpectMethods(2, other + "struct A : B { friend struct B; };") +
+         ExpectMethods(0, "struct A { friend class Unknown; };");
+}
+
 std::vector<Finding> CheckClass(const std::string& path, int methods, const std::string& entry) {
   std::string text = "class A {";
   for (int i = 0; i < methods; ++i) text += "void F();";
@@ -107,6 +115,8 @@ int TestDirectoryLimit() {
 
 }  // namespace
 
-int SelfTestSizes() { return TestMembers() + TestRelatives() + TestClassLimit() + TestDirectoryLimit(); }
+int SelfTestSizes() {
+  return TestMembers() + TestRelatives() + TestFriends() + TestClassLimit() + TestDirectoryLimit();
+}
 
 }  // namespace tidy
