@@ -79,21 +79,33 @@ bool IsPlainRead(const BatchRequest& request) {
 }
 
 bool IsWrite(const Request& request) {
-  return std::visit(
-      Overloaded{
-          [](const GetRequest& r) {
-            return r.lock != LockStrength::kNone && r.durability == LockDurability::kReplicated;
-          },
-          [](const ScanRequest& r) {
-            return r.lock != LockStrength::kNone && r.durability == LockDurability::kReplicated;
-          },
-          [](const RefreshRequest&) { return false; },
-          [](const RecallLoanRequest&) { return false; },
-          [](const ExportRequest&) { return false; },
-          [](const QueryIntentRequest&) { return false; },
-          [](const auto&) { return true; },
-      },
-      request);
+  return std::visit(Overloaded{
+                        [](const GetRequest& r) {
+                          return r.lock != LockStrength::kNone && r.durability == LockDurability::kReplicated;
+                        },
+                        [](const ScanRequest& r) {
+                          return r.lock != LockStrength::kNone && r.durability == LockDurability::kReplicated;
+                        },
+                        [](const RefreshRequest&) { return false; },
+                        [](const RecallLoanRequest&) { return false; },
+                        [](const ExportRequest&) { return false; },
+                        [](const QueryIntentRequest&) { return false; },
+                        [](const PutRequest&) { return true; },
+                        [](const ConditionalPutRequest&) { return true; },
+                        [](const DeleteRequest&) { return true; },
+                        [](const InsertManyRequest&) { return true; },
+                        [](const ClearRangeRequest&) { return true; },
+                        [](const EndTxnRequest&) { return true; },
+                        [](const HeartbeatTxnRequest&) { return true; },
+                        [](const PushTxnRequest&) { return true; },
+                        [](const RecoverTxnRequest&) { return true; },
+                        [](const ResolveIntentRequest&) { return true; },
+                        [](const GcRequest&) { return true; },
+                        [](const AdminSplitRequest&) { return true; },
+                        [](const AdminTransferLeaseRequest&) { return true; },
+                        [](const AdminChangeReplicasRequest&) { return true; },
+                    },
+                    request);
 }
 
 std::string DebugString(const BatchRequest& request) {

@@ -88,8 +88,11 @@ class SpecBuilder {
   void Add(const GcRequest& r) {
     for (const auto& key : r.keys) Latch(storage_.Keep(key.key), Access::kWrite, {});
   }
-  template <class Admin>
-  void Add(const Admin&) {}
+  // These are never evaluated. There is no catch-all, so a new request does not compile without its latches.
+  void Add(const AdminSplitRequest&) {}
+  void Add(const AdminTransferLeaseRequest&) {}
+  void Add(const AdminChangeReplicasRequest&) {}
+  void Add(const RecallLoanRequest&) {}
 
   void Finish() {
     for (const Written& written : written_) {
