@@ -1,0 +1,75 @@
+// ScriptedHost is the store around the parts of one replica in a transcript. Time passes only on command. It has no
+// driver and no network, so a part that uses them fails the test.
+#pragma once
+
+#include <memory>
+#include <stdexcept>
+#include <vector>
+
+#include "kv/replica/host.h"
+#include "orrery/storage/engine/mem_engine.h"
+
+namespace orrery::kv {
+
+class ScriptedHost final : public ReplicaHost, public runtime::Clock {
+ public:
+  void Advance(Duration by) { elapsed_ns_ += by.count(); }
+  MonoTime MonoNow() const override { return {Duration(1s).count() + elapsed_ns_}; }
+  int64_t WallNowNs() const override { return 1'000'000'000'000'000 + elapsed_ns_; }
+
+  NodeId node() const override { return NodeId(1); }
+  StoreId store() const override { return StoreId(1); }
+  storage::Engine& engine() override { return engine_; }
+  HybridClock& clock() override { return clock_; }
+  runtime::Clock& mono_clock() override { return *this; }
+  CommandSink* changes() override { return nullptr; }
+  const ReplicaLimits& limits() const override { return limits_; }
+  ReplicaCounters& counters() override { return counters_; }
+  bool HasFeature(Feature) const override { return true; }
+  storage::SpaceLevel disk_space() const override { return storage::SpaceLevel::kEnough; }
+  ReplicaHealth store_health() const override { return ReplicaHealth::kSound; }
+  NodeLife LifeOf(NodeId) const override { return {.live = true}; }
+  Timestamp initial_read_promise() const override { return {}; }
+
+  RaftDriver& driver() override { Unexpected(); }
+  Sender& sender() override { Unexpected(); }
+  BatchResponse Call(const runtime::Context&, NodeId, const BatchRequest&) override { Unexpected(); }
+  RecentWrites& recent_writes() override { Unexpected(); }
+  Fate FateOf(const Sibling&, const std::shared_ptr<Replica>&) override { Unexpected(); }
+  void AskAbout(const std::vector<Sibling>&) override { Unexpected(); }
+  void OnFitnessChanged(const Replica&, const Status&) override { Unexpected(); }
+  void MakeDigest(AuditJob) override { Unexpected(); }
+  void OnQuietChanged(Replica&, Quiet) override { Unexpected(); }
+  void OnSplitApplied(const SplitTrigger&, Timestamp, AfterSplit, LockHandover, CycleOutput&) override { Unexpected(); }
+  void StageRightHalf(const Command&, const Lease&, const AppliedStateRecord&, storage::WriteBatch&) override {
+    Unexpected();
+  }
+  std::shared_ptr<Replica> Find(RangeId) const override { Unexpected(); }
+  void OnMergeApplied(const std::shared_ptr<Replica>&, CycleOutput&) override { Unexpected(); }
+  void OnDescriptorChanged(const RangeDescriptor&) override { Unexpected(); }
+  void OnUnknownCommand(const Status&) override { Unexpected(); }
+  void OnLeaseChanged(const RangeDescriptor&, NodeId) override { Unexpected(); }
+  void SendRaftSnapshot(std::shared_ptr<Replica>, RaftEnvelope) override { Unexpected(); }
+  StatusOr<bool> InstallStagedSnapshot(Replica&, const raft::SnapshotMeta&, CycleOutput&) override { Unexpected(); }
+
+ private:
+  [[noreturn]] static void Unexpected() { throw std::logic_error("a part has used more of its host than is scripted"); }
+
+  int64_t elapsed_ns_ = 0;
+  storage::MemEngine engine_;
+  HybridClock clock_{*this, {}};
+  ReplicaCounters counters_{};
+  const ReplicaLimits limits_{.election_timeout = 1s,
+                              .heartbeat_interval = 200ms,
+                              .commit_news_period = {},
+                              .lease_duration = 800ms,
+                              .proposal_timeout = 1s,
+                              .push_delay = 50ms,
+                              .quiesce_after = 2s,
+                              .lend_after = {},
+                              .proposed_bytes_max = 1000,
+                              .raft_log_bytes_max = 1 << 20,
+                              .raft_log_entries_min = 100};
+};
+
+}  // namespace orrery::kv
