@@ -3,7 +3,9 @@
 // win (R9).
 #include <algorithm>
 
-#include "kv/store/store_impl.h"
+#include "kv/store/range_changer.h"
+#include "kv/store/rest_survey.h"
+#include "kv/store/snapshot_transfer.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/cold_keys.h"
@@ -26,7 +28,7 @@ Status StatusOf(const BatchResponse& response) {
 // A short transaction of the store itself: all its locks are on meta records.
 class RangeChanger::AdminTxn {
  public:
-  AdminTxn(StoreImpl& store, const ReplicaPtr& replica, const RangeDescriptor& range)
+  AdminTxn(PartHost& store, const ReplicaPtr& replica, const RangeDescriptor& range)
       : store_(store), replica_(replica), range_(range) {
     const uint64_t id[] = {store.runtime().random().Next(), store.runtime().random().Next()};
     txn_.meta.id.assign(reinterpret_cast<const char*>(id), sizeof(id));
@@ -105,7 +107,7 @@ class RangeChanger::AdminTxn {
     return StatusOf(store_.deps().sender.Send(context, batch));
   }
 
-  StoreImpl& store_;
+  PartHost& store_;
   const ReplicaPtr replica_;
   const RangeDescriptor range_;
   Transaction txn_;
@@ -356,7 +358,7 @@ Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const 
   for (const ReplicaDescriptor& victim : removed) {
     std::erase_if(next.replicas, [&](const auto& r) { return r.node == victim.node; });
     const Status applied = apply();
-    store().rest_survey().AnnounceRemoval(context, now.range, victim.node);  // an error may hide a commit
+    rest_survey_.AnnounceRemoval(context, now.range, victim.node);  // an error may hide a commit
     RETURN_IF_ERROR(applied);
   }
   return OkStatus();

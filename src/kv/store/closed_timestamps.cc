@@ -4,7 +4,7 @@
 
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/local_keys.h"
-#include "kv/store/store_impl.h"
+#include "kv/store/rest_survey.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
@@ -99,13 +99,13 @@ void ClosedTimestamps::CloseAll(const runtime::Context& context, const std::vect
     const std::span portion =
         std::span(led).subspan(first, std::min(Knob("store.ranges_closed_together"), led.size() - first));
     const auto close = [to](Replica& replica, CycleOutput& out) { return replica.at_rest().Close(to, out); };
-    for (LedAtRest& range : store().rest_survey().EndWrites(context, {portion.begin(), portion.end()}, close)) {
+    for (LedAtRest& range : rest_survey_.EndWrites(context, {portion.begin(), portion.end()}, close)) {
       if (range.closing.quiet_term) quiet.push_back(std::move(range));
       else awake.push_back(range.closing.closed);
     }
   }
   Publish(awake);
-  store().rest_survey().KeepConfirmed(context.WithTimeout(KnobTime("store.closing_survey_timeout")), to, quiet);
+  rest_survey_.KeepConfirmed(context.WithTimeout(KnobTime("store.closing_survey_timeout")), to, quiet);
   std::vector<ClosedRange> confirmed;
   for (const LedAtRest& range : quiet) confirmed.push_back(range.closing.closed);
   Publish(confirmed);

@@ -10,6 +10,8 @@
 
 namespace orrery::kv {
 
+class RestSurvey;
+
 // What is known to be closed in one range, whatever its replica has applied.
 class ClosedHistory {
  public:
@@ -23,7 +25,7 @@ class ClosedHistory {
 
 class ClosedTimestamps final : public StorePart, public StaleReads {
  public:
-  using StorePart::StorePart;
+  ClosedTimestamps(PartHost& store, RestSurvey& rest_survey) : StorePart(store), rest_survey_(rest_survey) {}
 
   void Run(const runtime::Context& context);
   void Hear(const RaftMessageBatch& batch);
@@ -53,6 +55,7 @@ class ClosedTimestamps final : public StorePart, public StaleReads {
   MonoTime wanted_until_ ABSL_GUARDED_BY(mutex_);  // this node or a peer has
   std::shared_ptr<const std::vector<Timestamp>> servable_ ABSL_GUARDED_BY(mutex_);
   MonoTime servable_until_ ABSL_GUARDED_BY(mutex_);
+  RestSurvey& rest_survey_;
 };
 
 }  // namespace orrery::kv

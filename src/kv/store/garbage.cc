@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kv/store/store_impl.h"
+#include "kv/store/write_admission.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 

@@ -14,7 +14,7 @@ namespace orrery::kv {
 
 class MvccGcQueue : public StorePart {
  public:
-  MvccGcQueue(StoreImpl& store, WriteAdmission& admission) : StorePart(store), admission_(admission) {}
+  MvccGcQueue(PartHost& store, WriteAdmission& admission) : StorePart(store), admission_(admission) {}
 
   void Run(const runtime::Context& context);
   // The range's versions must be readable from this timestamp on.

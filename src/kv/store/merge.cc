@@ -4,8 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "kv/replica/local_keys.h"
+#include "kv/store/garbage.h"
+#include "kv/store/queues.h"
 #include "kv/store/range_changer.h"
-#include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
@@ -54,7 +56,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
   merged.generation = std::max(lower.generation, upper.generation).Next();
   end.merge = std::make_shared<MergeTrigger>(MergeTrigger{merged, lower.generation, upper.range, freeze.id});
 
-  ASSIGN_OR_RETURN(const Timestamp kept_since, store().mvcc_gc().ThresholdOf(context, merged));
+  ASSIGN_OR_RETURN(const Timestamp kept_since, mvcc_gc_.ThresholdOf(context, merged));
   const auto check_harmless = [&]() -> Status {
     const Timestamp collected = std::max(left->applied_state().gc_threshold, right->applied_state().gc_threshold);
     if (!collected.IsZero() && collected > kept_since) {
@@ -133,7 +135,7 @@ Status RangeChanger::ResolveFreeze(const runtime::Context& context, const Replic
   fence.requests.emplace_back(ConditionalPutRequest{.key = MergedRangeKey(right->range()), .deletes = 1});
   const BatchResponse response = deps().sender.Send(context.WithTimeout(KnobTime("store.thaw_timeout")), fence);
   if (response.error) {
-    store().replica_gc().Suspect(right->range());
+    replica_gc_.Suspect(right->range());
     return ToStatus(*response.error);
   }
   ORRERY_PROBE(context.runtime(), "store: a range thaws after a failed merge");

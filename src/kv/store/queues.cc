@@ -91,7 +91,7 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
   if (std::string_view(descriptor->start) < kTableDataStart) return OkStatus();
   if (const auto border = deps().placement ? deps().placement->FindBorder(*descriptor) : std::nullopt) {
     store().replicas().HurryLooks();
-    return store().changer().AdminSplit(context, replica, *border, Boundary::kMergeable);
+    return changer_.AdminSplit(context, replica, *border, Boundary::kMergeable);
   }
   const auto is_small = [&] {
     // Locks end with their transaction, so they count only beyond the size of a range.
@@ -106,7 +106,7 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
   ASSIGN_OR_RETURN(const auto key, storage::MvccFindSplitKey(*snapshot, descriptor->start, descriptor->end,
                                                                (stats.key_bytes + stats.version_bytes) / 2));
   if (!key) return OkStatus();
-  return store().changer().AdminSplit(context, replica, *key, Boundary::kMergeable);
+  return changer_.AdminSplit(context, replica, *key, Boundary::kMergeable);
 }
 
 void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica,
@@ -120,15 +120,15 @@ void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr&
   if (replica->applied_state().stats.TotalBytes() < int64_t(options().range_bytes_max / 8 * eighths)) return;
   const auto rest = storage::MvccComputeStatsUpTo(deps().engine, key, range->end, options().versions_counted_max);
   if (!rest.ok() || !*rest) return;
-  if (!store().changer().BeginChange(range->range)) {
+  if (!changer_.BeginChange(range->range)) {
     // Probably the preceding block is splitting it. Rows that got beyond its key would cost a recount of the range.
     const runtime::Context briefly = context.WithTimeout(200ms);
     while (replica->descriptor()->generation == range->generation && Sleep(briefly, 2ms).ok()) continue;
     return;
   }
   ORRERY_PROBE(context.runtime(), "store: a range is split ahead of a load");
-  (void)store().changer().AdminSplit(context, replica, key, Boundary::kMergeable).ok();
-  store().changer().EndChange(range->range);
+  (void)changer_.AdminSplit(context, replica, key, Boundary::kMergeable).ok();
+  changer_.EndChange(range->range);
 }
 
 PlacementQuestion ReplicateQueue::Describe(const Replica& replica, const RangeDescriptor& descriptor) const {
@@ -152,29 +152,28 @@ void ReplicateQueue::MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& 
     if (!r.is_settled()) action.remove = r;  // left over from a change that did not end
   }
   if (action.empty() && deps().placement) action = deps().placement->Decide(Describe(*replica, *descriptor));
-  if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return store().changer().EndChange(replica->range());
+  if (action.empty() || !slots_.Send(tasks.context(), true).ok()) return changer_.EndChange(replica->range());
   store().replicas().HurryLooks();
   tasks.Spawn({}, [this, replica, action, descriptor](const runtime::Context& context) {
     (void)Repair(context, replica, action, descriptor->generation).ok();
-    store().changer().EndChange(replica->range());
+    changer_.EndChange(replica->range());
     return slots_.Receive(context).status();
   });
 }
 
 Status ReplicateQueue::Repair(const runtime::Context& context, const ReplicaPtr& replica, const PlacementAction& change,
                               RangeGeneration generation) {
-  RangeChanger& changer = store().changer();
-  if (change.lease_to) return changer.AdminTransferLease(context, replica, change.lease_to, LeaseMove::kPutOff);
+  if (change.lease_to) return changer_.AdminTransferLease(context, replica, change.lease_to, LeaseMove::kPutOff);
   if (!change.remove || change.remove->node != options().node) {
     RETURN_IF_ERROR(
-        changer.AdminChangeReplicas(context, replica, {change.add, change.remove, generation}, change.second));
+        changer_.AdminChangeReplicas(context, replica, {change.add, change.remove, generation}, change.second));
     if (deps().on_repair) deps().on_repair(replica->range(), change);
     return OkStatus();
   }
   const auto descriptor = replica->descriptor();
   for (const NodeId node : Describe(*replica, *descriptor).active_voters) {  // the lease first (R10)
     if (change.second && node == change.second->node) continue;
-    if (node != options().node) return changer.AdminTransferLease(context, replica, node, LeaseMove::kRequired);
+    if (node != options().node) return changer_.AdminTransferLease(context, replica, node, LeaseMove::kRequired);
   }
   return OkStatus();
 }
@@ -294,7 +293,7 @@ void ReplicaGcQueue::Suspect(RangeId range) {
 // be made before the older replica in its place is gone.
 void ReplicaGcQueue::Run(const runtime::Context& context) {
   while (Sleep(context, options().queue_interval).ok()) {
-    store().rest_survey().SendRemovals();
+    rest_survey_.SendRemovals();
     std::set<RangeId> ranges;
     {
       MutexLock lock(mutex_);
@@ -334,7 +333,7 @@ Status ReplicaGcQueue::RemoveUnlessMember(const runtime::Context& context, const
   if (truth.range != mine->range) {
     // Only a merge takes its first key from a range. The left replica on this store may still have to apply it.
     const bool is_merged = truth.ContainsKey(mine->start) && truth.generation > mine->generation;
-    if (!is_merged || store().changer().FindAbsorber(*replica)) return OkStatus();
+    if (!is_merged || changer_.FindAbsorber(*replica)) return OkStatus();
     ORRERY_PROBE(context.runtime(), "store: a replica of a merged range is removed");
     return RemoveReplica(replica, kNoMoreReplicas);
   }

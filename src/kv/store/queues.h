@@ -14,21 +14,27 @@
 
 namespace orrery::kv {
 
+class RangeChanger;
+class RestSurvey;
+
 // Splits a range that is too large or has several placement rules.
 class SplitQueue : public StorePart {
  public:
-  using StorePart::StorePart;
+  SplitQueue(PartHost& store, RangeChanger& changer) : StorePart(store), changer_(changer) {}
   // The caller has begun a change of the range.
   Status MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica);
   // Splits before a block of a load that appends to a range which is full enough. A later split would have to read the
   // range twice, for its middle and for its statistics. If this fails, that one follows.
   void SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica, const InsertManyRequest& block);
+
+ private:
+  RangeChanger& changer_;
 };
 
 // Repairs ranges as the PlacementPolicy decides, several at a time.
 class ReplicateQueue : public StorePart {
  public:
-  using StorePart::StorePart;
+  ReplicateQueue(PartHost& store, RangeChanger& changer) : StorePart(store), changer_(changer) {}
   // Takes over the change of the range that the caller has begun, and ends it. A repair runs in `tasks`.
   void MaybeRepair(const ReplicaPtr& replica, runtime::TaskGroup& tasks);
   // The state of the range's replicas, as the leader sees it.
@@ -40,6 +46,7 @@ class ReplicateQueue : public StorePart {
 
   static constexpr size_t kRepairsMax = 4;
   runtime::Channel<bool> slots_{kRepairsMax};  // an item for each repair in progress
+  RangeChanger& changer_;
 };
 
 // Cleans up after finished and abandoned transactions, and recounts estimated statistics.
@@ -66,7 +73,8 @@ class CleanupQueue : public StorePart {
 // Deletes replicas that were removed from their range, or whose range was merged (R12).
 class ReplicaGcQueue : public StorePart {
  public:
-  using StorePart::StorePart;
+  ReplicaGcQueue(PartHost& store, RangeChanger& changer, RestSurvey& rest_survey)
+      : StorePart(store), changer_(changer), rest_survey_(rest_survey) {}
   Status MaybeRemoveReplica(const runtime::Context& context, const ReplicaPtr& replica);
   // The replica is probably obsolete, and Run checks it soon.
   void Suspect(RangeId range);
@@ -78,6 +86,8 @@ class ReplicaGcQueue : public StorePart {
 
   runtime::Mutex mutex_{"store.replica_gc"};
   std::set<RangeId> in_the_way_ ABSL_GUARDED_BY(mutex_);
+  RangeChanger& changer_;
+  RestSurvey& rest_survey_;
 };
 
 // Compares the replicas of each range (audit.cc).

@@ -15,6 +15,10 @@
 
 namespace orrery::kv {
 
+class MvccGcQueue;
+class ReplicaGcQueue;
+class RestSurvey;
+
 // A tombstone with this id bars every replica of a merged range.
 inline constexpr ReplicaId kNoMoreReplicas{~uint64_t{0}};
 
@@ -24,7 +28,13 @@ bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b);
 
 class RangeChanger : public StorePart {
  public:
-  RangeChanger(StoreImpl& store, SnapshotTransfer& snapshots) : StorePart(store), snapshots_(snapshots) {}
+  RangeChanger(PartHost& store, SnapshotTransfer& snapshots, MvccGcQueue& mvcc_gc, ReplicaGcQueue& replica_gc,
+               RestSurvey& rest_survey)
+      : StorePart(store),
+        snapshots_(snapshots),
+        mvcc_gc_(mvcc_gc),
+        replica_gc_(replica_gc),
+        rest_survey_(rest_survey) {}
 
   bool BeginChange(RangeId range);  // false: another change is in progress
   void EndChange(RangeId range);
@@ -66,6 +76,9 @@ class RangeChanger : public StorePart {
 
   std::atomic<uint64_t> changes_under_way_{0};
   SnapshotTransfer& snapshots_;
+  MvccGcQueue& mvcc_gc_;
+  ReplicaGcQueue& replica_gc_;
+  RestSurvey& rest_survey_;
   runtime::Mutex mutex_{"store.changer"};
   uint64_t range_ids_next_ ABSL_GUARDED_BY(mutex_) = 0;  // allocated and unused, up to range_ids_end_
   uint64_t range_ids_end_ ABSL_GUARDED_BY(mutex_) = 0;

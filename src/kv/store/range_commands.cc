@@ -6,7 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/store_impl.h"
+#include "kv/store/queues.h"
+#include "kv/store/range_changer.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
@@ -29,25 +30,24 @@ void CountSamples(uint64_t count, RangeActivity& range) {
 
 StatusOr<RangeCommandResult> RangeCommands::Run(const runtime::Context& context, const RangeCommand& command) {
   using Kind = RangeCommand::Kind;
-  RangeChanger& changer = store().changer();
   RangeCommandResult result;
   if (command.kind == Kind::kReportActive || command.kind == Kind::kReportAll) return Report(command);
   if (command.kind == Kind::kList) return List(command.span);
   if (command.kind == Kind::kConfirmMerge) {
-    RETURN_IF_ERROR(changer.ConfirmMerge(context, command));
+    RETURN_IF_ERROR(changer_.ConfirmMerge(context, command));
     return result;
   }
   const ReplicaPtr replica = store().Find(command.range);
   if (!replica || !replica->initialised()) {
     return AbortedError("node " + ToString(options().node) + " has no replica of range " + ToString(command.range));
   }
-  if (replica->IsLeaving() || !replica->EnsureLease(context).ok() || !changer.BeginChange(command.range)) {
+  if (replica->IsLeaving() || !replica->EnsureLease(context).ok() || !changer_.BeginChange(command.range)) {
     const NodeId leader = replica->rest().leader;
     result.continue_at = leader ? leader : options().node;
     return result;
   }
   const Status status = Change(context, replica, command, result.continue_at);
-  changer.EndChange(command.range);
+  changer_.EndChange(command.range);
   RETURN_IF_ERROR(status);
   return result;
 }
@@ -60,10 +60,10 @@ Status RangeCommands::Change(const runtime::Context& context, const ReplicaPtr& 
   }
   switch (command.kind) {
     case RangeCommand::Kind::kUnpin: return replica->merge().SetBoundary(context, Boundary::kMergeable);
-    case RangeCommand::Kind::kMerge: return store().changer().Merge(context, replica, command);
+    case RangeCommand::Kind::kMerge: return changer_.Merge(context, replica, command);
     case RangeCommand::Kind::kSplit:
       for (auto key = command.keys.rbegin(); key != command.keys.rend(); ++key) {
-        RETURN_IF_ERROR(store().changer().AdminSplit(context, replica, *key, Boundary::kMergeable));
+        RETURN_IF_ERROR(changer_.AdminSplit(context, replica, *key, Boundary::kMergeable));
       }
       return OkStatus();
     default: return InvalidArgumentError("unknown range command");
@@ -97,11 +97,11 @@ Status RangeCommands::Relocate(const runtime::Context& context, const ReplicaPtr
   }
   if (!change.add && voters[0].node == options().node) return OkStatus();
   continue_at = options().node;
-  if (best.second) return store().changer().AdminChangeReplicas(context, replica, change);
+  if (best.second) return changer_.AdminChangeReplicas(context, replica, change);
   const auto successor = std::ranges::find_if(voters, is_present);
   if (successor == voters.end()) return FailedPreconditionError("the only replica of a range cannot move");
   // It is refused while the last replica change is still being applied.
-  IgnoreError(store().changer().AdminTransferLease(context, replica, successor->node, LeaseMove::kPutOff),
+  IgnoreError(changer_.AdminTransferLease(context, replica, successor->node, LeaseMove::kPutOff),
               "the caller repeats the command");
   return OkStatus();
 }
@@ -109,7 +109,7 @@ Status RangeCommands::Relocate(const runtime::Context& context, const ReplicaPtr
 RangeActivity RangeCommands::Describe(const Replica& replica) const {
   const AppliedStateRecord applied = replica.applied_state();
   RangeActivity range{*replica.descriptor(), applied.stats.TotalBytes(), applied.mergeable};
-  const PlacementQuestion state = store().replicate_queue().Describe(replica, range.descriptor);
+  const PlacementQuestion state = replicate_queue_.Describe(replica, range.descriptor);
   for (const ReplicaDescriptor& member : range.descriptor.replicas) {
     const bool is_active = std::ranges::count(state.active_voters, member.node) > 0;
     if (!is_active && member.type != ReplicaType::kNonVoter) range.unfit.push_back(member.node);

@@ -9,9 +9,13 @@
 
 namespace orrery::kv {
 
+class RangeChanger;
+class ReplicateQueue;
+
 class RangeCommands : public StorePart {
  public:
-  using StorePart::StorePart;
+  RangeCommands(PartHost& store, RangeChanger& changer, ReplicateQueue& replicate_queue)
+      : StorePart(store), changer_(changer), replicate_queue_(replicate_queue) {}
 
   StatusOr<RangeCommandResult> Run(const runtime::Context& context, const RangeCommand& command);
   // A commit over several ranges passes through this gateway.
@@ -30,6 +34,8 @@ class RangeCommands : public StorePart {
 
   CommitSampler commits_;
   std::atomic<int64_t> reported_ns_{0};
+  RangeChanger& changer_;
+  ReplicateQueue& replicate_queue_;
 };
 
 }  // namespace orrery::kv

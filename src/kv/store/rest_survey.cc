@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "kv/store/queues.h"
 #include "kv/store/range_changer.h"
-#include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 
 namespace orrery::kv {
@@ -101,8 +101,7 @@ void RestSurvey::Hear(NodeId from, const RaftMessageBatch& batch) {
       RestAnswer answer{question.survey, {}};
       for (const RestQuestion::Member& member : question.members) {
         const ReplicaPtr replica = store().Find(member.range);
-        if (replica && replica->id() < member.replica && replica->rest().quiet)
-          store().replica_gc().Suspect(member.range);
+        if (replica && replica->id() < member.replica && replica->rest().quiet) replica_gc_.Suspect(member.range);
         const bool is_at_rest = replica && replica->id() == member.replica &&
                                 replica->at_rest().BindLaterLeaders(member.term, question.to, out);
         if (!is_at_rest) answer.awake.push_back(member.range);

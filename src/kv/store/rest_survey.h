@@ -11,6 +11,8 @@
 
 namespace orrery::kv {
 
+class ReplicaGcQueue;
+
 struct LedAtRest {
   ReplicaPtr replica;
   std::shared_ptr<const RangeDescriptor> range;
@@ -19,7 +21,7 @@ struct LedAtRest {
 
 class RestSurvey : public StorePart {
  public:
-  using StorePart::StorePart;
+  RestSurvey(PartHost& store, ReplicaGcQueue& replica_gc) : StorePart(store), replica_gc_(replica_gc) {}
 
   // Calls `end` for each candidate inside a cycle, and returns when the store's promises are durable.
   using EndOne = std::function<std::optional<Closing>(Replica&, CycleOutput&)>;
@@ -46,6 +48,7 @@ class RestSurvey : public StorePart {
   runtime::CondVar answered_;
   std::map<uint64_t, Answers> under_way_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, Removal> removals_ ABSL_GUARDED_BY(mutex_);  // by survey
+  ReplicaGcQueue& replica_gc_;
 };
 
 }  // namespace orrery::kv

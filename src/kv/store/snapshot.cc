@@ -4,8 +4,12 @@
 // same again; staged chunks without a marker are waste.
 #include <algorithm>
 
+#include "kv/replica/local_keys.h"
 #include "kv/store/census.h"
-#include "kv/store/store_impl.h"
+#include "kv/store/queues.h"
+#include "kv/store/range_changer.h"
+#include "kv/store/snapshot_transfer.h"
+#include "kv/store/write_admission.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
@@ -243,7 +247,7 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
     // The first chunk is empty, so that a refusal costs little.
     const StatusOr<bool> read = chunk.sequence == 0 ? StatusOr<bool>(true) : reader.Next(data);
     if (!read.ok()) {
-      if (!reader.has_read_all() || !store().consistency().IsClearedByAudit(context, *job.replica))
+      if (!reader.has_read_all() || !consistency_.IsClearedByAudit(context, *job.replica))
         job.replica->care().NoteDamage(read.status());
       return read.status();
     }
@@ -412,12 +416,12 @@ void SnapshotTransfer::Offer(const ReplicaPtr& replica, const RangeDescriptor& d
 Status SnapshotTransfer::CheckNoOverlap(const RangeDescriptor& descriptor) {
   RangeId other;
   for (const ReplicaPtr& replica : store().replicas().FindOverlapping(descriptor)) {
-    const ReplicaPtr absorber = store().changer().FindAbsorber(*replica);
+    const ReplicaPtr absorber = changer_.FindAbsorber(*replica);
     const bool is_absorbed = absorber && absorber->range() == descriptor.range &&
                              absorber->descriptor()->generation < descriptor.generation;
     if (is_absorbed) continue;
     other = replica->range();
-    store().replica_gc().Suspect(other);
+    replica_gc_.Suspect(other);
   }
   MutexLock lock(mutex_);
   for (const auto& [range, incoming] : incoming_) {

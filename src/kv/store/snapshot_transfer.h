@@ -15,6 +15,10 @@
 
 namespace orrery::kv {
 
+class ConsistencyQueue;
+class RangeChanger;
+class ReplicaGcQueue;
+
 // One chunk of a RaftSnapshot on the wire (docs/formats/snapshot.md).
 struct SnapshotChunk {
   RangeId range;
@@ -42,7 +46,13 @@ struct SnapshotChunk {
 
 class SnapshotTransfer : public StorePart {
  public:
-  SnapshotTransfer(StoreImpl& store, WriteAdmission& admission) : StorePart(store), admission_(admission) {}
+  SnapshotTransfer(PartHost& store, WriteAdmission& admission, RangeChanger& changer, ConsistencyQueue& consistency,
+                   ReplicaGcQueue& replica_gc)
+      : StorePart(store),
+        admission_(admission),
+        changer_(changer),
+        consistency_(consistency),
+        replica_gc_(replica_gc) {}
 
   // Before replicas are loaded: completes the installations that a crash interrupted.
   Status FinishInstalls();
@@ -94,6 +104,9 @@ class SnapshotTransfer : public StorePart {
 
   static constexpr size_t kQueuedMax = 64;
   WriteAdmission& admission_;
+  RangeChanger& changer_;
+  ConsistencyQueue& consistency_;
+  ReplicaGcQueue& replica_gc_;
   // At most one for each replica of a peer. If some were turned away, the one that the others wait for might starve.
   runtime::Channel<OutgoingSnapshot> outgoing_{SIZE_MAX};
   runtime::Channel<InstallJob> installs_{kQueuedMax};

@@ -50,10 +50,6 @@ StatusOr<std::string> Store::HandleCommand(const runtime::Context& context, std:
   return wire::Encode(result);
 }
 
-const StoreOptions& StorePart::options() const { return store_.options(); }
-const StoreDeps& StorePart::deps() const { return store_.deps(); }
-MonoTime StorePart::Now() const { return store_.mono_clock().MonoNow(); }
-
 // Runs posted actions inside an exclusive cycle.
 class StoreImpl::Agent final : public DrivenRange {
  public:

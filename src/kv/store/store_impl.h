@@ -29,7 +29,7 @@
 
 namespace orrery::kv {
 
-class StoreImpl final : public Store, public ReplicaHost {
+class StoreImpl final : public Store, public PartHost {
  public:
   StoreImpl(const StoreOptions& options, StoreDeps deps);
   ~StoreImpl() override;
@@ -106,24 +106,18 @@ class StoreImpl final : public Store, public ReplicaHost {
   ReplicaPtr Find(RangeId range) const override { return replicas_.Find(range); }
   void OnMergeApplied(const ReplicaPtr& right, CycleOutput& out) override;
 
-  // ---- For the StoreParts.
-  const StoreOptions& options() const { return options_; }
-  const StoreDeps& deps() const { return deps_; }
-  runtime::Runtime& runtime() const { return *runtime_; }
-  ReplicaMap& replicas() { return replicas_; }
-  RangeChanger& changer() { return changer_; }
-  ReplicateQueue& replicate_queue() { return replicate_queue_; }
+  // ---- PartHost
+  const StoreOptions& options() const override { return options_; }
+  const StoreDeps& deps() const override { return deps_; }
+  runtime::Runtime& runtime() const override { return *runtime_; }
+  ReplicaMap& replicas() override { return replicas_; }
+  void Transmit(NodeId to, RaftMessageBatch batch) override;
+  void RunInCycle(std::function<void(CycleOutput&)> action) override;
+  StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key) override;
+  void Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out) override;
+  ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out) override;
+
   ConsistencyQueue& consistency() { return consistency_; }
-  ReplicaGcQueue& replica_gc() { return replica_gc_; }
-  MvccGcQueue& mvcc_gc() { return mvcc_gc_; }
-  RestSurvey& rest_survey() { return rest_survey_; }
-  void Transmit(NodeId to, RaftMessageBatch batch);  // immediately
-  void RunInCycle(std::function<void(CycleOutput&)> action);  // an exclusive one
-  StatusOr<std::optional<RangeDescriptor>> FindRangeOf(const runtime::Context& context, std::string_view key);
-  // Inside a cycle: deletes the replica and its data with `batch`, unless it is installing a snapshot.
-  void Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage::WriteBatch& batch, CycleOutput& out);
-  // Inside a cycle: a replica without data, made because a peer speaks to it. Null if it may not be (B21).
-  ReplicaPtr MakeUninitialised(const RaftEnvelope& envelope, CycleOutput& out);
 
  private:
   // A range of the driver that stands for the store itself: what must not race with applying runs in it.
@@ -164,18 +158,18 @@ class StoreImpl final : public Store, public ReplicaHost {
   std::unique_ptr<runtime::TaskGroup> tasks_;
   std::unique_ptr<runtime::Channel<AuditJob>> digests_wanted_;
   WriteAdmission admission_{*this};
-  RangeMemory memory_{*this};
-  SnapshotTransfer snapshots_{*this, admission_};
-  RangeChanger changer_{*this, snapshots_};
-  RangeCommands commands_{*this};
-  SplitQueue split_queue_{*this};
-  ReplicateQueue replicate_queue_{*this};
+  RangeMemory memory_{*this, [this] { return GetMetrics().range_count; }};
+  SnapshotTransfer snapshots_{*this, admission_, changer_, consistency_, replica_gc_};
+  RangeChanger changer_{*this, snapshots_, mvcc_gc_, replica_gc_, rest_survey_};
+  RangeCommands commands_{*this, changer_, replicate_queue_};
+  SplitQueue split_queue_{*this, changer_};
+  ReplicateQueue replicate_queue_{*this, changer_};
   CleanupQueue cleanup_{*this};
-  ReplicaGcQueue replica_gc_{*this};
+  ReplicaGcQueue replica_gc_{*this, changer_, rest_survey_};
   MvccGcQueue mvcc_gc_{*this, admission_};
   ConsistencyQueue consistency_{*this};
-  RestSurvey rest_survey_{*this};
-  ClosedTimestamps closed_{*this};
+  RestSurvey rest_survey_{*this, replica_gc_};
+  ClosedTimestamps closed_{*this, rest_survey_};
   ReplicaMap replicas_;
   QuietWaker waker_{replicas_, deps_.liveness};
   StoreHealth health_{deps_, options_.slow_sync};
