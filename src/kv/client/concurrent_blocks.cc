@@ -106,6 +106,7 @@ Status ConcurrentBlocks::EndBeside(Batch& batch, Beside& beside, BatchResponse& 
     return ToStatus(*response.error);
   }
   owner_.NoteReads(batch.requests, response.responses);
+  owner_.buffer_.NoteSent(batch.requests);
   batch.responses = std::move(response.responses);
   return OkStatus();
 }

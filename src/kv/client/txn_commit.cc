@@ -47,6 +47,11 @@ Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::str
   return ToStatus(error);
 }
 
+Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn) {
+  if (!buffer.HasLostUnwritten()) return OkStatus();
+  return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
+}
+
 Status TxnCoordinator::CheckDeadline() const {
   if (txn().meta.write_ts < deadline_) return OkStatus();
   return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
@@ -168,10 +173,17 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
 Status TxnCoordinator::Commit(const runtime::Context& context) {
   RETURN_IF_ERROR(blocks_.Drain(context));
   RETURN_IF_ERROR(CheckUsable());
+  RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
   if (buffer_.has_unsent()) return CommitBuffered(context);
   // T23: the writes have left as intents, and without what was locked in memory before them.
   if (has_writes() && buffer_.has_unconfirmed()) RETURN_IF_ERROR(Flush(context));
   if (has_writes()) return CommitWrites(context);
+  // The client may have relied on its row locks for work outside the database.
+  if (left_locks_ && heartbeat_ && HasMissedHeartbeats(*heartbeat_, env_.clock.Now()) && !ConfirmLocks(context).ok()) {
+    RETURN_IF_ERROR(context.Check());
+    return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts,
+                      "Row locks could not be confirmed.");
+  }
   // Nothing to make durable: all reads are of one timestamp, and the locks have served.
   commit_ts_ = txn().read_ts;
   Release(context, TxnStatus::kAborted);
@@ -206,6 +218,7 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
   Status status = SendAndRecover(context, DistSender::Pieces::kOne, response);
   // A commit that may have arrived is never sent again, so this says that it had no effect.
   for (int attempt = 0; !left_locks_ && IsRecordGone(status) && attempt < kRenamesMax; ++attempt) {
+    if (buffer_.HoldsUnwritten()) break;
     Rename();
     status = SendAndRecover(context, DistSender::Pieces::kOne, response);
   }
@@ -264,6 +277,7 @@ Status TxnCoordinator::ReadWhereWritten(const runtime::Context& context) {
 }
 
 Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
+  RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
   request_.requests.clear();
   request_.requests.emplace_back(EndRequest());
   request_.header.wait = WaitPolicy::kBlock;

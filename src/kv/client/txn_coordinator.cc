@@ -220,6 +220,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
 // as nothing of this one stands on a disk it goes on under another id: only locks in memory are lost, and what was
 // written under them is conditional (B44).
 void TxnCoordinator::Rename() {
+  buffer_.NoteLocksLost();
   SpanSet locks = locks_;
   env_.background.Unregister(heartbeat_);
   env_.background.Enqueue({txn(), TxnStatus::kAborted, locks.Normalised()});
@@ -324,8 +325,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   return Send(context, batch);
 }
 
-// Whether another transaction may have found it abandoned by now.
-static bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now) {
+bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now) {
   const runtime::MutexLock lock(heartbeat.mutex);
   return Duration(now.wall_ns - std::max(heartbeat.confirmed_at, heartbeat.txn.meta.min_ts).wall_ns) >= kAbandonedAfter;
 }
@@ -379,6 +379,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   }
   NoteReads(batch.requests, response.responses);
   NoteNewer(batch.requests, response.responses);
+  buffer_.NoteSent(batch.requests);
   batch.responses = std::move(response.responses);
   if (MayBuffer()) NoteHeld(batch);
   return OkStatus();

@@ -52,6 +52,10 @@ bool IsRecordGone(const Status& status);
 // Why the transaction has to begin anew.
 Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::string detail = "");
 inline constexpr int kRenamesMax = 8;  // of a transaction whose record is gone
+// Whether another transaction may have found it abandoned by now.
+bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now);
+// T33: fails if the transaction has given up the lock of a row that it has not written.
+Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn);
 // After a commit was sent, only these errors prove that it did not happen (T18).
 bool ProvesNoCommit(const Status& error);
 // The answer to the EndTxn at the end of a batch; null: there is none.

@@ -80,6 +80,10 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   // The record or a write was refused. Neither is sent twice, so the old ID can never commit.
   for (int attempt = 0;
        nothing_left && response.error && IsRecordGone(ToStatus(*response.error)) && attempt < kRenamesMax; ++attempt) {
+    if (buffer_.HoldsUnwritten()) {
+      state_ = State::kAborted;
+      return ToStatus(*response.error);
+    }
     Rename();
     SendStaged(context, response);
   }

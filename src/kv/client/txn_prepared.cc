@@ -55,6 +55,7 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
     Batch locks = ReplicateRowLocks(*heartbeat_);
     RETURN_IF_ERROR(Run(context, locks));
   }
+  RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
   if (!left_locks_) return FailedPreconditionError("a transaction without locks cannot be prepared");
   if (env_.clock.Now() >= deadline_)  // what the commit relied on is held by locks now, but may have changed before
     return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);

@@ -14,6 +14,7 @@ void WriteBuffer::Clear() {
   bytes_ = 0;
   unsent_ = 0;
   index_entries_ = 0;
+  lost_.clear();
   confirmed_.clear();
   moves_.clear();
   positions_.clear();
@@ -114,6 +115,22 @@ void WriteBuffer::NoteConfirmed(std::string_view key, uint32_t sequence) {
   if (std::none_of(confirmed_.begin(), confirmed_.end(), is_same)) confirmed_.push_back({std::string(key), sequence});
 }
 
+void WriteBuffer::NoteLocksLost() {
+  for (const Entry& entry : entries_) {
+    if (entry.is_unwritten()) lost_.emplace(entry.key, entry.held_since);
+  }
+}
+
+void WriteBuffer::NoteSent(const std::vector<Request>& requests) {
+  if (lost_.empty()) return;
+  for (const Request& request : requests) {
+    if (std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request)) continue;
+    const Span written = SpanOf(request, {});
+    lost_.erase(lost_.lower_bound(written.start),
+                written.is_point() ? lost_.upper_bound(written.start) : lost_.lower_bound(written.end));
+  }
+}
+
 // What is written itself is confirmed by its own condition.
 void WriteBuffer::AppendConfirmed(std::vector<Request>& out) const {
   for (const Confirmed& confirmed : confirmed_) {
@@ -153,6 +170,7 @@ void WriteBuffer::NoteHeld(std::string_view key, const std::optional<std::string
 void WriteBuffer::Put(std::string_view key, std::optional<std::string_view> value, uint32_t sequence) {
   auto* entry = const_cast<Entry*>(Find(key));
   ORRERY_ASSERT(entry != nullptr, "WriteBuffer: only held keys are buffered");
+  if (!lost_.empty()) lost_.erase(entry->key);
   if (!entry->unsent()) ++unsent_;
   entry->sent_sequence = 0;
   entry->values.push_back({sequence, std::nullopt});
@@ -312,6 +330,7 @@ void WriteBuffer::RollbackTo(uint32_t savepoint) {
 }
 
 void WriteBuffer::ForgetHeldSince(uint32_t savepoint) {
+  std::erase_if(lost_, [&](const auto& lock) { return lock.second > savepoint; });
   if (is_reused_) return;  // RollBackLatest has done it
   positions_.clear();
   std::erase_if(entries_, [&](const Entry& entry) {

@@ -92,6 +92,13 @@ class WriteBuffer {
   }
   // Whether locks of writes to come are held, too.
   bool HoldsAny() const { return !entries_.empty(); }
+  // T33. Only a write's condition detects the loss of a lock, so a row that is locked but not written depends on the
+  // lock itself. This happens when a trigger skips the row.
+  bool HoldsUnwritten() const { return std::ranges::any_of(entries_, &Entry::is_unwritten); }
+  void NoteLocksLost();
+  // These requests have succeeded. A row that they have written past the buffer no longer depends on a lost lock.
+  void NoteSent(const std::vector<Request>& requests);
+  bool HasLostUnwritten() const { return !lost_.empty(); }
 
   // The unsent values as requests, in key order; then the locks to be confirmed.
   void AppendRequests(std::vector<Request>& out) const;
@@ -120,6 +127,7 @@ class WriteBuffer {
     bool of_index = false;            // PutEntry: it leaves without a condition
     uint32_t sent_sequence = 0;       // 0: unsent
     uint32_t intent_since = 0;        // was sent then, if not 0: an intent keeps others out
+    bool is_unwritten() const { return held && values.empty(); }
     bool unsent() const { return !values.empty() && sent_sequence == 0; }
   };
   struct Confirmed {
@@ -148,6 +156,8 @@ class WriteBuffer {
   size_t bytes_ = 0;
   size_t unsent_ = 0;
   size_t index_entries_ = 0;
+  // The unwritten rows whose locks are lost, with the sequence numbers of these. They outlast Retire.
+  std::map<std::string, uint32_t, std::less<>> lost_;
   // Only if the buffer is reused:
   bool is_reused_ = false;
   std::vector<std::pair<uint32_t, size_t>> puts_;         // the sequence number and entry of each value, in order

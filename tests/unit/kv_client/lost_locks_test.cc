@@ -1,0 +1,80 @@
+// T33: a transaction that has lost a row lock does not commit, however it ends and whether or not it wrote the row.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "unit/kv_client/fixture.h"
+
+namespace orrery::kv {
+namespace {
+
+class LostLocksTest : public KvClientTest {
+ protected:
+  // Locks the row "a" in memory. A new leaseholder then knows neither the lock nor the transaction.
+  std::unique_ptr<Txn> LockAndLose() {
+    EXPECT_TRUE(AutoCommit({{"a", "0"}}).ok());
+    auto txn = db_->Begin({});
+    EXPECT_EQ(LockingGet(*txn, "a"), "0");
+    cluster_.ForgetMarks();
+    return txn;
+  }
+
+  std::unique_ptr<Txn> LockDurably() {
+    auto txn = db_->Begin({});
+    Batch lock;
+    lock.Get(K("a"), LockStrength::kExclusive, LockDurability::kReplicated);
+    EXPECT_TRUE(txn->Run(context_, lock).ok());
+    return txn;
+  }
+};
+
+TEST_F(LostLocksTest, AnUnwrittenRowFailsEachKindOfCommit) {
+  Reset(1 << 20, true);
+  // An intent, a one-phase commit, and a parallel commit with another range.
+  for (const std::string key : {"b", "c", "z"}) {
+    const auto txn = LockAndLose();
+    ASSERT_TRUE((key == "b" ? Put(*txn, key, "1") : Insert(*txn, key, "1")).ok()) << key;
+    const Status status = txn->Commit(context_);
+    EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << key << ": " << status.ToString();
+    EXPECT_TRUE(txn->Rollback(context_).ok());
+    EXPECT_EQ(Committed(key), "-");
+  }
+}
+
+TEST_F(LostLocksTest, AnUnwrittenRowFailsPrepare) {
+  for (const std::string key : {"b", "c"}) {
+    const auto txn = LockAndLose();
+    if (key == "c") txn->ExpectManyWrites();  // as for a trigger, so that a flush empties the buffer
+    ASSERT_TRUE(Insert(*txn, key, "1").ok());
+    const Status status = txn->Prepare(context_, [](const auto&) { return OkStatus(); });
+    EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << key << ": " << status.ToString();
+  }
+}
+
+TEST_F(LostLocksTest, AWrittenRowIsProtectedByItsWrite) {
+  for (const bool is_buffered : {false, true}) {
+    const auto txn = LockAndLose();
+    if (!is_buffered) {
+      ASSERT_TRUE(Put(*txn, "b", "1").ok());  // which is not locked, and so ends the buffering
+    }
+    ASSERT_TRUE(Put(*txn, "a", "1").ok());
+    EXPECT_TRUE(txn->Commit(context_).ok());
+    EXPECT_EQ(Committed("a"), "1");
+  }
+}
+
+TEST_F(LostLocksTest, ACommitWithoutWritesConfirmsItsLocksAfterMissedHeartbeats) {
+  for (const bool is_cut_off : {false, true}) {
+    const auto txn = LockDurably();
+    runtime_.Advance(2 * kAbandonedAfter);
+    if (is_cut_off) cluster_.fate = [](const BatchRequest&) { return MiniCluster::Fate::kLoseRequest; };
+    const Status status = txn->Commit(context_);
+    EXPECT_EQ(status.ok(), !is_cut_off);
+    EXPECT_EQ(GetError<TxnRetryError>(status) != nullptr, is_cut_off) << status.ToString();
+    cluster_.fate = nullptr;
+  }
+}
+
+}  // namespace
+}  // namespace orrery::kv
