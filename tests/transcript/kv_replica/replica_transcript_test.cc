@@ -246,8 +246,9 @@ class Script {
       const Inbox taken = inbox_.TakeFor(out_);
       if (!taken.errands.empty()) group_.raft()->Wake(out_.now);
       constexpr std::array kNeeds = {"no", "a shared", "an exclusive"};
-      Print("messages: " + std::to_string(taken.messages.size()) + ", errands: " + std::to_string(taken.errands.size()) +
-            (taken.tick ? ", tick" : "") + "; needs " + kNeeds.at(size_t(inbox_.Needs())) + " cycle");
+      Print("messages: " + std::to_string(taken.messages.size()) +
+            ", errands: " + std::to_string(taken.errands.size()) + (taken.tick ? ", tick" : "") + "; needs " +
+            kNeeds.at(size_t(inbox_.Needs())) + " cycle");
     } else {
       return false;
     }
@@ -308,7 +309,8 @@ class Script {
   ProposalQueue proposals_{host_, group_, state_, sequencer_};
   PeerSpace space_;
   Quiescence quiescence_{host_, group_, fitness_, state_, gate_.lease(), activity_, sequencer_};
-  RangeLease lease_{host_, group_, proposals_, space_, quiescence_, fitness_, state_, gate_, sequencer_, follower_reads_, recovery_};
+  RangeLease lease_{host_,  group_, proposals_, space_,          quiescence_, fitness_,
+                    state_, gate_,  sequencer_, follower_reads_, recovery_};
 
   CycleOutput out_;
   std::vector<raft::Entry> committed_;
