@@ -33,13 +33,14 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "large": "more data than memory, on one node beside PostgreSQL",
          "soak": "a scale model of a large, old cluster: whether anything grows or decays",
          "overload": "more writes than throttled disks can take",
+         "teams": "the rate that a role retains while another runs reports or bulk writes",
          "changes": "the lag and the cost of a feed and a subscriber on 2,000 ranges",
          "repair": "how fast a replaced node catches up, and what clients notice",
          "instructions": "instructions and allocations of five operations, compared with their budgets",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
 UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak",
-              "overload", "repair", "changes", "instructions")
+              "overload", "teams", "repair", "changes", "instructions")
 
 
 def usage(program):
