@@ -2,11 +2,12 @@
 # usage: rocksdb.sh version | headers DIRECTORY | library FILE | licenses
 # Provides RocksDB from Debian 13's source package, which is downloaded and compiled once for all checkouts.
 set -euo pipefail
+# shellcheck source=tools/dev/debian_source.sh
+source "$(dirname "${BASH_SOURCE[0]}")/debian_source.sh"
 version=9.10.0
 checksum=fdccab16133c9d927a183c2648bcea8d956fb41eb1df2aacaa73eb0b95e43724
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/orrery/rocksdb
 tarball=$cache/rocksdb_$version.orig.tar.gz
-path=pool/main/r/rocksdb/${tarball##*/}
 
 # Stores use no other compression than LZ4. Frame pointers serve stack traces and perf.
 options=(-std=c++17 -O2 -DNDEBUG -w -pthread -fno-omit-frame-pointer -I. -Iinclude -DOS_LINUX -DLZ4
@@ -20,24 +21,6 @@ groups=6
 # two files of level 0 are nested. Merging ingested files within level 0 can cause that, so this edit prevents it.
 edit='/^bool LevelCompactionBuilder::Pick.*IntraL0Compaction() {$/a\
 for (auto* file : vstorage_->LevelFiles(0)) if (file->fd.smallest_seqno == file->fd.largest_seqno) return false;'
-
-is_intact() { sha256sum --check --status <<<"$checksum  $1" 2>/dev/null; }
-
-# apt's helper applies the system's proxy settings, and needs no package lists.
-download() {
-  local mirror
-  is_intact "$tarball" && return 0
-  # shellcheck disable=SC2016  # apt expands this
-  for mirror in $(apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' |
-    awk '$2 ~ /^(bookworm|(old)*stable)$/ {print $1}' | sort -u); do
-    rm -f "$tarball"
-    /usr/lib/apt/apt-helper -qq -o "APT::Sandbox::User=$(id -un)" download-file "$mirror$path" "$tarball" \
-      "SHA256:$checksum" >&2 && return 0
-  done
-  echo "error: could not get the source of RocksDB $version from the Debian 12 mirrors in apt's sources." \
-    "Download $path (SHA-256 $checksum) from any Debian mirror to $cache, and build again." >&2
-  exit 1
-}
 
 compile() {
   local picker=db/compaction/compaction_picker_level.cc
@@ -80,10 +63,7 @@ case ${1:-}/$# in
   library/2 | licenses/1) ;;
   *) sed -n '2,3s/^# //p' "${BASH_SOURCE[0]}"; [[ ${1:-} =~ ^(-h|--help)$ ]]; exit ;;
 esac
-mkdir -p "$cache"
-exec {lock}>"$cache/$version.lock"
-flock "$lock"
-download
+lock_and_download "$tarball" "$checksum" pool/main/r/rocksdb
 case $1 in
   headers) write_headers "$2" ;;
   library) write_library "$2" ;;
