@@ -1,5 +1,5 @@
-# Third-party packages, from Debian 12 (./dev setup installs them) except for RocksDB. Where each is used is decided by
-# the library that links it; see docs/design/dependencies.md.
+# Third-party packages, from Debian 12 (./dev setup installs them) except for RocksDB and libpg_query. Where each is
+# used is decided by the library that links it; see docs/design/dependencies.md.
 
 set(Protobuf_USE_STATIC_LIBS ON)
 find_package(Threads REQUIRED)
@@ -19,7 +19,9 @@ find_package(LibXml2 REQUIRED)  # XPath
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBZIP REQUIRED IMPORTED_TARGET libzip)  # workbooks; Debian's CMake config requires libzip's tools
 find_package(ICU REQUIRED COMPONENTS i18n uc)  # collations
-find_package(PgQuery REQUIRED MODULE)
+find_path(POSTGRES_SERVER_HEADERS common/unicode_norm_table.h PATH_SUFFIXES postgresql/15/server REQUIRED)
+add_library(PostgreSQL::server_headers INTERFACE IMPORTED)
+target_include_directories(PostgreSQL::server_headers INTERFACE ${POSTGRES_SERVER_HEADERS})
 
 # GoogleTest is linked by name instead of being searched for. A build directory can thus be configured without it, as
 # ./dev up does, and builds the tests once it is installed.
@@ -42,18 +44,23 @@ foreach(library ${imported})
   endif()
 endforeach()
 
-# RocksDB is compiled from source (docs/design/dependencies.md). ./dev check needs its headers before any build.
-set(rocksdb_script ${CMAKE_SOURCE_DIR}/tools/dev/rocksdb.sh)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${rocksdb_script})
-execute_process(COMMAND ${rocksdb_script} headers ${CMAKE_BINARY_DIR}/rocksdb_headers COMMAND_ERROR_IS_FATAL ANY)
-add_custom_command(OUTPUT librocksdb.a COMMAND ${rocksdb_script} library librocksdb.a DEPENDS ${rocksdb_script}
-  USES_TERMINAL)
-add_custom_target(rocksdb DEPENDS librocksdb.a)
+# Defines TARGET for a library that tools/dev/NAME.sh compiles from source (docs/design/dependencies.md). ./dev check
+# needs its headers before any build.
+function(orrery_source_library target name)
+  set(script ${CMAKE_SOURCE_DIR}/tools/dev/${name}.sh)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
+  execute_process(COMMAND ${script} headers ${CMAKE_BINARY_DIR}/${name}_headers COMMAND_ERROR_IS_FATAL ANY)
+  add_custom_command(OUTPUT lib${name}.a COMMAND ${script} library lib${name}.a DEPENDS ${script} USES_TERMINAL)
+  add_custom_target(${name} DEPENDS lib${name}.a)
+  add_library(${target} STATIC IMPORTED)
+  add_dependencies(${target} ${name})
+  set_target_properties(${target} PROPERTIES IMPORTED_LOCATION ${CMAKE_BINARY_DIR}/lib${name}.a
+    INTERFACE_INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/${name}_headers)
+endfunction()
+orrery_source_library(PgQuery::pg_query pg_query)
+orrery_source_library(RocksDB::rocksdb rocksdb)
 find_library(LZ4_LIBRARY lz4 REQUIRED)
-add_library(RocksDB::rocksdb STATIC IMPORTED)
-add_dependencies(RocksDB::rocksdb rocksdb)
-set_target_properties(RocksDB::rocksdb PROPERTIES IMPORTED_LOCATION ${CMAKE_BINARY_DIR}/librocksdb.a
-  INTERFACE_INCLUDE_DIRECTORIES ${CMAKE_BINARY_DIR}/rocksdb_headers INTERFACE_LINK_LIBRARIES ${LZ4_LIBRARY})
+target_link_libraries(RocksDB::rocksdb INTERFACE ${LZ4_LIBRARY})
 
 # The allocator of dbserver: a tenth less CPU a transaction than glibc's (docs/design/dependencies.md). The sanitizers bring their own.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")

@@ -9,6 +9,7 @@ mkdir -p $out/corpus
 printf '#include "%s"\n' src/sql/parser/{plpgsql*,text_tokens}.cc tests/fuzz/plpgsql.cc >$out/all.cc
 clang++-19 -std=c++20 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
   -I. -Iinclude -Isrc $out/all.cc -Wl,--allow-multiple-definition "$(find build/dev -name liborrery_sql_parser.a)" \
-  "$(find build/dev -name liborrery_base.a)" -fuse-ld=mold -lpg_query -o $out/plpgsql
+  "$(find build/dev -name liborrery_base.a)" build/dev/libpg_query.a -fuse-ld=mold \
+  -Wl,--wrap=core_yylex,--undefined=__wrap_core_yylex -o $out/plpgsql
 grep -hoP '\$\$\K.+(?=\$\$)' tests/sql/cases/{plpgsql_*,trigger*,routines}.sqltest | split -l 1 -a 3 - $out/corpus/seed
 exec $out/plpgsql -max_total_time="${1:-600}" -timeout=10 -artifact_prefix=$out/ $out/corpus

@@ -11,7 +11,7 @@ die() {
 PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates dpkg-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev
   zlib1g-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
-  libpg-query-dev postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
+  postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
   libfmt-dev libcli11-dev nlohmann-json3-dev libboost-dev libboost-context-dev libjemalloc-dev libstemmer-dev
   libxml2-dev libldap-dev postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
 # What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.

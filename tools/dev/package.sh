@@ -68,6 +68,7 @@ for owner in $owners; do
   gzip -9nc "/usr/share/doc/$owner/copyright" >"$documents/libraries/$owner.gz"
 done
 "$ROOT/tools/dev/rocksdb.sh" licenses | gzip -9n >"$documents/libraries/rocksdb.gz"
+"$ROOT/tools/dev/pg_query.sh" licenses | gzip -9n >"$documents/libraries/libpg_query.gz"
 install -m 644 "$packaging/debian/copyright" "$documents/copyright"
 "$ROOT/tools/dev/sbom.py" "$version" $owners >"$documents/sbom.cdx.json"
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Prints a CycloneDX bill of materials: the given Debian packages, RocksDB, and the console's npm packages."""
+"""Prints a CycloneDX bill of materials: the given Debian packages, RocksDB, libpg_query and the console's packages."""
 
 import argparse
 import json
@@ -26,6 +26,12 @@ def rocksdb_component() -> Component:
     return {"type": "library", "name": "rocksdb", "version": version, "purl": f"pkg:github/facebook/rocksdb@v{version}"}
 
 
+def pg_query_component() -> Component:
+    version = subprocess.check_output([ROOT / "tools/dev/pg_query.sh", "version"], text=True).strip()
+    return {"type": "library", "name": "libpg_query", "version": version,
+            "purl": f"pkg:github/pganalyze/libpg_query@{version}"}
+
+
 def npm_components() -> Iterator[Component]:
     lock = json.loads((ROOT / "console/package-lock.json").read_text(encoding="utf-8"))
     for path, package in lock["packages"].items():
@@ -40,7 +46,7 @@ def main() -> None:
     parser.add_argument("version", help="of OrreryDB")
     parser.add_argument("packages", nargs="+", help="installed Debian packages")
     options = parser.parse_args()
-    components = [*debian_components(options.packages), rocksdb_component(), *npm_components()]
+    components = [*debian_components(options.packages), rocksdb_component(), pg_query_component(), *npm_components()]
     print(json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
                       "metadata": {"component": {"type": "application", "name": "orrery", "version": options.version}},
                       "components": components}, indent=2))

@@ -48,9 +48,11 @@ def compiler_flags(directory: pathlib.Path) -> list[str]:
     directory.mkdir(exist_ok=True)
     subprocess.run(["protoc", "-Iproto", f"--cpp_out={directory}", *glob.glob("proto/orrery/v1/*.proto")], check=True)
     (directory / "orrery_stop_words.inc").write_text('{"english", "a"},\n')  # the build generates the real lists
-    subprocess.run(["tools/dev/rocksdb.sh", "headers", directory / "rocksdb_headers"], check=True)
+    for name in ("rocksdb", "pg_query"):
+        subprocess.run([f"tools/dev/{name}.sh", "headers", directory / f"{name}_headers"], check=True)
     postgres = subprocess.check_output(["pg_config", "--includedir", "--includedir-server"], text=True).splitlines()
-    libraries = [directory, directory / "rocksdb_headers", *postgres, "/usr/include/libxml2"]
+    libraries = [directory, directory / "rocksdb_headers", directory / "pg_query_headers", *postgres,
+                 "/usr/include/libxml2"]
     return ["-std=c++20", "-Wno-everything", "-Iinclude", "-Isrc", "-Itests", '-DORRERY_VERSION=""',
             '-DORRERY_COMMIT=""', *(f"-isystem{path}" for path in libraries)]
 

@@ -59,7 +59,7 @@ std::vector<Ban> MakeBans() {
       ban("rand", R"(\b(std::random_device|std::rand|srand|drand48)\b|[^\w.>:]rand\s*\()", "runtime Random",
           {"src/runtime/threads/", "tests/", "tools/"}),
       ban("thread_local", R"(\bthread_local\b)", "state of a node or a task",
-          {"src/runtime/", "src/base/task_state.cc"}),
+          {"src/runtime/", "src/base/task_state.cc", "src/sql/parser/postgres_scanner.cc"}),
       ban("getenv", R"(\bgetenv\s*\()", "server configuration", config),
       ban("time", R"([^\w.:>]time\s*\(\s*(NULL|nullptr|0)\s*\))", "runtime Clock", {}),
       ban("(", R"((::|\s)(socket|accept4|epoll_create1)\s*\()", "runtime Network",

@@ -1,4 +1,4 @@
-# The postgres_*.cc files alone see PostgreSQL's headers: its macros and ours do not mix.
-orrery_library(sql_parser DEPS base LIBS PgQuery::pg_query PgQuery::server_headers)
-# A long parse can be cancelled (postgres_parse.cc).
-target_link_options(orrery_sql_parser INTERFACE LINKER:--wrap=base_yylex,--undefined=__wrap_base_yylex)
+# Only the postgres_*.cc files see PostgreSQL's headers, whose macros conflict with our names.
+orrery_library(sql_parser DEPS base LIBS PgQuery::pg_query)
+# postgres_scanner.cc filters the tokens of PostgreSQL's scanner.
+target_link_options(orrery_sql_parser INTERFACE LINKER:--wrap=core_yylex,--undefined=__wrap_core_yylex)

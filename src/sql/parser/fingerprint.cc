@@ -50,9 +50,13 @@ class ConstantScanner {
     const bool has_sign = at(0) == '-' && std::string_view("(,=<>+-*/[").find(previous_) != std::string_view::npos;
     size_t end = has_sign ? 1 : 0;
     if (!is_digit(end) && !(at(end) == '.' && is_digit(end + 1))) return 0;
-    while (is_digit(end) || at(end) == '.') ++end;
+    if (at(end) == '0' && std::string_view("xob").find(LowerAscii(at(end + 1))) != std::string_view::npos) {
+      while (IsWordCharacter(at(end))) ++end;
+      return end;
+    }
+    while (is_digit(end) || at(end) == '.' || at(end) == '_') ++end;
     if (LowerAscii(at(end)) == 'e') end += at(end + 1) == '-' || at(end + 1) == '+' ? 2 : 1;
-    while (is_digit(end)) ++end;
+    while (is_digit(end) || at(end) == '_') ++end;
     return end;
   }
 

@@ -86,7 +86,7 @@ ParsedExprPtr PostgresQueryTree::ExpressionOfKind(const ::Node* node) {
       return out;
     }
     case T_MultiAssignRef: return state_.Unsupported("multiple-column assignment from a subquery");
-    default: return state_.Unsupported("this kind of expression");
+    default: return LaterExpression(node);
   }
 }
 
@@ -178,6 +178,7 @@ ParsedExprPtr PostgresQueryTree::Xml(const ::XmlExpr* node) {
 }
 
 ParsedExprPtr PostgresQueryTree::Xml(const ::XmlSerialize* node) {
+  if (node->indent) return state_.Unsupported("XMLSERIALIZE … INDENT", node->location);
   const char* const name = node->xmloption == XMLOPTION_DOCUMENT ? "xmlserialize_document" : "xmlserialize_content";
   ParsedExprPtr text = BuiltInCall(name, Expression(node->expr), node->location);
   auto out = std::make_unique<P>(P::Kind::kCast, node->location);
@@ -265,6 +266,7 @@ ParsedExprPtr PostgresQueryTree::Function(const ::FuncCall* node) {
   out->variadic = node->func_variadic;
   out->names = Strings(node->funcname);
   out->integer = node->funcformat == COERCE_SQL_SYNTAX ? 1 : 0;  // whether it was written with keywords
+  if (out->integer == 1 && out->names.back() == "system_user") return state_.Unsupported("SYSTEM_USER", node->location);
   out->star = node->agg_star;
   out->distinct = node->agg_distinct;
   out->within_group = node->agg_within_group;

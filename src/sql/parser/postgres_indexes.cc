@@ -103,7 +103,7 @@ ParsedNode PostgresTree::AlterIndex(const ::AlterTableStmt* node) {
     }
     if (command->subtype == AT_SetStatistics) {
       out.changes.push_back(
-          {.column = Text(command->name), .column_number = command->num, .statistics = int32_t(intVal(command->def))});
+          {.column = Text(command->name), .column_number = command->num, .statistics = StatisticsTarget(command->def)});
       continue;
     }
     if (command->subtype != AT_SetRelOptions && command->subtype != AT_ResetRelOptions)

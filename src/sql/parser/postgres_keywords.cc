@@ -1,4 +1,9 @@
+#include <algorithm>
+#include <array>
+#include <iterator>
+
 #include "orrery/sql/parser/parser.h"
+#include "sql/parser/later_keywords.h"
 
 namespace orrery::sql {
 
@@ -17,8 +22,16 @@ constexpr Keyword kKeywords[] = {
 #undef PG_KEYWORD
 };
 
+constexpr auto kKeywordsOf15 = [] {
+  std::array<Keyword, std::size(kKeywords) - kLaterKeywords.size()> out{};
+  std::copy_if(std::begin(kKeywords), std::end(kKeywords), out.begin(),
+               [](const Keyword& keyword) { return !IsLaterKeyword(keyword.word); });
+  return out;
+}();
+static_assert(kKeywordsOf15.size() == 460 && kKeywordsOf15.back().word == "zone");
+
 }  // namespace
 
-std::span<const Keyword> Keywords() { return kKeywords; }
+std::span<const Keyword> Keywords() { return kKeywordsOf15; }
 
 }  // namespace orrery::sql

@@ -7,7 +7,8 @@ namespace orrery::sql {
 ParsedMergeAction PostgresQueryTree::MergeAction(const ::MergeWhenClause* node) {
   using Kind = ParsedMergeAction::Kind;
   ParsedMergeAction out;
-  out.matched = node->matched;
+  if (node->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE) state_.Unsupported("WHEN NOT MATCHED BY SOURCE");
+  out.matched = node->matchKind == MERGE_WHEN_MATCHED;
   out.kind = node->commandType == CMD_INSERT   ? Kind::kInsert
              : node->commandType == CMD_UPDATE ? Kind::kUpdate
              : node->commandType == CMD_DELETE ? Kind::kDelete
@@ -27,6 +28,7 @@ ParsedNode PostgresQueryTree::Merge(const ::MergeStmt* node) {
   out->command = "MERGE";
   if (node->withClause && node->withClause->recursive)
     state_.SyntaxError("WITH RECURSIVE is not supported for MERGE statement", node->withClause->location);
+  if (node->returningList != nullptr) state_.Unsupported("MERGE … RETURNING");
   out->ctes = With(node->withClause);
   out->table = TableName(node->relation);
   out->alias = AliasOf(node->relation->alias).name;

@@ -12,6 +12,7 @@ extern "C" {
 #include "nodes/pg_list.h"
 #include "nodes/primnodes.h"
 #include "nodes/value.h"
+#include "pg_query.h"
 }
 #undef printf
 #undef snprintf

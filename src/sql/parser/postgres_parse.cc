@@ -1,99 +1,21 @@
-// Calls libpg_query. Its state is thread-local and its longjmp stays inside: between enter and exit no C++
-// object with a destructor is in a frame of the library.
+// Parses a query string with libpg_query, after hiding the syntax that its grammar does not have.
 #include <algorithm>
 #include <optional>
 
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/parser/as_of.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/parser/database_flags.h"
 #include "sql/parser/explained_ddl.h"
+#include "sql/parser/later_keywords.h"
+#include "sql/parser/postgres_raw_tree.h"
 #include "sql/parser/postgres_tree.h"
 #include "sql/parser/range_statements.h"
 #include "sql/parser/text_tokens.h"
 
-extern "C" {
-#include "pg_query.h"
-// From libpg_query's pg_query_internal.h, which cannot be included from C++.
-typedef struct {
-  ::List* tree;
-  char* stderr_buffer;
-  PgQueryError* error;
-} PgQueryInternalParsetreeAndError;
-PgQueryInternalParsetreeAndError pg_query_raw_parse(const char* input);
-MemoryContext pg_query_enter_memory_context(void);
-void pg_query_exit_memory_context(MemoryContext context);
-void pg_query_free_error(PgQueryError* error);
-}
-
 namespace orrery::sql {
-
-// The linker puts NextCountedToken between the grammar and its scanner. An early end of the text stops the grammar.
-int NextPlainToken(void* value, void* location, void* scanner) __asm__("__real_base_yylex");
-int NextCountedToken(void* value, void* location, void* scanner) __asm__("__wrap_base_yylex");
-
-[[gnu::used]] int NextCountedToken(void* value, void* location, void* scanner) {
-  constexpr size_t kStepsPerToken = 256;
-  const int token = NextPlainToken(value, location, scanner);
-  return MustStop(kStepsPerToken) ? 0 : token;
-}
-
 namespace {
-
-// The library's state for one parse.
-class RawTree {
- public:
-  explicit RawTree(const char* query) : context_(pg_query_enter_memory_context()), result_(pg_query_raw_parse(query)) {}
-  ~RawTree() {
-    if (result_.error) pg_query_free_error(result_.error);
-    free(result_.stderr_buffer);
-    pg_query_exit_memory_context(context_);
-  }
-  RawTree(const RawTree&) = delete;
-  RawTree& operator=(const RawTree&) = delete;
-
-  const PgQueryError* error() const { return result_.error; }
-  const ::List* statements() const { return result_.tree; }
-
- private:
-  MemoryContext context_;
-  PgQueryInternalParsetreeAndError result_;
-};
-
-// PostgreSQL 15 since its minor release 15.5 quotes the whole word after a number, not its first letter only.
-std::string WithWholeWord(std::string message, std::string_view query, int position) {
-  constexpr std::string_view kStart = "trailing junk after ";
-  if (!message.starts_with(kStart) || !message.ends_with('"') || position <= 0) return message;
-  size_t at = 0;
-  for (int character = 1; character < position && at < query.size(); ++character) {
-    do ++at;
-    while (at < query.size() && (query[at] & 0xC0) == 0x80);
-  }
-  const auto in_word = [&](size_t i) {
-    const unsigned char c = static_cast<unsigned char>(query[i]);
-    return c >= 0x80 || c == '_' || c == '$' || (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
-  };
-  const size_t quote = message.find('"');
-  size_t end = at + (message.size() - quote - 2);
-  while (end < query.size() && in_word(end)) ++end;
-  return message.substr(0, quote + 1) + std::string(query.substr(at, end - at)) + '"';
-}
-
-Status ToStatus(const PgQueryError& error, std::string_view query) {
-  const std::string message = WithWholeWord(Text(error.message), query, error.cursorpos);
-  if (message.find("memory exhausted") != std::string::npos || message.find("stack depth") != std::string::npos)
-    return Status(Code::kResourceExhausted, "54001", "stack depth limit exceeded")
-        .WithHint("Nest expressions and subqueries less deeply.");
-  if (message.find("out of memory") != std::string::npos)
-    return Status(Code::kResourceExhausted, "53200", message);
-  std::string_view state = "42601";
-  if (message.find("encoding") != std::string::npos || message.find("invalid byte") != std::string::npos)
-    state = "22021";
-  if (message.starts_with("role name ")) state = "42939";
-  if (message.ends_with(" not yet implemented")) state = "0A000";  // by PostgreSQL
-  if (message.find("escape") != std::string::npos && message.find("Unicode") != std::string::npos) state = "22025";
-  return Status(Code::kInvalidArgument, state, message).WithPosition(error.cursorpos > 0 ? error.cursorpos : 0);
-}
 
 Status CheckQuery(std::string_view query, const ParserLimits& limits) {
   if (query.size() > limits.query_bytes_max)
@@ -175,29 +97,33 @@ void AddAsOf(const std::vector<AsOfClause>& clauses, ParsedStatement& statement)
   }
 }
 
-StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, const ParserLimits& limits) {
+StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, const ParserLimits& limits,
+                                                       Dialect dialect) {
   const std::optional<std::string> rewritten = RewriteRangeStatements(query);
   if (rewritten) query = *rewritten;
   auto source = std::make_shared<const std::string>(query);
   ASSIGN_OR_RETURN(const std::vector<AsOfClause> as_of, FindAsOf(query));
   const std::string without_as_of = as_of.empty() ? "" : WithoutAsOf(query, as_of);
-  std::optional<RawTree> tried(std::in_place, as_of.empty() ? source->c_str() : without_as_of.c_str());
-  std::string without_explain;
+  const std::string& text = as_of.empty() ? *source : without_as_of;
+  std::optional<RawTree> tried(std::in_place, text, dialect);
   std::vector<size_t> explained;
-  if (tried->error()) {
-    without_explain = as_of.empty() ? *source : without_as_of;
+  if (!tried->ok()) {
+    std::string without_explain = text;
     ASSIGN_OR_RETURN(explained, HideExplainOfDdl(without_explain));
-    if (!explained.empty()) tried.emplace(without_explain.c_str());
+    if (!explained.empty()) tried.emplace(without_explain, dialect);
+    const bool may_be_later = !tried->ok() && dialect == Dialect::k15;
+    const std::vector<size_t> later = may_be_later ? FindLaterSyntax(without_explain) : std::vector<size_t>();
+    if (!later.empty()) tried.emplace(without_explain, dialect, later);
   }
   const RawTree& raw = *tried;
-  if (raw.error()) return ToStatus(*raw.error(), *source);
+  if (!raw.ok()) return raw.status();
   std::vector<ParsedStatement> out;
   for (int i = 0; i < list_length(raw.statements()); ++i) {
     const auto* statement = static_cast<const ::RawStmt*>(list_nth(raw.statements(), i));
-    PostgresTree tree(*source, limits);
     ParsedStatement& parsed = out.emplace_back();
     parsed.source = source;
     SetSpan(statement, parsed);
+    PostgresTree tree(*source, limits);
     parsed.node = tree.Statement(statement->stmt);
     if (!limits.in_routine && explained.empty() && tree.status().ok())
       parsed.node = AlterDatabaseOr(std::move(parsed.node));
@@ -226,12 +152,16 @@ StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, c
 }  // namespace
 
 StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const ParserLimits& limits) {
+  return Parse(query, limits, Dialect::k15);
+}
+
+StatusOr<std::vector<ParsedStatement>> Parse(std::string_view query, const ParserLimits& limits, Dialect dialect) {
   constexpr size_t kShortQueryBytes = size_t{16} << 10;
   RETURN_IF_ERROR(CheckQuery(query, limits));
   // The catalog takes an error in a stored text for a property of that text.
-  if (query.size() <= kShortQueryBytes || limits.is_stored) return ParseStatements(query, limits);
+  if (query.size() <= kShortQueryBytes || limits.is_stored) return ParseStatements(query, limits, dialect);
   RETURN_IF_ERROR(CheckCommentNesting(query));
-  return InterruptibleValue(query.size(), [&] { return ParseStatements(query, limits); });
+  return InterruptibleValue(query.size(), [&] { return ParseStatements(query, limits, dialect); });
 }
 
 StatusOr<ParsedExprPtr> ParseExpression(std::string_view text, const ParserLimits& limits) {

@@ -18,7 +18,8 @@ void PostgresTree::Hierarchy(const ::CreateStmt* node, ParsedCreateTable& out) {
     out.parents.push_back(queries_.TableName(Element<::RangeVar>(node->inhRelations, i)));
   if (node->partbound != nullptr) out.bound = BoundSpec(node->partbound);
   if (node->partspec == nullptr) return;
-  out.strategy = Text(node->partspec->strategy);
+  const ::PartitionStrategy strategy = node->partspec->strategy;
+  out.strategy = strategy == PARTITION_STRATEGY_HASH ? "hash" : strategy == PARTITION_STRATEGY_LIST ? "list" : "range";
   for (int i = 0; i < list_length(node->partspec->partParams); ++i) {
     const auto* const element = Element<::PartitionElem>(node->partspec->partParams, i);
     out.partition_key.push_back(

@@ -81,9 +81,7 @@ void PostgresQueryTree::SelectTail(const ::SelectStmt* node, ParsedSelect& out) 
       node->limitCount && IsA(node->limitCount, A_Const) && As<::A_Const>(node->limitCount)->isnull;
   if (!limit_all) out.limit = Expression(node->limitCount);
   out.offset = Expression(node->limitOffset);
-  // The library's numbers, which are not those of the server headers' LimitOption: 0 none, 1 plain, 2 ties.
-  constexpr int kWithTies = 2;
-  out.with_ties = node->limitCount && int(node->limitOption) == kWithTies;
+  out.with_ties = node->limitCount && node->limitOption == LIMIT_OPTION_WITH_TIES;
   out.locking = Locking(node->lockingClause);
 }
 
@@ -178,6 +176,7 @@ ParsedFromPtr PostgresQueryTree::FromItem(const ::Node* node) {
       return FromFunction(As<::RangeFunction>(node));
     case T_JoinExpr: return Join(As<::JoinExpr>(node));
     case T_RangeTableSample: return Sample(As<::RangeTableSample>(node));
+    case T_JsonTable: return state_.Unsupported("JSON_TABLE", As<::JsonTable>(node)->location);
     default: return state_.Unsupported("this kind of table expression");
   }
 }

@@ -59,6 +59,9 @@ class PostgresQueryTree {
   ParsedExprPtr Make(P::Kind kind, int location, const ::List* args);
   std::vector<ParsedSortItem> SortItems(const ::List* list);
 
+  // postgres_json.cc
+  ParsedExprPtr LaterExpression(const ::Node* node);  // of a kind that PostgreSQL 15 does not have
+
   // postgres_queries.cc
   ParsedSelectPtr SelectOfKind(const ::SelectStmt* node);
   void SelectBlock(const ::SelectStmt* node, ParsedSelect& out);

@@ -131,6 +131,7 @@ std::string_view AlterationName(::AlterTableType type) {
       {AT_SetLogged, "SET LOGGED"},
       {AT_SetUnLogged, "SET UNLOGGED"},
       {AT_SetAccessMethod, "SET ACCESS METHOD"},
+      {AT_SetExpression, "ALTER COLUMN … SET EXPRESSION"},
       {AT_SetTableSpace, "SET TABLESPACE"},
       {AT_EnableTrig, "ENABLE TRIGGER"},
       {AT_EnableTrigAll, "ENABLE TRIGGER"},

@@ -9,6 +9,8 @@ std::vector<ParsedSequenceOption> PostgresTree::SequenceOptions(const ::List* li
     const auto* element = Element<::DefElem>(list, i);
     ParsedSequenceOption& option = out.emplace_back();
     option.name = Text(element->defname);
+    if (option.name == "logged" || option.name == "unlogged")
+      state_.Unsupported("LOGGED or UNLOGGED as an option of a sequence", element->location);
     option.has_value = element->arg != nullptr;
     option.position = element->location;
     if (element->arg && IsA(element->arg, List)) {

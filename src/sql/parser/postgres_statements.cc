@@ -224,6 +224,7 @@ ParsedColumnDefinition PostgresTree::Column(const ::ColumnDef* node, std::string
     out.collation = Strings(node->collClause->collname);
     out.collation_position = node->collClause->location;
   }
+  if (node->storage_name) state_.Unsupported("STORAGE in a column definition", node->location);
   if (node->fdwoptions) state_.Unsupported("OPTIONS", node->location);
   out.not_null = node->is_not_null;
   for (int i = 0; i < list_length(node->constraints) && state_.status().ok(); ++i) {
@@ -345,6 +346,7 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
   using Kind = ParsedAlterTable::Kind;
   ParsedAlterTable::Command out{.name = Text(node->name), .if_exists = node->missing_ok};
   out.cascade = node->behavior == DROP_CASCADE;
+  if (node->subtype == AT_SetStorage && ValueText(node->def) == "default") state_.Unsupported("SET STORAGE DEFAULT");
   if (node->subtype == AT_AddOf) out.column.type = queries_.TypeName(As<::TypeName>(node->def));
   switch (node->subtype) {
     case AT_AddColumn:
@@ -417,7 +419,7 @@ bool PostgresTree::TuningCommand(const ::AlterTableCmd* node, ParsedAlterTable::
   switch (node->subtype) {
     case AT_SetStatistics:
       out.kind = Kind::kSetStatistics;
-      out.number = int32_t(intVal(node->def));
+      out.number = StatisticsTarget(node->def);
       out.column_number = node->num;
       return true;
     case AT_SetStorage:
@@ -489,6 +491,12 @@ ParsedNode PostgresTree::Copy(const ::CopyStmt* node) {
   else out.query = queries_.Select(node->query);
   out.from = node->is_from;
   out.options = Options(node->options);
+  for (int i = 0; i < list_length(node->options); ++i) {
+    const auto* const option = Element<::DefElem>(node->options, i);
+    const std::string name = Text(option->defname);
+    if (option->arg && IsA(option->arg, A_Star) && (name == "force_null" || name == "force_not_null"))
+      state_.Unsupported(name == "force_null" ? "FORCE_NULL *" : "FORCE_NOT_NULL *", option->location);
+  }
   out.where = queries_.Expression(node->whereClause);
   return out;
 }

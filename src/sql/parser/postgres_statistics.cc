@@ -21,6 +21,7 @@ StatisticsStatementPtr PostgresTree::Statistics(const ::Node* node) {
   if (IsA(node, CreateStatsStmt)) {
     const auto* const create = As<::CreateStatsStmt>(node);
     start("CREATE STATISTICS", Action::kCreate, create->defnames);
+    if (create->defnames == nullptr) state_.Unsupported("CREATE STATISTICS without a name");
     out->is_optional = create->if_not_exists;
     out->kinds = Strings(create->stat_types);
     if (list_length(create->relations) != 1 || !IsA(Element<::Node>(create->relations, 0), RangeVar)) {
@@ -35,7 +36,7 @@ StatisticsStatementPtr PostgresTree::Statistics(const ::Node* node) {
     }
   } else if (IsA(node, AlterStatsStmt)) {
     start(kAlter, Action::kSetTarget, As<::AlterStatsStmt>(node)->defnames);
-    out->target = As<::AlterStatsStmt>(node)->stxstattarget;
+    out->target = StatisticsTarget(As<::AlterStatsStmt>(node)->stxstattarget);
     out->is_optional = As<::AlterStatsStmt>(node)->missing_ok;
   } else if (IsA(node, DropStmt) && As<::DropStmt>(node)->removeType == OBJECT_STATISTIC_EXT) {
     const auto* const drop = As<::DropStmt>(node);

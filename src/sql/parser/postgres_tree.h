@@ -142,6 +142,8 @@ std::optional<ParsedNode> ConvertRoutineStatement(const ::Node* node, Conversion
 ParsedRoleName RoleOf(const ::RoleSpec* node);  // postgres_grants.cc
 std::string WithKind(std::string_view command, ::ObjectType type);  // postgres_refused.cc: "DROP OPERATOR"
 std::string_view AlterationName(::AlterTableType type);  // likewise: "SET TABLESPACE"
+// The target of SET STATISTICS, which is null for DEFAULT.
+inline int32_t StatisticsTarget(const ::Node* node) { return node != nullptr ? int32_t(intVal(node)) : -1; }
 // The value of a DefElem or SET argument as text.
 std::string ValueText(const ::Node* node);
 // One of SET's values. Names of schemas are quoted where they need it, as the setting is a list of them.

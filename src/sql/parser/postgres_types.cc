@@ -118,7 +118,7 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
       out.kind = Kind::kAddCheck;
       const auto* constraint = As<::Constraint>(node->def);
       if (constraint->contype != CONSTR_CHECK) {
-        state_.Unsupported("this constraint of a domain");
+        state_.Unsupported("ALTER DOMAIN … ADD NOT NULL");
       } else if (auto check = TableConstraint(constraint)) {
         out.check = std::move(*check);
       }

@@ -1,0 +1,36 @@
+// The SQL/JSON expressions of PostgreSQL's raw parse tree.
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "sql/parser/postgres_query_tree.h"
+
+namespace orrery::sql {
+namespace {
+
+std::string_view NameOfJsonFunction(::JsonExprOp operation) {
+  return operation == JSON_EXISTS_OP ? "JSON_EXISTS" : operation == JSON_QUERY_OP ? "JSON_QUERY" : "JSON_VALUE";
+}
+
+}  // namespace
+
+ParsedExprPtr PostgresQueryTree::LaterExpression(const ::Node* node) {
+  switch (nodeTag(node)) {
+    case T_JsonIsPredicate: return state_.Unsupported("IS JSON", As<::JsonIsPredicate>(node)->location);
+    case T_JsonObjectConstructor: return state_.Unsupported("JSON_OBJECT", As<::JsonObjectConstructor>(node)->location);
+    case T_JsonArrayConstructor: return state_.Unsupported("JSON_ARRAY", As<::JsonArrayConstructor>(node)->location);
+    case T_JsonArrayQueryConstructor:
+      return state_.Unsupported("JSON_ARRAY", As<::JsonArrayQueryConstructor>(node)->location);
+    case T_JsonObjectAgg: return state_.Unsupported("JSON_OBJECTAGG", As<::JsonObjectAgg>(node)->constructor->location);
+    case T_JsonArrayAgg: return state_.Unsupported("JSON_ARRAYAGG", As<::JsonArrayAgg>(node)->constructor->location);
+    case T_JsonParseExpr: return state_.Unsupported("JSON()", As<::JsonParseExpr>(node)->location);
+    case T_JsonScalarExpr: return state_.Unsupported("JSON_SCALAR", As<::JsonScalarExpr>(node)->location);
+    case T_JsonSerializeExpr: return state_.Unsupported("JSON_SERIALIZE", As<::JsonSerializeExpr>(node)->location);
+    case T_JsonFuncExpr:
+      return state_.Unsupported(NameOfJsonFunction(As<::JsonFuncExpr>(node)->op), As<::JsonFuncExpr>(node)->location);
+    case T_MergeSupportFunc: return state_.Unsupported("MERGE_ACTION", As<::MergeSupportFunc>(node)->location);
+    default: return state_.Unsupported("this kind of expression");
+  }
+}
+
+}  // namespace orrery::sql
