@@ -106,7 +106,7 @@ SHORT_TYPES = {"timestamp with time zone": "timestamptz", "double precision": "f
 CATEGORIES = {"Numbers": "N", "Strings": "S", "Dates and times": "DT", "Ranges": "R", "Network addresses": "I"}
 KINDS = {"Aggregate functions": "a", "Window functions": "w", "Other functions": "f"}
 SUPPORT_FUNCTION = re.compile(r".*(cmp|larger|smaller|handler|send|typmodin)|tsvector_unnest|"
-                              r"xml(parse|serialize)_.*|xml_is_document")
+                              r"xml(parse|serialize)_.*|xml_is_document|pg_is_json.*")
 # Functions that implement an operator and are also called by name.
 ALSO_OPERATORS = re.compile(r"array_(append|prepend|cat)|starts_with|jsonb?_extract_path(_text)?|jsonb_exists.*|"
                             r"delete|exist|slice|(l1|l2|cosine)_distance")

@@ -9,12 +9,12 @@
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/call_syntax.h"
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "orrery/sql/types/version_22.h"
-#include "orrery/sql/types/xml_syntax.h"
 
 namespace orrery::sql {
 
@@ -51,8 +51,9 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
 static bool IsFunctionOfVersion26(const Function& function) {
   if (function.oid >= kFirstUserOid) return false;
   const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
+  if (function.name == "timezone" && function.arguments.size() == 1) return true;
   return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
-         FindXmlSyntax(function.name) != nullptr;
+         FindCallSyntax(function.name) != nullptr;
 }
 
 void BindContext::NoteCall(const Function& function) {

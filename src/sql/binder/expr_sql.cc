@@ -3,12 +3,12 @@
 #include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/call_syntax.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/name_byte.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
-#include "orrery/sql/types/xml_syntax.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/keyword_calls.h"
 
@@ -78,6 +78,7 @@ std::string KeywordCallSql(const Expr& expr) {
 
 std::string FunctionSql(const Expr& expr) {
   if (expr.name == kKeywordCall && !KeywordFormOf(expr).empty()) return KeywordCallSql(expr);
+  if (expr.name == "AT TIME ZONE" && expr.args.size() == 1) return "(" + ExprToSql(*expr.args[0]) + " AT LOCAL)";
   if (expr.name == "AT TIME ZONE")
     return "(" + ExprToSql(*expr.args[1]) + " AT TIME ZONE " + ExprToSql(*expr.args[0]) + ")";
   if (expr.name == "EXTRACT" && IsConstant(*expr.args[0]) && !expr.args[0]->value.is_null())
@@ -87,8 +88,8 @@ std::string FunctionSql(const Expr& expr) {
     return "(" + std::string(expr.op->name) + " " + ExprToSql(*expr.args[0]) + ")";
   if (expr.op)
     return "(" + ExprToSql(*expr.args[0]) + " " + std::string(expr.op->name) + " " + ExprToSql(*expr.args[1]) + ")";
-  if (const XmlSyntax* const xml = FindXmlSyntax(expr.function->name); xml && expr.function->oid < kFirstUserOid)
-    return std::string(xml->before) + List(expr.args) + std::string(xml->after);
+  if (const CallSyntax* const form = FindCallSyntax(expr.function->name); form && expr.function->oid < kFirstUserOid)
+    return std::string(form->before) + List(expr.args) + std::string(form->after);
   if (expr.function == &ArrayConstructor()) return "ARRAY[" + List(expr.args) + "]";
   if (expr.function == &ArraySubscript() || expr.function == &ArraySlice() || expr.function == &NameByte() ||
       expr.function == &PointCoordinate())

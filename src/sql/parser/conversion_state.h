@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/base/status.h"
 #include "orrery/sql/parser/parser.h"
@@ -24,7 +26,9 @@ class ConversionState {
     int& depth_;
   };
 
-  ConversionState(std::string_view query, const ParserLimits& limits) : query_(query), limits_(limits) {}
+  // `statement` is the part of `query` that is converted.
+  ConversionState(std::string_view query, std::string_view statement, const ParserLimits& limits)
+      : query_(query), statement_(statement), limits_(limits) {}
 
   std::string_view query() const { return query_; }
   const ParserLimits& limits() const { return limits_; }
@@ -40,12 +44,18 @@ class ConversionState {
   // Returns true, and records 54001, if either depth exceeds its limit.
   bool TooDeep();
 
+  // Returns an alias for a subquery that has none. The statement does not contain it, and so cannot refer to it.
+  std::string NewSubqueryAlias();
+
  private:
   std::string_view query_;
+  std::string_view statement_;
   const ParserLimits& limits_;
   int depth_ = 0;
   int expression_depth_ = 0;
   Status status_;
+  int aliases_tried_ = 0;
+  std::vector<std::string> written_aliases_;  // the words that a new alias could equal, sorted
 };
 
 }  // namespace orrery::sql

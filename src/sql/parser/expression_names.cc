@@ -1,6 +1,6 @@
 // Names that PostgreSQL gives to what has none: result columns, parts of indexes.
 #include "orrery/sql/parser/parser.h"
-#include "orrery/sql/types/xml_syntax.h"
+#include "orrery/sql/types/call_syntax.h"
 
 namespace orrery::sql {
 
@@ -9,8 +9,8 @@ std::string NameOfExpression(const ParsedExpr& expr, int& strength, const Subque
   strength = 2;
   switch (expr.kind) {
     case Kind::kFunction:
-      if (const XmlSyntax* const xml = FindXmlSyntax(expr.names.back()); xml && expr.names[0] == "pg_catalog")
-        return std::string(xml->column);
+      if (const CallSyntax* const form = FindCallSyntax(expr.names.back()); form && expr.names[0] == "pg_catalog")
+        return std::string(form->column);
       // XMLSERIALIZE to a type with a length adds calls that were not written.
       if (expr.args.size() == 3 && expr.args[0]->kind == Kind::kFunction && expr.args[0]->position < 0 &&
           expr.args[0]->names.back() == "textout")

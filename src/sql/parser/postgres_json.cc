@@ -3,10 +3,21 @@
 #include <string>
 #include <string_view>
 
+#include "orrery/sql/types/call_syntax.h"
 #include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
 namespace {
+
+std::string_view SuffixOfItemType(::JsonValueType type) {
+  switch (type) {
+    case JS_TYPE_OBJECT: return "_object";
+    case JS_TYPE_ARRAY: return "_array";
+    case JS_TYPE_SCALAR: return "_scalar";
+    case JS_TYPE_ANY: break;
+  }
+  return "";
+}
 
 std::string_view NameOfJsonFunction(::JsonExprOp operation) {
   return operation == JSON_EXISTS_OP ? "JSON_EXISTS" : operation == JSON_QUERY_OP ? "JSON_QUERY" : "JSON_VALUE";
@@ -14,9 +25,18 @@ std::string_view NameOfJsonFunction(::JsonExprOp operation) {
 
 }  // namespace
 
+// The grammar has no FORMAT clause here, so node->format is always the default.
+ParsedExprPtr PostgresQueryTree::IsJson(const ::JsonIsPredicate* node) {
+  auto out = std::make_unique<P>(P::Kind::kFunction, node->location);
+  out->names = {"pg_catalog", std::string(kIsJsonPrefix)};
+  out->names.back().append(SuffixOfItemType(node->item_type)).append(node->unique_keys ? "_unique" : "");
+  out->args.push_back(Expression(node->expr));
+  return out;
+}
+
 ParsedExprPtr PostgresQueryTree::LaterExpression(const ::Node* node) {
   switch (nodeTag(node)) {
-    case T_JsonIsPredicate: return state_.Unsupported("IS JSON", As<::JsonIsPredicate>(node)->location);
+    case T_JsonIsPredicate: return IsJson(As<::JsonIsPredicate>(node));
     case T_JsonObjectConstructor: return state_.Unsupported("JSON_OBJECT", As<::JsonObjectConstructor>(node)->location);
     case T_JsonArrayConstructor: return state_.Unsupported("JSON_ARRAY", As<::JsonArrayConstructor>(node)->location);
     case T_JsonArrayQueryConstructor:

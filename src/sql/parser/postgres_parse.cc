@@ -123,7 +123,7 @@ StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, c
     ParsedStatement& parsed = out.emplace_back();
     parsed.source = source;
     SetSpan(statement, parsed);
-    PostgresTree tree(*source, limits);
+    PostgresTree tree(*source, std::string_view(*source).substr(parsed.begin, parsed.size), limits);
     parsed.node = tree.Statement(statement->stmt);
     if (!limits.in_routine && explained.empty() && tree.status().ok())
       parsed.node = AlterDatabaseOr(std::move(parsed.node));

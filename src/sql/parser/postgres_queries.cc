@@ -168,6 +168,7 @@ ParsedFromPtr PostgresQueryTree::FromItem(const ::Node* node) {
       out->kind = ParsedFrom::Kind::kSubquery;
       out->lateral = range->lateral;
       out->alias = AliasOf(range->alias);
+      if (out->alias.name.empty()) out->alias.name = state_.NewSubqueryAlias();
       out->subquery = Select(range->subquery);
       return out;
     }

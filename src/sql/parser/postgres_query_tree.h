@@ -61,6 +61,7 @@ class PostgresQueryTree {
 
   // postgres_json.cc
   ParsedExprPtr LaterExpression(const ::Node* node);  // of a kind that PostgreSQL 15 does not have
+  ParsedExprPtr IsJson(const ::JsonIsPredicate* node);
 
   // postgres_queries.cc
   ParsedSelectPtr SelectOfKind(const ::SelectStmt* node);

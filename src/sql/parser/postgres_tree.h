@@ -21,7 +21,8 @@ struct CreateTableAs;      // parsed_views.h
 // Converts one statement. After the first failure every result is null or empty and status() says why.
 class PostgresTree {
  public:
-  PostgresTree(std::string_view query, const ParserLimits& limits) : state_(query, limits) {}
+  PostgresTree(std::string_view query, std::string_view statement, const ParserLimits& limits)
+      : state_(query, statement, limits) {}
 
   const Status& status() const { return state_.status(); }
   int parameter_count() const { return queries_.parameter_count(); }

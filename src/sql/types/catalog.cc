@@ -17,6 +17,7 @@
 #include "sql/types/functions/information_functions.h"
 #include "sql/types/functions/io_functions.h"
 #include "sql/types/index_properties.h"
+#include "sql/types/json/json_predicate.h"
 #include "sql/types/text/collated_functions.h"
 #include "sql/types/text/normalize_functions.h"
 #include "sql/types/text_search/ts_values.h"
@@ -90,6 +91,7 @@ class FunctionCatalogBuilder {
                             LargeObjectFunctions(), InformationFunctionRows(), LaterFunctionRows(), IoFunctionRows()})
       for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
+    for (const FunctionRow& row : JsonPredicateRows()) AddFunction(row);
     AddCatalogSetFunctions();
     for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
     for (const ExtensionContents& of : contents) {
@@ -153,6 +155,7 @@ class FunctionCatalogBuilder {
     RegisterLargeObjectFunctions(table_);
     RegisterLaterFunctions(table_);
     RegisterIoFunctions(table_);
+    RegisterJsonPredicates(table_);
   }
 
   FunctionCatalog::Rep& rep() { return *catalog_->rep_; }

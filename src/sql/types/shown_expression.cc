@@ -108,6 +108,8 @@ class PhraseReader {
       return Take(size_t(std::find_if_not(rest_.begin(), rest_.end(), IsOperatorCharacter) - rest_.begin()));
     if (rest_.starts_with("OPERATOR(")) return Take(rest_.find(") ") + 1);
     if (TakeIf("AT TIME ZONE ")) return "AT TIME ZONE";
+    if (TakeIf("AT LOCAL")) return "AT LOCAL";
+    if (rest_.starts_with("IS JSON")) return Take(rest_.find(')'));
     const std::string_view word = NextWord();
     if (IsOneOf(word, kWords)) return Take(word.size());
     if (word != "IS") return "";
@@ -220,7 +222,7 @@ Form FormOf(const Piece& phrase) {
     if (piece.text == "OR") return {FormKind::kOr};
     if (piece.text == "NOT") return {FormKind::kNot};
     if (piece.text == "ANY" || piece.text == "ALL") return {FormKind::kAny};
-    if (piece.text == "AT TIME ZONE") return {FormKind::kZone};
+    if (piece.text.starts_with("AT ")) return {FormKind::kZone};
     if (piece.text.starts_with("IS")) return {FormKind::kTest};
     if (phrase.parts.size() == 3) form.op = piece.text;
   }

@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/call_syntax.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/field_collations.h"
 #include "orrery/sql/types/ordered_set.h"
@@ -93,6 +94,13 @@ constexpr NamedArguments kNamedArguments[] = {
      {},
      {kRequired, kRequired, kRequired, "postgres", "{}"}},
 };
+
+// IS JSON is not written as a call, so its error names no function.
+Status ErrorOfCall(std::string_view name, std::span<const Oid> types, const Status& unresolved) {
+  if (types.size() != 1 || !name.starts_with(kIsJsonPrefix) || FindCallSyntax(name) == nullptr) return unresolved;
+  return {Code::kInvalidArgument, "42804",
+          "cannot use type " + std::string(TypeName(types[0])) + " in IS JSON predicate"};
+}
 
 // The end of the table if there are none.
 const NamedArguments* NamesOf(const ParsedExpr& call) {
@@ -280,7 +288,7 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
     if (expr.variadic) return resolved.status();
     if (overloads.empty() && IsMissingFunction(name))
       return context_.At(UnsupportedError("function " + name), expr.position);
-    return context_.At(resolved.status(), expr.position);
+    return context_.At(ErrorOfCall(name, types, resolved.status()), expr.position);
   }
   for (size_t i = 0; i < args.size(); ++i) {
     ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));

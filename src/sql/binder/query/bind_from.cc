@@ -148,13 +148,6 @@ Status QueryBinder::AddOutput(const Output& output, const ParsedAlias& alias, st
 }
 
 StatusOr<RelationPtr> QueryBinder::FromSubquery(const ParsedFrom& item, Scope& scope) {
-  if (item.alias.name.empty())
-    return context_
-        .Error("42601",
-               std::string(item.subquery->values.empty() ? "subquery" : "VALUES") + " in FROM must have an alias",
-               item.position)
-        .WithHint(item.subquery->values.empty() ? "For example, FROM (SELECT ...) [AS] foo."
-                                                : "For example, FROM (VALUES ...) [AS] foo.");
   // Without LATERAL the subquery does not see what stands beside it; hints know of it all the same.
   Scope hidden;
   if (!item.lateral) {

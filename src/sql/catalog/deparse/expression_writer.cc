@@ -3,8 +3,8 @@
 #include <iterator>
 
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/call_syntax.h"
 #include "orrery/sql/types/stored_objects.h"
-#include "orrery/sql/types/xml_syntax.h"
 #include "sql/catalog/deparse/query_writer.h"
 
 namespace orrery::sql {
@@ -420,6 +420,12 @@ bool QueryWriter::Syntax(const P& e) {
     out_ += ")";
     return true;
   };
+  if (name == "timezone" && count == 1) {
+    out_ += "(";
+    Inner(*e.args[0], e);
+    out_ += " AT LOCAL)";
+    return true;
+  }
   if (name == "timezone" && count == 2) {
     out_ += "(";
     Inner(*e.args[1], e);
@@ -449,10 +455,10 @@ bool QueryWriter::Syntax(const P& e) {
 
 void QueryWriter::Function(const P& e) {
   if (IsSyntax(e) && Syntax(e)) return;
-  if (const XmlSyntax* const xml = FindXmlSyntax(e.names.back()); xml && e.names[0] == "pg_catalog") {
-    out_ += xml->before;
+  if (const CallSyntax* const form = FindCallSyntax(e.names.back()); form && e.names[0] == "pg_catalog") {
+    out_ += form->before;
     Expression(*e.args[0]);
-    out_ += xml->after;
+    out_ += form->after;
     return;
   }
   const bool is_built_in = e.names.size() == 1 || e.names[0] == "pg_catalog";

@@ -181,6 +181,9 @@ void RegisterTimetzFunctions(EvaluatorTable& table) {
   table.Add("overlaps_timetz", &OverlapsTimetz);
   table.Add("timetz_zone", &AtZone);
   table.Add("timetz_izone", &AtInterval);
+  table.Add("timetz_at_local", [](EvalContext& c, Args a, Datum* out) {
+    return InOffset(a[0], OffsetAt(c.format.transaction_time, *c.format.time_zone), out);
+  });
   table.Add("timetz_time", [](EvalContext&, Args a, Datum* out) -> Status {
     *out = Datum::Int(ZonedTime::Of(a[0]).time);
     return OkStatus();

@@ -302,6 +302,9 @@ std::span<const FunctionRow> LaterFunctionRows() {
       {15431, "crc32", "crc32", "17", 20, 'f', 'i', true, false, 0},
       {15432, "crc32c", "crc32c", "17", 20, 'f', 'i', true, false, 0},
       {15433, "xmltext", "xmltext", "25", 142, 'f', 'i', true, false, 0},
+      {15434, "timezone", "timestamptz_timestamp", "1184", 1114, 'f', 's', true, false, 0},
+      {15435, "timezone", "timestamp_timestamptz", "1114", 1184, 'f', 's', true, false, 0},
+      {15436, "timezone", "timetz_at_local", "1266", 1266, 'f', 's', true, false, 0},
   };
   return kRows;
 }
