@@ -16,6 +16,7 @@
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/catalog/unlocked_lookup.h"
+#include "orrery/sql/parser/type_modifiers.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
@@ -153,6 +154,9 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   }
   if (info && info->oid >= kFirstUserOid && name.names.size() == 1)
     context_.NoteSchema(name.position, FindUserType(info->oid)->schema);
+  static constexpr std::string_view kOfPostgis[] = {"geometry", "geography", "raster", "box2d", "box3d"};
+  if (!info && std::ranges::count(kOfPostgis, last) > 0)
+    return context_.At(UnsupportedError("type " + last + " of PostGIS"), name.position);
   if (!info && !is_built_in) {
     return context_.Error("42704", "type \"" + name.names[name.names.size() - 2] + "." + last + "\" does not exist",
                           name.position);
@@ -171,6 +175,8 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
     if (out.oid == oid::kInvalid || !FindType(out.oid))
       return context_.Error("42704", "type \"" + last + "[]\" does not exist", name.position);
   }
+  if (std::ranges::count(name.modifiers, kNonIntegerModifier) > 0)
+    return context_.Error("22P02", "the modifiers of type " + last + " must be integers", name.position);
   if (!name.modifiers.empty()) {
     auto typmod = MakeTypmod(info->oid, name.modifiers);
     if (!typmod.ok()) return context_.At(typmod.status(), name.position);

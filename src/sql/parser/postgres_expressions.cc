@@ -1,5 +1,8 @@
-// Expressions of PostgreSQL's raw parse tree (src/include/nodes/parsenodes.h and primnodes.h of PostgreSQL 15).
+// Expressions of PostgreSQL's raw parse tree (src/include/nodes/parsenodes.h and primnodes.h of PostgreSQL 17).
+#include <charconv>
+
 #include "orrery/sql/parser/cursor_words.h"
+#include "orrery/sql/parser/type_modifiers.h"
 #include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
@@ -202,6 +205,22 @@ ParsedExprPtr PostgresQueryTree::Cast(const ::TypeCast* node) {
   return out;
 }
 
+// Returns nullopt unless the modifier is a constant or a name.
+static std::optional<int32_t> TypeModifier(const ::Node* node) {
+  if (IsA(node, ColumnRef)) {
+    const ::List* const fields = As<::ColumnRef>(node)->fields;
+    if (list_length(fields) == 1 && IsA(linitial(fields), String)) return kNonIntegerModifier;
+  }
+  const auto* const constant = As<::A_Const>(node);
+  if (!IsA(node, A_Const) || constant->isnull) return std::nullopt;
+  if (IsA(&constant->val, Integer)) return constant->val.ival.ival;
+  if (IsA(&constant->val, Float)) return kNonIntegerModifier;
+  if (!IsA(&constant->val, String)) return std::nullopt;
+  const std::string_view text = constant->val.sval.sval;
+  int32_t number = kNonIntegerModifier;
+  return std::from_chars(text.begin(), text.end(), number).ptr == text.end() ? number : kNonIntegerModifier;
+}
+
 ParsedTypeName PostgresQueryTree::TypeName(const ::TypeName* node) {
   ParsedTypeName out;
   if (!node) return out;
@@ -211,13 +230,12 @@ ParsedTypeName PostgresQueryTree::TypeName(const ::TypeName* node) {
   if (node->setof) state_.Unsupported("SETOF", node->location);
   if (node->pct_type) state_.Unsupported("%TYPE", node->location);
   for (int i = 0; i < list_length(node->typmods); ++i) {
-    const auto* modifier = static_cast<const ::Node*>(list_nth(node->typmods, i));
-    const auto* constant = As<::A_Const>(modifier);
-    if (!IsA(modifier, A_Const) || constant->isnull || !IsA(&constant->val, Integer)) {
+    const std::optional<int32_t> modifier = TypeModifier(Element<::Node>(node->typmods, i));
+    if (!modifier) {
       state_.SyntaxError("type modifiers must be simple constants or identifiers", node->location);
       return out;
     }
-    out.modifiers.push_back(constant->val.ival.ival);
+    out.modifiers.push_back(*modifier);
   }
   return out;
 }
