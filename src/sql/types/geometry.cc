@@ -6,6 +6,7 @@
 #include <cstring>
 #include <numbers>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/name_byte.h"
 #include "orrery/sql/types/stored_types.h"
 #include "sql/types/errors.h"
@@ -178,6 +179,25 @@ bool PolygonHas(ShapeView polygon, ShapeView p) {
   return winding != 0;
 }
 
+// The same vertices in the same cyclic order, in either direction.
+Status AreSamePolygons(EvalContext&, Args a, Datum* out) {
+  const Coordinates x = CoordinatesOf(a.first(1)), y = CoordinatesOf(a.last(1));
+  const size_t size = x.size();
+  const auto is_same = [](double p, double q) { return AreClose(p, q) || (std::isnan(p) && std::isnan(q)); };
+  const auto matches = [&](size_t start, size_t step) {
+    size_t i = 0;
+    for (size_t at = start; i < size && is_same(x[i], y[at]) && is_same(x[i + 1], y[at + 1]); at = (at + step) % size)
+      i += 2;
+    SpendWork(4 * i);
+    return i == size;
+  };
+  bool found = false;
+  for (size_t start = 0; start < size && size == y.size() && !found; start += 2)
+    found = matches(start, 2) || matches(start, size - 2);
+  *out = Datum::Bool(found);
+  return OkStatus();
+}
+
 Status CoordinateOfPoint(EvalContext&, Args a, Datum* out) {
   const auto at = size_t(a[1].as_int());
   *out = at < 2 ? Datum::Float(CoordinatesOf(a.first(1))[at]) : Datum();
@@ -244,6 +264,7 @@ void RegisterShapeFunctions(EvaluatorTable& table) {
   AddShapeFunction(table, "circle_area", [](ShapeView c) { return c[2] * c[2] * std::numbers::pi; });
   AddShapeFunction(table, "circle_overlap",
                    [](ShapeView c) { return PointDistance(c, c.last(3)) <= c[2] + c[5] + kShapeTolerance; });
+  table.Add("poly_same", &AreSamePolygons);
   AddContainment<BoxHas>(table, "box_contain_pt", "on_pb");
   AddContainment<CircleHas>(table, "circle_contain_pt", "pt_contained_circle");
   AddContainment<PolygonHas>(table, "poly_contain_pt", "pt_contained_poly");
