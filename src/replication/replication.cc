@@ -50,6 +50,7 @@ std::shared_ptr<sql::ReplicationSender> Replication::NewSender(sql::SenderSessio
 
 StatusOr<std::string> Replication::CallSlotFunction(const runtime::Context& context, std::string_view function,
                                                     DescriptorId database, std::string_view arguments) {
+  if (function == "slots.system") return std::to_string(senders_.system_id);
   constexpr int32_t kNoSession = -1;
   Slot slot{.name = std::string(arguments.substr(0, arguments.find('\0'))), .database = database, .holder = kNoSession};
   const std::string_view argument = arguments.substr(slot.name.size() + 1);

@@ -97,7 +97,7 @@ StatusOr<std::string> IdentifyDatabase(const runtime::Context& context, RemoteSe
                                        const ConnectToServer& connect, const std::string& connection) {
   ASSIGN_OR_RETURN(const std::string database, server.Value(context, absl::StrCat("SELECT ", kOwnDatabase)));
   StatusOr<std::string> system = server.Value(context, "SELECT system_identifier FROM pg_control_system()");
-  if (!system.ok()) {  // OrreryDB lacks the function, and a managed service may withhold it
+  if (!system.ok()) {  // an older OrreryDB lacks the function, and a managed service may withhold it
     ASSIGN_OR_RETURN(const auto sender, connect(context, {connection, "dbctl migrate", /*is_replication=*/true}));
     system = sender->Value(context, "IDENTIFY_SYSTEM");
   }

@@ -172,7 +172,8 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
                              call);
   }
   if (command.starts_with("slots.")) {
-    if (command != "slots.current" && (role == nullptr || !(role->superuser || role->replication)))
+    const bool is_public = command == "slots.current" || command == "slots.system";
+    if (!is_public && (role == nullptr || !(role->superuser || role->replication)))
       return Status(Code::kPermissionDenied, "42501", "must be superuser or replication role to use replication slots");
     ReplicationService* const service = state_.shared.services.replication;
     const DatabaseDescriptor* const database = access->FindDatabase(info_.current_database());

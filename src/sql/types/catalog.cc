@@ -266,6 +266,8 @@ class FunctionCatalogBuilder {
         {3878, "pg_replication_slot_advance", "19 3220", 2249, 'v', true, 0, true, "slot_name:19 end_lsn:3220"});
     AddSetFunction({15499, "pg_input_error_info", "25 25", 2249, 's', true, 0, false,
                     "message:25 detail:25 hint:25 sql_error_code:25"});
+    AddSetFunction({3441, "pg_control_system", "", 2249, 'v', true, 0, false,
+                    "pg_control_version:23 catalog_version_no:23 system_identifier:20 pg_control_last_modified:1184"});
     AddSetFunction({3713, "ts_token_type", "26", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25"});
     AddSetFunction({3714, "ts_token_type", "25", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25"});
     AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});

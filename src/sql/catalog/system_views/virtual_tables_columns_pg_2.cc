@@ -113,6 +113,10 @@ constexpr RelationSpec kPgCatalogRelations2[] = {
      "lockers_total int8, lockers_done int8, current_locker_pid int8, blocks_total int8, "
      "blocks_done int8, tuples_total int8, tuples_done int8, partitions_total int8, "
      "partitions_done int8"},
+    {12302, 'v', "pg_stat_progress_vacuum",
+     "pid int4, datid oid, datname name, relid oid, phase text, heap_blks_total int8, "
+     "heap_blks_scanned int8, heap_blks_vacuumed int8, index_vacuum_count int8, max_dead_tuples "
+     "int8, num_dead_tuples int8"},
     {12227, 'v', "pg_stat_replication",
      "pid int4, usesysid oid, usename name, application_name text, client_addr inet, "
      "client_hostname text, client_port int4, backend_start timestamptz, backend_xmin xid, state "

@@ -80,6 +80,23 @@ Status NoStandbyLsn(EvalContext&, Args, Datum* out) {
   return OkStatus();
 }
 
+// A standby cluster has no position that it could report here.
+Status LastReplayTime(EvalContext& context, Args, Datum* out) {
+  if (context.format.session != nullptr && context.format.session->is_standby())
+    return UnsupportedError("pg_last_xact_replay_timestamp() on a standby");
+  *out = Datum();
+  return OkStatus();
+}
+
+// The other columns describe PostgreSQL's control file.
+Status ControlSystem(EvalContext& context, Args, const EmitRow& emit) {
+  if (context.volatile_source == nullptr) return UnsupportedError("this function without a session");
+  ASSIGN_OR_RETURN(const std::string system, context.volatile_source->Administer("slots.system", ""));
+  Datum row[4];
+  ASSIGN_OR_RETURN(row[2], ParseText({oid::kInt8}, system, context.format));
+  return emit(row);
+}
+
 }  // namespace
 
 void RegisterReplicationFunctions(EvaluatorTable& table) {
@@ -90,6 +107,8 @@ void RegisterReplicationFunctions(EvaluatorTable& table) {
   table.AddRows("pg_replication_slot_advance", &AdvanceSlot);
   table.Add("pg_drop_replication_slot", &DropSlot);
   for (const char* name : {"pg_current_wal_lsn", "pg_current_wal_flush_lsn"}) table.Add(name, &CurrentLsn<true>);
+  table.Add("pg_last_xact_replay_timestamp", &LastReplayTime);
+  table.AddRows("pg_control_system", &ControlSystem);
   table.Add("pg_current_wal_insert_lsn", &CurrentLsn<false>);
   for (const char* name : {"pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn"}) table.Add(name, &NoStandbyLsn);
 }
