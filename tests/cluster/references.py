@@ -254,15 +254,17 @@ def features_page(session: Session) -> Iterator[str]:
     yield "## Extensions"
     yield wrap("Enable an extension with `CREATE EXTENSION`. `btree_gist` is accepted so that dumps "
                "load; exclusion constraints work without it.")
-    new_type, new_function = ("oid <> ALL ('" + session.value(f"SELECT array_agg(oid) FROM {catalog}") + "')"
-                              for catalog in ("pg_type", "pg_proc"))
     for name, version in session.rows("SELECT name, default_version FROM pg_available_extensions "
                                       "WHERE installed_version IS NULL ORDER BY 1"):
+        if name == "earthdistance":
+            session.query("CREATE EXTENSION cube")  # which it requires
+        new_type, new_function = ("oid <> ALL ('" + session.value(f"SELECT array_agg(oid) FROM {catalog}") + "')"
+                                  for catalog in ("pg_type", "pg_proc"))
         session.query(f'CREATE EXTENSION "{name}"')
         parts = {"Types": names(types_of(session, new_type)), "Functions": names(functions(session, new_function))}
         lists = "".join(f" {title}: {text}." for title, text in parts.items() if text)
         yield wrap(f"**{name}** {version}.{lists}")
-        session.query(f'DROP EXTENSION "{name}"')
+        session.query(f'DROP EXTENSION "{name}"; DROP EXTENSION IF EXISTS cube')
 
 
 def settings_page(session: Session) -> Iterator[str]:

@@ -64,7 +64,9 @@ void BindContext::NoteCall(const Function& function) {
   if (auto& needs = options_.routine_uses->needs_version_24; needs == false)
     needs = IsSnapshotType(function.result) || std::ranges::any_of(function.arguments, IsSnapshotType);
   if (IsFunctionOfVersion26(function)) NeedVersion26();
-  const bool runs_statements = IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function);
+  const bool inspects = function.name.starts_with("bt_index_") || function.name == "pgstattuple";
+  const bool runs_statements =
+      IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function) || inspects;
   if (function.oid < kFirstUserOid && !runs_statements) return;
   options_.routine_uses->calls = true;
   if (const RoutineCall* const call = function.evaluate.routine(); call != nullptr && !required_.is_called())

@@ -117,8 +117,9 @@ StatusOr<Oid> ObjectNames::FindTypeOid(std::string_view text) const {
   if (const ExtensionType* const brought = FindExtensionType(parts->back())) {
     const AccessPtr access = FindAccess();
     for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
-      if (extension.name == brought->extension && extension.schema == catalog_->FindSchema(schema))
-        return is_array ? brought->array : brought->type;
+      const bool is_there = schema.empty() ? extension.database == catalog_->database()
+                                           : extension.schema == catalog_->FindSchema(schema);
+      if (extension.name == brought->extension && is_there) return is_array ? brought->array : brought->type;
     }
   }
   ASSIGN_OR_RETURN(Oid found, FindTypeNamed(context_, *catalog_, role_, schema, parts->back()));

@@ -14,6 +14,7 @@
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/cluster_settings.h"
 #include "orrery/sql/types/version_19.h"
+#include "sql/session/commands/check_one_index.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/routines/routine_host.h"
 #include "sql/session/session_audit.h"
@@ -191,6 +192,12 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
   }
   if (role == nullptr || !role->superuser)
     return Status(Code::kPermissionDenied, "42501", "must be superuser to administer the cluster");
+  if (command == "check_index") {
+    if (!transaction_.catalog || transaction_.catalog->has_changes() || TransactionHasWritten())
+      return Status(Code::kFailedPrecondition, "25001", "cannot check an index in a transaction that has written");
+    RETURN_IF_ERROR(CheckOneIndex(state_, *transaction_.catalog, arguments));
+    return std::string();
+  }
   if (command == "audit_step") return state_.routines->CallAuditStep(arguments);
   if (command.starts_with("cold.") && access->cluster().is_standby)
     return Status(Code::kFailedPrecondition, "25006", "cannot move the tables of a standby");

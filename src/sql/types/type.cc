@@ -5,6 +5,7 @@
 
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_needs.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/user_types.h"
 
@@ -148,6 +149,8 @@ const TypeInfo* FindTypeBySqlName(std::string_view text) {
     const auto it = std::ranges::find(types, std::string_view(name), &TypeInfo::sql_name);
     if (it != types.end()) found = &*it;
   }
+  // User-defined types may have had these names before the extensions existed, so only a catalog can tell.
+  if (found != nullptr && IsExtensionOfVersion26(ExtensionOfType(found->oid))) return nullptr;
   return array && found != nullptr && found->element == oid::kInvalid ? FindType(found->array_oid) : found;
 }
 

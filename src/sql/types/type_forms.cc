@@ -8,6 +8,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/acl_forms.h"
 #include "sql/types/containers/range_forms.h"
+#include "sql/types/extensions/cube.h"
 #include "sql/types/text_search/ts_values.h"
 
 namespace orrery::sql {
@@ -50,6 +51,8 @@ const TypeForms* FindForms(Oid type) {
     case kCitext: return &kCitextForms;
     case kHstore: return &kHstoreForms;
     case kVector: return &kVectorForms;
+    case kCubeType: return &kCubeForms;
+    case kEarthType: return &kEarthForms;
     case kLtree: return &kLtreeForms;
     case kLquery: return &kLqueryForms;
     case kLtxtquery: return &kLtxtqueryForms;

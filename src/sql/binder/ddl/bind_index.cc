@@ -406,7 +406,9 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
         ClassOfInverted({.operator_class = named.starts_with("gist_") ? "gin_" + named.substr(5) : named}, type, part));
     return part;
   }
-  if (IsVectorMethod(method) || (IsDeclaredMethod(method) && IsGeometricOrXml(type) && type != kXmlType)) {
+  const bool is_cube = method == "gist" && (BaseTypeOf(type) == FindExtensionType("cube")->type ||
+                                            BaseTypeOf(type) == FindExtensionType("earth")->type);
+  if (IsVectorMethod(method) || is_cube || (IsDeclaredMethod(method) && IsGeometricOrXml(type) && type != kXmlType)) {
     ASSIGN_OR_RETURN(part.operator_class,
                      IsVectorMethod(method) ? VectorClass(named, method, type) : std::string("shape_ops"));
     return part;

@@ -73,6 +73,8 @@ constexpr NamedArguments kNamedArguments[] = {
     {"random", {"min", "max"}},
     {"random_normal", {"mean", "stddev"}, false, "0"},
     {"uuidv7", {"shift"}},
+    {"bt_index_check", {"index", "heapallindexed"}},
+    {"bt_index_parent_check", {"index", "heapallindexed", "rootdescend"}},
     {"array_sort", {"array", "descending", "nulls_first"}},
     {"create_change_feed",
      {"tables", "sink", "initial_scan", "every", "max_lag", "secret_file", "part_bytes"},

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/record.h"
@@ -166,6 +167,8 @@ StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, co
   const std::string& name = expr.names.back();
   const auto overloads = Overloads(name);
   const TypeInfo* type = expr.names.size() == 1 || expr.names[0] == "pg_catalog" ? FindTypeByName(name) : nullptr;
+  const ExtensionType* const brought = FindExtensionType(name);
+  if (brought != nullptr && context_.options().functions.FindFunction(brought->function) == nullptr) type = nullptr;
   const bool is_in_schema = expr.names.size() > 1 && expr.names[0] != "pg_catalog";
   if (type == nullptr && (overloads.empty() || is_in_schema)) {
     ParsedTypeName type_name;

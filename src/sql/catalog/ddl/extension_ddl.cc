@@ -6,6 +6,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/types/extension_needs.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
@@ -25,6 +26,9 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
   RETURN_IF_ERROR(change(after.extensions, uint32_t(id.value())));
   for (const ExtensionDescriptor& extension : after.extensions)
     if (IsExtensionOfVersion19(extension.name) && !ddl_.scope.catalog().has_partitions())
+      return AwaitsUpgrade("extension " + extension.name);
+  for (const ExtensionDescriptor& extension : after.extensions)
+    if (IsExtensionOfVersion26(extension.name) && !ddl_.scope.catalog().has_version_26())
       return AwaitsUpgrade("extension " + extension.name);
   if (!ddl_.scope.catalog().has_composite_keys() &&
       std::ranges::count(after.extensions, "tablefunc", &ExtensionDescriptor::name) > 0)
@@ -50,6 +54,17 @@ Status ExtensionDdl::Run(const DropExtensions& command) {
     // Until then, definitions do not say which of their functions belong to an extension.
     if (!ddl_.scope.catalog().has_object_ids()) return AwaitsUpgrade("DROP EXTENSION");
     request.objects.emplace_back(ObjectClass::kExtension, found->id);
+    for (const ExtensionDescriptor& other : all) {
+      const bool is_dependent = other.database == found->database && RequiredExtension(other.name) == name;
+      if (!is_dependent || std::ranges::count(command.names, other.name) > 0) continue;
+      if (!command.cascade) {
+        return Status(Code::kFailedPrecondition, "2BP01",
+                      "cannot drop extension " + name + " because other objects depend on it")
+            .WithDetail("extension " + other.name + " depends on extension " + name)
+            .WithHint("Use DROP ... CASCADE to drop the dependent objects too.");
+      }
+      request.objects.emplace_back(ObjectClass::kExtension, other.id);
+    }
   }
   return DropObjects(ddl_, request);
 }

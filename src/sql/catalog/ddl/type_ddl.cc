@@ -16,6 +16,7 @@
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/ddl/composite_users.h"
@@ -131,9 +132,11 @@ StatusOr<TypeDescriptor*> TypeDdl::Find(const ParsedTypeName& name, std::string_
     return Status(Code::kInvalidArgument, "42809", std::string(what) + " is not " + std::string(wanted));
   };
   const TypeInfo* const built_in = schema.empty() || schema == "pg_catalog" ? FindTypeByName(last) : nullptr;
-  if (built_in != nullptr && !wanted.empty()) return is_not(built_in->sql_name);
+  const bool is_built_in = built_in != nullptr && !wanted.empty();
+  if (is_built_in && ExtensionOfType(built_in->oid).empty()) return is_not(built_in->sql_name);
   ASSIGN_OR_RETURN(const Oid oid, ddl_.schemas.FindType(ddl_.context, schema, last));
   if (TypeDescriptor* const found = FindById(oid)) return found;
+  if (is_built_in) return is_not(built_in->sql_name);
   if (oid != oid::kInvalid && !wanted.empty()) return is_not(TypeName(oid));
   if (wanted.empty()) return static_cast<TypeDescriptor*>(nullptr);
   ASSIGN_OR_RETURN(const TableUse use, ddl_.lookup.FindTable(ddl_.context, schema, last));

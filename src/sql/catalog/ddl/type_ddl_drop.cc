@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/dependencies/drop_objects.h"
@@ -40,7 +41,7 @@ Status TypeDdl::AddToDrop(const ParsedTypeName& name, const DropTypes& action, D
   const auto found = ddl_.schemas.FindType(ddl_.context, schema, last);
   if (!found.ok()) return found.status().code() == Code::kNotFound ? missing(found.status()) : found.status();
   const TypeInfo* const built_in = schema.empty() || schema == "pg_catalog" ? FindTypeByName(last) : nullptr;
-  if (built_in != nullptr)
+  if (built_in != nullptr && ExtensionOfType(built_in->oid).empty())
     return RequiredType(std::string(built_in->sql_name), "it is required by the database system", "");
   if (*found == oid::kInvalid) {
     ASSIGN_OR_RETURN(const TableUse use, ddl_.lookup.FindTable(ddl_.context, schema, last));

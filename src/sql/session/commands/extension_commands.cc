@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/extension_needs.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/extensions.h"
 #include "sql/session/session_catalog.h"
@@ -107,7 +108,18 @@ Status ExtensionCommands::Create(const CreateExtension& node, ResultSink& sink) 
     return Status(Code::kPermissionDenied, "42501", "permission denied to create " + Quoted(node.name))
         .WithHint("Must have CREATE privilege on current database to create this extension.");
   }
+  const std::string required(RequiredExtension(node.name));
+  ASSIGN_OR_RETURN(const ExtensionDescriptor* const found_required, Find(required));
+  if (!required.empty() && found_required == nullptr && node.cascade) {
+    state_.Warn(sink, Severity::kNotice, "00000", "installing required " + Quoted(required));
+    RETURN_IF_ERROR(Create({.name = required, .schema = node.schema, .version = ""}, sink));
+  }
   return Change(sink, [&](std::vector<ExtensionDescriptor>& extensions, uint32_t id) -> Status {
+    const auto is_required = [&](const auto& other) { return other.name == required && other.database == database; };
+    if (!required.empty() && std::ranges::none_of(extensions, is_required)) {
+      return Status(Code::kNotFound, "42704", "required " + Quoted(required) + " is not installed")
+          .WithHint("Use CREATE EXTENSION ... CASCADE to install required extensions too.");
+    }
     for (const ExtensionDescriptor& other : extensions)  // created concurrently
       if (other.name == node.name && other.database == database) return ExtensionExists(node.name);
     extensions.push_back({id, node.name, std::string(builtin->version), schema, database, owner});

@@ -22,6 +22,7 @@
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/extension_types.h"
 #include "sql/session/commands/absent_objects.h"
 #include "sql/session/commands/extension_commands.h"
 #include "sql/session/commands/trigger_commands.h"
@@ -150,11 +151,11 @@ Status UtilityRunner::RunPrepare(const ParsedPrepare& node) {
   std::vector<Oid> declared;
   for (const ParsedTypeName& type : node.parameter_types) {
     const TypeInfo* info = type.names.empty() ? nullptr : FindTypeByName(type.names.back());
-    if (info == nullptr && !type.names.empty()) {
+    if (!type.names.empty() && (info == nullptr || !ExtensionOfType(info->oid).empty())) {
       const std::string schema = type.names.size() > 1 ? type.names[type.names.size() - 2] : "";
       ASSIGN_OR_RETURN(const Oid made,
                        FindTypeNamed(state_.context, catalog_.Get(), roles_.acting(), schema, type.names.back()));
-      info = FindType(made);
+      if (made != oid::kInvalid) info = FindType(made);
     }
     if (info != nullptr && type.array_dimensions > 0 && info->element == oid::kInvalid)
       info = FindType(info->array_oid);

@@ -23,6 +23,10 @@ enum ExtensionBit : uint32_t {
   kIntarrayExtension = 512,
   kSystemRowsExtension = 1024,
   kTablefuncExtension = 2048,
+  kCubeExtension = 4096,
+  kEarthDistanceExtension = 8192,
+  kAmcheckExtension = 16384,
+  kTupleStatisticsExtension = 32768,
 };
 
 struct ExtensionContents {
@@ -46,10 +50,15 @@ ExtensionContents LtreeContents();
 ExtensionContents IntarrayContents();
 ExtensionContents SystemRowsContents();
 ExtensionContents TablefuncContents();
+ExtensionContents CubeContents();
+ExtensionContents EarthDistanceContents();
+ExtensionContents AmcheckContents();
+ExtensionContents TupleStatisticsContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
-  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),     UnaccentContents(),
-          UuidContents(),         CitextContents(),   HstoreContents(),     VectorContents(),
-          LtreeContents(),        IntarrayContents(), SystemRowsContents(), TablefuncContents()};
+  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),        UnaccentContents(),
+          UuidContents(),         CitextContents(),   HstoreContents(),        VectorContents(),
+          LtreeContents(),        IntarrayContents(), SystemRowsContents(),    TablefuncContents(),
+          CubeContents(),         AmcheckContents(),  EarthDistanceContents(), TupleStatisticsContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

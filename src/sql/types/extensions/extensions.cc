@@ -3,15 +3,19 @@
 #include <algorithm>
 
 #include "orrery/sql/types/extension_types.h"
+#include "sql/types/extensions/cube.h"
 #include "sql/types/extensions/extension_contents.h"
 
 namespace orrery::sql {
 
 std::span<const BuiltinExtension> BuiltinExtensions() {
   static constexpr BuiltinExtension kAll[] = {
+      {"amcheck", "1.3", "compares indexes with the rows of their tables", kAmcheckExtension},
       {"btree_gin", "1.3", "support for indexing common datatypes in GIN"},
       {"btree_gist", "1.7", "support for indexing common datatypes in GiST"},
       {"citext", "1.6", "data type for case-insensitive character strings", kCitextExtension},
+      {"cube", "1.5", "points and boxes in many dimensions", kCubeExtension},
+      {"earthdistance", "1.1", "distances between places on Earth", kEarthDistanceExtension},
       {"fuzzystrmatch", "1.1", "determine similarities and distance between strings", kFuzzyStringsExtension},
       {"hstore", "1.8", "data type for storing sets of (key, value) pairs", kHstoreExtension},
       {"intarray", "1.5", "functions, operators, and index support for 1-D arrays of integers", kIntarrayExtension},
@@ -19,6 +23,7 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"pg_stat_statements", "1.10", "statistics of the statements that the cluster has run"},
       {"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams", kTrigramsExtension},
       {"pgcrypto", "1.3", "cryptographic functions", kCryptoExtension},
+      {"pgstattuple", "1.5", "counts and measures the rows of a table", kTupleStatisticsExtension},
       {"plpgsql", "1.0", "PL/pgSQL procedural language"},
       {"tablefunc", "1.0", "pivot tables and walks of hierarchies", kTablefuncExtension},
       {"tsm_system_rows", "1.0", "TABLESAMPLE method which accepts number of rows as a limit", kSystemRowsExtension},
@@ -37,6 +42,8 @@ const BuiltinExtension* FindBuiltinExtension(std::string_view name) {
 
 std::span<const ExtensionType> ExtensionTypes() {
   static constexpr ExtensionType kAll[] = {{kCitextName, kCitext, kCitextArray, 14510},
+                                           {"cube", kCubeType, kCubeType + 1, kCubeMarkFunction},
+                                           {"earth", kEarthType, kEarthType + 1, kEarthMarkFunction, "earthdistance"},
                                            {"hstore", kHstore, kHstoreArray, 14710},
                                            {"vector", kVector, kVectorArray, 14810},
                                            {"ltree", kLtree, kLtree + 1, 14910},

@@ -1,0 +1,15 @@
+// What built-in extensions require before they can be created. Constant.
+#pragma once
+
+#include <string_view>
+
+namespace orrery::sql {
+
+// Empty if it requires no other extension.
+constexpr std::string_view RequiredExtension(std::string_view name) { return name == "earthdistance" ? "cube" : ""; }
+
+constexpr bool IsExtensionOfVersion26(std::string_view name) {
+  return name == "amcheck" || name == "cube" || name == "earthdistance" || name == "pgstattuple";
+}
+
+}  // namespace orrery::sql
