@@ -12,6 +12,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/version_22.h"
 #include "sql/binder/ddl/definition_binder.h"
@@ -61,11 +62,17 @@ StatusOr<std::vector<Oid>> ArgumentTypesOf(BindContext& context, const ParsedRou
   return types;
 }
 
+// Whether the function of an extension is found with any schema before its name.
+enum class ExtensionSchemas : uint8_t { kNone, kAny };
+
 // Null if there is none.
-const Function* FindNamedBuiltIn(BindContext& context, const ParsedRoutineName& name) {
+const Function* FindNamedBuiltIn(BindContext& context, const ParsedRoutineName& name,
+                                 ExtensionSchemas schemas = ExtensionSchemas::kNone) {
   const auto types = ArgumentTypesOf(context, name);
-  if (!types.ok() || name.names.empty() || (name.names.size() > 1 && name.names[0] != "pg_catalog")) return nullptr;
+  if (!types.ok() || name.names.empty()) return nullptr;
+  const bool is_in_schema = name.names.size() > 1 && name.names[0] != "pg_catalog";
   for (const Function* const function : context.options().functions.Overloads(name.names.back())) {
+    if (is_in_schema && (schemas == ExtensionSchemas::kNone || ExtensionMarkOf(function->oid).empty())) continue;
     if (IsLaterFunction(*function)) continue;  // DROP … IF EXISTS means the user's own
     if (!name.arguments || function->arguments == *types) return function;
   }
@@ -396,7 +403,8 @@ Status AddRoutineTarget(BindContext& context, const ParsedRoutineName& name, con
     return OkStatus();
   }
   const std::string_view state = found.status().sqlstate();
-  if (const Function* const built_in = state == "42883" ? FindNamedBuiltIn(context, name) : nullptr) {
+  const auto schemas = drop == nullptr ? ExtensionSchemas::kAny : ExtensionSchemas::kNone;
+  if (const Function* const built_in = state == "42883" ? FindNamedBuiltIn(context, name, schemas) : nullptr) {
     if (drop == nullptr) return UnsupportedError(out.statement->command + " for a built-in function");
     return context.Error("2BP01", "cannot drop function " + CallText({&name.names.back(), 1}, {built_in->arguments}) +
                                       " because it is required by the database system");
