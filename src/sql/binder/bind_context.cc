@@ -51,7 +51,10 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
 static bool IsFunctionOfVersion26(const Function& function) {
   if (function.oid >= kFirstUserOid) return false;
   const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
-  if (function.name == "timezone" && function.arguments.size() == 1) return true;
+  const bool is_at_local = function.name == "timezone" && function.arguments.size() == 1;
+  const bool is_of_pgp = function.name.starts_with("pgp_") || function.name.ends_with("armor");
+  if (is_at_local || is_of_pgp || function.name == "pg_control_system") return true;
+  if (function.name == "pg_last_xact_replay_timestamp") return true;
   return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
          FindCallSyntax(function.name) != nullptr;
 }

@@ -63,5 +63,7 @@ inline std::vector<ExtensionContents> AllExtensionContents() {
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().
 void RegisterPasswordHashes(EvaluatorTable& table);
+// Likewise: armor(), pgp_sym_encrypt() and related functions.
+void RegisterPgpFunctions(EvaluatorTable& table);
 
 }  // namespace orrery::sql

@@ -1,4 +1,4 @@
-// pgcrypto: digests, ciphers and random bytes, by OpenSSL. PGP's functions are known by name alone.
+// pgcrypto: digests, ciphers and random bytes, by OpenSSL. Public-key encryption is known only by name.
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -175,8 +175,14 @@ constexpr FunctionRow kCryptoFunctions[] = {
     {14490, "pgp_key_id", "pgp_key_id_w", "17", 25, 'f', 'i', true, false, 0},
     {14491, "armor", "pg_armor", "17", 25, 'f', 'i', true, false, 0},
     {14492, "dearmor", "pg_dearmor", "25", 17, 'f', 'i', true, false, 0},
-    {14493, "pgp_armor_headers", "pgp_armor_headers", "25", 2249, 'f', 'i', true, false, 0},
+    {14494, "armor", "pg_armor", "17 1009 1009", 25, 'f', 'i', true, false, 0},
+    {14495, "pgp_sym_encrypt", "pgp_sym_encrypt_text", "25 25 25", 17, 'f', 'v', true, false, 0},
+    {14496, "pgp_sym_decrypt", "pgp_sym_decrypt_text", "17 25 25", 25, 'f', 'i', true, false, 0},
+    {14497, "pgp_sym_encrypt_bytea", "pgp_sym_encrypt_bytea", "17 25 25", 17, 'f', 'v', true, false, 0},
+    {14498, "pgp_sym_decrypt_bytea", "pgp_sym_decrypt_bytea", "17 25 25", 17, 'f', 'i', true, false, 0},
 };
+constexpr SetFunctionRow kCryptoSetFunctions[] = {
+    {14493, "pgp_armor_headers", "25", 2249, 'i', true, 0, true, "key:25 value:25"}};
 
 void RegisterCrypto(EvaluatorTable& table) {
   table.Add("pg_digest", &PlainDigest);
@@ -187,10 +193,13 @@ void RegisterCrypto(EvaluatorTable& table) {
   table.Add("pg_decrypt_iv", &Cipher<Way::kDecrypt>);
   table.Add("pg_random_bytes", &RandomBytes);
   RegisterPasswordHashes(table);
+  RegisterPgpFunctions(table);
 }
 
 }  // namespace
 
-ExtensionContents CryptoContents() { return {kCryptoExtension, kCryptoFunctions, {}, &RegisterCrypto}; }
+ExtensionContents CryptoContents() {
+  return {kCryptoExtension, kCryptoFunctions, {}, &RegisterCrypto, {}, kCryptoSetFunctions};
+}
 
 }  // namespace orrery::sql
