@@ -1,4 +1,4 @@
-// The built-in workloads. docs/guide/fault_suite.md says what each one detects.
+// The built-in workloads. docs/tests/workloads_and_faults.md says what each one detects.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// The faults of `dbctl faults run`. docs/guide/fault_suite.md describes them.
+// The faults of `dbctl faults run`. docs/tests/workloads_and_faults.md describes them.
 #pragma once
 
 #include <functional>
