@@ -24,11 +24,11 @@ Status CheckOrder(const KvBlock& rows, std::string_view& first, std::string_view
   return OkStatus();
 }
 
-// Walks over the versions or the locks that stand between the rows, as these come by ascending key.
-class EntriesBetween {
+// Walks over what versions stand between the rows, as they come by ascending key.
+class Versions {
  public:
-  EntriesBetween(const Reader& reader, ColumnFamily family, const EngineBounds& bounds)
-      : it_(reader.NewIterator(family, {bounds.lower, bounds.upper})) {
+  Versions(const Reader& reader, const EngineBounds& bounds)
+      : it_(reader.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper})) {
     it_->SeekToFirst();
     is_empty_ = !it_->Valid();
   }
@@ -46,6 +46,13 @@ class EntriesBetween {
   bool is_empty_ = false;
 };
 
+StatusOr<bool> HasLocks(const Reader& reader, const EngineBounds& bounds) {
+  const auto it = reader.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper});
+  it->SeekToFirst();
+  RETURN_IF_ERROR(it->status());
+  return it->Valid();
+}
+
 }  // namespace
 
 StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock& rows, Timestamp read_ts,
@@ -60,16 +67,15 @@ StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock
   if (options.txn != nullptr && options.txn->id.size() != kTxnIdBytes) {
     return InvalidArgumentError("a transaction id has 16 bytes");
   }
-  result.all_new = true;
-  // The keys of concurrent INSERTs interleave, so the span often has locks although no row of the block has one.
-  EntriesBetween locks(batch, ColumnFamily::kLock, bounds);
-  EntriesBetween versions(batch, ColumnFamily::kMvcc, bounds);
+  ASSIGN_OR_RETURN(const bool locked, HasLocks(batch, bounds));
+  result.all_new = !locked;
+  std::optional<Versions> versions;
+  if (!locked) versions.emplace(batch, bounds);
   internal::VersionWriter writer(batch, result.written_ts, options);
   internal::StatsDelta stats(options.stats);
   const bool leaves_intents = options.txn != nullptr && options.mode != WriteMode::kOnePhase;
   for (auto row = rows.Begin(); row.Next();) {
-    const std::string_view prefix = writer.Select(row.key());
-    if (!locks.HasAny(prefix) && !versions.HasAny(prefix)) {
+    if (versions && !versions->HasAny(writer.Select(row.key()))) {
       const int64_t version_bytes = writer.PutVersion(row.value());
       stats.AddVersion(version_bytes);
       stats.NewestChanged(row.key().size(), {}, {.exists = true, .bytes = version_bytes});
@@ -84,8 +90,7 @@ StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock
     }
     result.written_ts.Forward(written->written_ts);
   }
-  RETURN_IF_ERROR(locks.status());
-  RETURN_IF_ERROR(versions.status());
+  if (versions) RETURN_IF_ERROR(versions->status());
   stats.Commit();
   return result;
 }

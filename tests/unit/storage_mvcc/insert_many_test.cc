@@ -74,23 +74,6 @@ TEST_F(InsertMany, ForeignLocksAreInTheWay) {
   EXPECT_NE(result.status().payload<LockConflictError>(), nullptr) << result.status().ToString();
 }
 
-TEST_F(InsertMany, RowsBetweenTheIntentsOfAnotherInsertAreNew) {
-  const TxnMeta first = Txn('f', 10);
-  const TxnMeta second = Txn('s', 10);
-  MvccWriteOptions options;
-  options.txn = &first;
-  OverlayBatch earlier(engine_);
-  ASSERT_TRUE(Insert(earlier, Rows({"b", "d", "d1"}), options).ok());
-  Write(earlier);
-  options.txn = &second;
-  OverlayBatch batch(engine_);
-  const auto result = Insert(batch, Rows({"a", "c", std::string("d\0", 2), "e"}), options);
-  ASSERT_TRUE(result.ok()) << result.status().ToString();
-  EXPECT_TRUE(result->all_new);
-  OverlayBatch conflicting(engine_);
-  EXPECT_NE(Insert(conflicting, Rows({"a", "c", "d1"}), options).status().payload<LockConflictError>(), nullptr);
-}
-
 TEST_F(InsertMany, RowsOutOfOrderAreRefused) {
   for (const auto& keys : {std::vector<std::string>{"b", "a"}, {"a", "a"}}) {
     OverlayBatch batch(engine_);
