@@ -1,4 +1,4 @@
-// Parse: SQL text → ParsedStatements, by PostgreSQL 15's own grammar (libpg_query) inside one file. Pure
+// Parse: SQL text → ParsedStatements, by the grammar of PostgreSQL 17 with the keywords of 15 (dialect.h). Pure
 // and thread-safe. Never crashes on any input: length and nesting are limited.
 #pragma once
 
