@@ -51,7 +51,7 @@ inline constexpr Row kTable[] = {
     // One latch for each index saves a load thousands of entries, but blocks the keys in between.
     {"locks.keys_of_one_latch_min", 1024, 2, kNever},
     // After this, the pusher receives the state of the record and pushes again.
-    {"locks.push_wait_max", 500ms, 400ms, 2s},
+    {"locks.push_wait_max", 500ms, 20ms, 2s},
     {"locks.handover_bytes_max", 1 << 20, 1000, 8 << 20},
     // Fewer intents of a pushed transaction are moved, which spares other readers the conflict.
     {"locks.passed_intents_min", 8, 1, kNever},

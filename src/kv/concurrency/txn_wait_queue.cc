@@ -14,8 +14,8 @@ namespace {
 constexpr int kSightingsMin = 3;
 constexpr size_t kEdgesMax = 1024;  // of one answer; a longer list is cut, the cycle is found a poll later
 
-// The transactions on a way from `from` to `to` along the edges, both included; empty if there is none.
-std::vector<TxnMeta> FindPath(const std::vector<WaitEdge>& edges, const TxnMeta& from, const TxnMeta& to) {
+// The edges of a path from `from` to `to`, the last one first; empty if there is none.
+std::vector<const WaitEdge*> FindPath(const std::vector<WaitEdge>& edges, const TxnMeta& from, const TxnMeta& to) {
   std::map<std::string, const WaitEdge*> reached_by;  // transaction → the edge that led to it
   std::vector<std::string> frontier{from.id};
   while (!frontier.empty() && !reached_by.contains(to.id)) {
@@ -29,10 +29,9 @@ std::vector<TxnMeta> FindPath(const std::vector<WaitEdge>& edges, const TxnMeta&
     }
     frontier = std::move(next);
   }
-  std::vector<TxnMeta> path;
+  std::vector<const WaitEdge*> path;
   if (!reached_by.contains(to.id)) return path;
-  path.push_back(to);
-  for (std::string id = to.id; id != from.id; id = path.back().id) path.push_back(reached_by.at(id)->waiter);
+  for (std::string id = to.id; id != from.id; id = path.back()->waiter.id) path.push_back(reached_by.at(id));
   return path;
 }
 
@@ -41,6 +40,10 @@ std::vector<TxnMeta> FindPath(const std::vector<WaitEdge>& edges, const TxnMeta&
 bool GivesWay(const TxnMeta& a, const TxnMeta& b) {
   // Lowest priority, then youngest, then the larger id.
   return std::tie(b.priority, a.min_ts, a.id) > std::tie(a.priority, b.min_ts, b.id);
+}
+
+bool PushWaiter::MayBeInDeadlock() const {
+  return !deadlock_.empty() || (!known_.empty() && reports_since_growth_ < kSightingsMin);
 }
 
 void TxnWaitQueue::Enqueue(PushWaiter& waiter) {
@@ -68,7 +71,7 @@ std::vector<WaitEdge> TxnWaitQueue::Edges(std::string_view txn_id) const {
   };
   for (const PushWaiter* waiter : it->second) {
     if (!waiter->pusher_) continue;
-    add({*waiter->pusher_, std::string(txn_id)});
+    add({*waiter->pusher_, std::string(txn_id), waiter->type_ == PushType::kTimestamp});
     for (const WaitEdge& edge : waiter->known_) add(edge);
   }
   return out;
@@ -78,9 +81,13 @@ TxnWaitQueue::Verdict TxnWaitQueue::Report(PushWaiter& waiter, const TxnRecord& 
                                            std::vector<WaitEdge> edges) {
   if (pusher.status == TxnStatus::kAborted || pusher.status == TxnStatus::kCommitted) return Verdict::kAborted;
   waiter.known_ = std::move(edges);
+  waiter.reports_since_growth_ = waiter.known_.size() > waiter.edges_max_ ? 0 : waiter.reports_since_growth_ + 1;
+  waiter.edges_max_ = std::max(waiter.edges_max_, waiter.known_.size());
   if (!waiter.pusher_) return Verdict::kWait;
   // Does the one we wait for wait for us?
-  waiter.deadlock_ = FindPath(waiter.known_, waiter.pushee_, *waiter.pusher_);
+  const std::vector<const WaitEdge*> others = FindPath(waiter.known_, waiter.pushee_, *waiter.pusher_);
+  waiter.deadlock_.assign(others.empty() ? 0 : 1, *waiter.pusher_);
+  for (const WaitEdge* edge : others) waiter.deadlock_.push_back(edge->waiter);
   std::vector<std::string> cycle;
   for (const TxnMeta& member : waiter.deadlock_) cycle.push_back(member.id);
   std::sort(cycle.begin(), cycle.end());
@@ -88,10 +95,12 @@ TxnWaitQueue::Verdict TxnWaitQueue::Report(PushWaiter& waiter, const TxnRecord& 
   const bool confirmed = waiter.cycle_seen_ >= kSightingsMin;  // T21: seen again
   waiter.cycle_ = std::move(cycle);
   if (!confirmed) return Verdict::kWait;
-  const bool victim = std::all_of(waiter.deadlock_.begin(), waiter.deadlock_.end(), [&](const TxnMeta& member) {
-    return member.id == waiter.pusher_->id || GivesWay(*waiter.pusher_, member);
+  const bool is_read = waiter.type_ == PushType::kTimestamp;
+  const bool acts = std::ranges::all_of(others, [&](const WaitEdge* other) {
+    return is_read != other->is_read ? is_read : GivesWay(*waiter.pusher_, other->waiter);
   });
-  return victim ? Verdict::kVictim : Verdict::kWait;
+  if (!acts) return Verdict::kWait;
+  return is_read ? Verdict::kOutranks : Verdict::kVictim;
 }
 
 std::vector<PushWaiter*> TxnWaitQueue::OnRecord(const TxnRecord& record) {

@@ -85,6 +85,7 @@ struct BatchExecutor::Attempt {
   Timestamp retry_above;  // out: evaluate again at least there
   bool retry_without_one_phase = false;
   bool push_waited = false;       // out: the pushee's record may have changed, look again
+  bool push_outranks = false;     // out: see RequestSequencer::WaitForPushee
   MonoTime push_deadline;         // then the pusher learns how things stand, and asks again
   CommitPart* part = nullptr;     // not to be proposed by itself
   bool must_repeat() const {
@@ -388,6 +389,7 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
     if (batch.header.txn) e.txn = &attempt.txn;
     e.write_ts = attempt.write_ts;
     e.one_phase = attempt.one_phase;
+    e.push_outranks = attempt.push_outranks;
     e.seen_pending = &request->seen_pending;
     e.pushed = request->pushed();
     const bool has_looked = attempt.has_looked || (request->to_look_at == nullptr && WantsSeenRow(batch));
@@ -418,7 +420,7 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
       if (e.push_must_wait && host_.mono_clock().MonoNow() < attempt.push_deadline) {
         attempt.push_waited = true;
         return sequencer_.WaitForPushee(context, std::get<PushTxnRequest>(batch.requests.back()), *attempt.request,
-                                        attempt.push_deadline);
+                                        attempt.push_deadline, attempt.push_outranks);
       }
       return attempt.writes ? FinishWrite(context, batch, attempt, e, response)
                             : FinishRead(batch, attempt, e, response);

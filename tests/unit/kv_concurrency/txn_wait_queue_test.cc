@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <random>
+#include <set>
 
 namespace orrery::kv {
 namespace {
@@ -23,9 +24,10 @@ struct Cluster {
   std::map<std::string, TxnWaitQueue> queues;  // by pushee
   std::vector<std::unique_ptr<TestPush>> pushes;
   std::vector<std::string> victims;
+  std::set<std::string> outranking;
 
-  void Wait(const std::string& pusher, const std::string& pushee) {
-    pushes.push_back(std::make_unique<TestPush>(txns.at(pushee), txns.at(pusher), PushType::kAbort, Timestamp()));
+  void Wait(const std::string& pusher, const std::string& pushee, PushType type = PushType::kAbort) {
+    pushes.push_back(std::make_unique<TestPush>(txns.at(pushee), txns.at(pusher), type, Timestamp()));
     queues[pushee].Enqueue(*pushes.back());
   }
   void Round() {
@@ -33,6 +35,7 @@ struct Cluster {
       const TxnMeta& pusher = *push->pusher();
       auto verdict = queues[push->pushee().id].Report(*push, {.meta = pusher}, queues[pusher.id].Edges(pusher.id));
       if (verdict == TxnWaitQueue::Verdict::kVictim) victims.push_back(pusher.id);
+      if (verdict == TxnWaitQueue::Verdict::kOutranks) outranking.insert(pusher.id);
     }
   }
   void End() {
@@ -70,6 +73,25 @@ TEST(TxnWaitQueueTest, T21ExactlyOneVictimOfEachCycle) {
   }
 }
 
+TEST(TxnWaitQueueTest, T21OneReadEndsACycleWithoutAVictim) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    std::mt19937_64 random(seed);
+    Cluster cluster;
+    const int length = 2 + int(random() % 5);
+    const auto name = [&](int i) { return std::string(1, char('a' + i % length)); };
+    for (int i = 0; i < length; ++i) cluster.txns[name(i)] = Txn(name(i), int64_t(random() % 3));
+    std::set<std::string> readers{name(int(random() % 6)), name(int(random() % 6))};
+    for (int i = 0; i < length; ++i)
+      cluster.Wait(name(i), name(i + 1), readers.contains(name(i)) ? PushType::kTimestamp : PushType::kAbort);
+    for (int round = 0; round < 3 * length + 3; ++round) cluster.Round();
+    EXPECT_TRUE(cluster.victims.empty()) << "seed " << seed;
+    ASSERT_EQ(cluster.outranking.size(), 1u) << "seed " << seed;
+    EXPECT_TRUE(readers.contains(*cluster.outranking.begin())) << "seed " << seed;
+    for (const auto& push : cluster.pushes) EXPECT_TRUE(push->MayBeInDeadlock()) << "seed " << seed;
+    cluster.End();
+  }
+}
+
 TEST(TxnWaitQueueTest, ChainWithoutCycleHasNoVictim) {
   Cluster cluster;
   for (const char* id : {"a", "b", "c", "d"}) cluster.txns[id] = Txn(id, 1);
@@ -79,6 +101,7 @@ TEST(TxnWaitQueueTest, ChainWithoutCycleHasNoVictim) {
   for (int round = 0; round < 10; ++round) cluster.Round();
   EXPECT_TRUE(cluster.victims.empty());
   EXPECT_EQ(cluster.queues["d"].Edges("d").size(), 3u);
+  for (const auto& push : cluster.pushes) EXPECT_FALSE(push->MayBeInDeadlock());
   cluster.End();
 }
 

@@ -57,11 +57,13 @@ struct EndTxnResponse {
 struct WaitEdge {
   TxnMeta waiter;
   std::string waits_for;  // transaction id
+  bool is_read = false;   // the waiter only wants to move the other's timestamp
   friend bool operator==(const WaitEdge&, const WaitEdge&) = default;
   template <class V>
   void Visit(V& v) {
     v(1, waiter);
     v(2, waits_for);
+    v(3, is_read);
   }
 };
 struct PushTxnResponse {

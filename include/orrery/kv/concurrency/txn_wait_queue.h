@@ -7,6 +7,7 @@
 // carries that queue's Edges()); Report() them. In a deadlock every member sees the same cycle and exactly one
 // of them finds itself to be the victim: that one's push fails with kDeadlock, its coordinator rolls back and
 // the others go on. Seen twice before it acts, as edges travel with delay.
+// A cycle that contains a plain read has no victim: one such read stops waiting and moves its pushee's timestamp.
 // Pure, not thread-safe: the replica's mutex guards it.
 #pragma once
 
@@ -30,6 +31,9 @@ class PushWaiter {
   const std::optional<TxnMeta>& pusher() const { return pusher_; }
   // The deadlock that was seen last: the pusher, then who waits for it, and so on up to the pushee.
   const std::vector<TxnMeta>& deadlock() const { return deadlock_; }
+  // Whether the push must go on waiting although its time is up. A new push would start without edges, so a deadlock
+  // whose reports are slow would never be confirmed.
+  bool MayBeInDeadlock() const;
 
  protected:
   ~PushWaiter() = default;
@@ -44,6 +48,8 @@ class PushWaiter {
   std::vector<TxnMeta> deadlock_;
   std::vector<std::string> cycle_;  // the same, sorted by id
   int cycle_seen_ = 0;             // how often in a row
+  size_t edges_max_ = 0;           // the most that a report has had
+  int reports_since_growth_ = 0;
   bool queued_ = false;
 };
 
@@ -56,6 +62,7 @@ class TxnWaitQueue {
   enum class Verdict : uint8_t {
     kWait,
     kVictim,    // deadlock, and the pusher is who gives way: fail its push with kDeadlock
+    kOutranks,  // deadlock, which this read ends: repeat its push with a higher priority than the pushee's
     kAborted,   // the pusher itself has been aborted or is finished: nobody needs the push any more
   };
 

@@ -108,6 +108,7 @@ struct Evaluation {
   bool estimated = false;         // stats or right_stats
   Timestamp gc_threshold;
   Timestamp resolved_ts;          // the latest at which a resolution may have left a version
+  bool push_outranks = false;     // T21: the push of a read ends a deadlock
   bool push_must_wait = false;
   std::optional<TxnRecord> left_staged;  // the pushee was left behind STAGING: to be evaluated again after that
   const std::vector<std::string>* seen_pending = nullptr;  // see MvccReadOptions

@@ -1,4 +1,5 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/kv/api/prepared.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -22,7 +23,12 @@ StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {
   RecordMark mark = e.view.record_mark(request.pushee.id);
   if (request.pushee.priority == 0 && !IsAbandoned({.meta = request.pushee}, now))
     mark.low_water = std::min(mark.low_water, e.view.lease_start);
-  const auto result = PushTxn(record, mark, request, now);
+  PushTxnRequest push = request;
+  if (e.push_outranks) {
+    ORRERY_ASSERT(push.type == PushType::kTimestamp, "T40: no push aborts a live transaction of normal priority");
+    push.pusher->priority = kPreparedPriority - 1;
+  }
+  const auto result = PushTxn(record, mark, push, now);
   e.push_must_wait = result.must_wait;
   if (result.must_recover) e.left_staged = result.pushee;
   PushTxnResponse response;

@@ -25,6 +25,7 @@ constexpr Duration kLastQueryTimeoutMin = 1ms;
 struct RequestSequencer::WaitingPush final : PushWaiter {
   explicit WaitingPush(const PushTxnRequest& push) : PushWaiter(push.pushee, push.pusher, push.type, push.push_to) {}
   bool woken = false;
+  bool outranks = false;
   runtime::CondVar cv;
 };
 
@@ -450,7 +451,7 @@ Status RequestSequencer::ResolveLocks(const runtime::Context& context, std::vect
 // T21. Takes over from evaluation: leaves the latches, and waits until the record has changed so that the push
 // may succeed, or until `until`. Fails if the pusher is to give way.
 Status RequestSequencer::WaitForPushee(const runtime::Context& context, const PushTxnRequest& push,
-                                       PendingRequest& request, MonoTime until) {
+                                       PendingRequest& request, MonoTime until, bool& outranks) {
   WaitingPush waiter(push);
   {
     const StateLock lock(state_);
@@ -459,24 +460,22 @@ Status RequestSequencer::WaitForPushee(const runtime::Context& context, const Pu
   }
   gate_.NudgeHandOver();
   Status status;
-  for (bool done = false; !done && status.ok();) {
+  for (bool is_late = false; status.ok(); is_late = host_.mono_clock().MonoNow() >= until) {
     {
-      const MonoTime now = host_.mono_clock().MonoNow();
-      const runtime::Context limited = context.WithDeadline(std::min(until, now + KnobTime("replica.deadlock_poll")));
+      const runtime::Context limited = context.WithTimeout(KnobTime("replica.deadlock_poll"));
       const StateLock lock(state_);
+      if (waiter.outranks || (is_late && !waiter.MayBeInDeadlock())) break;
       while (!waiter.woken && lock.Wait(limited, waiter.cv).ok()) {
       }
-      done = waiter.woken;
+      if (waiter.woken) break;
     }
-    if (!done) {
-      status = context.Check();
-      if (status.ok()) status = gate_.CheckLease();
-      if (host_.mono_clock().MonoNow() >= until) done = true;
-      else if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
-    }
+    status = context.Check();
+    if (status.ok()) status = gate_.CheckLease();
+    if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
   }
   const StateLock lock(state_);
   pushes_.Dequeue(waiter);
+  outranks = waiter.outranks;
   return status;
 }
 
@@ -509,13 +508,19 @@ Status RequestSequencer::AskPusher(const runtime::Context& context, WaitingPush&
   batch.header.gateway = host_.node();
   batch.requests.push_back(std::move(query));
   const BatchResponse response = host_.sender().Send(context, batch);
-  if (response.error || response.responses.size() != 1) return OkStatus();  // asked again at the next poll
-  const auto* answer = std::get_if<PushTxnResponse>(&response.responses[0]);
-  if (!answer) return OkStatus();
+  const auto* answer = response.responses.size() == 1 ? std::get_if<PushTxnResponse>(&response.responses[0]) : nullptr;
   const StateLock lock(state_);
   if (waiter.woken) return OkStatus();
+  if (response.error || !answer) {  // asked again at the next poll; old edges must not prolong the wait
+    pushes_.Report(waiter, {.meta = *waiter.pusher()}, {});
+    return OkStatus();
+  }
   switch (pushes_.Report(waiter, answer->pushee, answer->waiters)) {
     case TxnWaitQueue::Verdict::kWait: return OkStatus();
+    case TxnWaitQueue::Verdict::kOutranks:
+      ORRERY_PROBE(context.runtime(), "replica: a read ends a deadlock");
+      waiter.outranks = true;
+      return OkStatus();
     case TxnWaitQueue::Verdict::kVictim:
       return ToStatus(DeadlockError(waiter.pusher()->id, waiter.deadlock()));
     case TxnWaitQueue::Verdict::kAborted:

@@ -50,8 +50,9 @@ class RequestSequencer {
   Status AcquireLatches(const runtime::Context& context, PendingRequest& request);
   Status AskHolders(const runtime::Context& context, const std::vector<storage::LockConflict>& locks,
                     std::vector<std::string>& seen_pending);
+  // Sets `outranks` if the push is that of a read in a deadlock, and must now succeed whatever the priorities are.
   Status WaitForPushee(const runtime::Context& context, const PushTxnRequest& push, PendingRequest& request,
-                       MonoTime until);
+                       MonoTime until, bool& outranks);
 
   // `request` may be null.
   void ApplyLocalEffects(const StateLock& lock, const eval::LocalEffects& effects, const TxnMeta& txn,

@@ -1,0 +1,67 @@
+// T21: how a cycle of two transactions ends, also if each poll of the cycle takes longer than a push may wait.
+#include <gtest/gtest.h>
+
+#include <array>
+#include <string>
+
+#include "orrery/base/knobs.h"
+#include "unit/kv_store/cluster.h"
+
+namespace orrery::kv {
+namespace {
+
+class Deadlocks : public testing::TestWithParam<const char*> {
+ protected:
+  void SetUp() override { ASSERT_TRUE(SetKnobs(GetParam()).ok()); }
+  void TearDown() override { EXPECT_TRUE(SetKnobs("").ok()); }
+
+  // Each transaction writes its own key. Then the second writes the other key, and the first sends `request` for it.
+  // Returns the number of victims.
+  static int RunCycle(const Request& request) {
+    const std::array<std::string, 2> keys = {kFirstKey, kSecondKey};
+    const std::array<Request, 2> second_steps = {request, PutRequest{kFirstKey, "y"}};
+    int victims = 0;
+    Cluster cluster({});
+    const Status status = cluster.Run([&](const runtime::Context& context) -> Status {
+      RETURN_IF_ERROR(cluster.Put(context, "\x10z", "up"));
+      std::array<BatchRequest, 2> batches;
+      for (size_t i = 2; i-- > 0;) {  // the first transaction is the younger, and its snapshot follows the other write
+        batches[i].header.txn = cluster.NewTxn(keys[i], uint8_t(IsolationLevel::kSerializable));
+        batches[i].requests = {PutRequest{keys[i], "x"}};
+        const BatchResponse written = cluster.Send(context, batches[i]);
+        if (written.error) return ToStatus(*written.error);
+        batches[i].header.txn = written.txn;
+      }
+      // Without heartbeats both would be abandoned soon after this, which also ends the cycle.
+      runtime::TaskGroup group(context.WithTimeout(3s), "members");
+      for (size_t i = 0; i < 2; ++i) {
+        group.Spawn({.name = "member"}, [&, i](const runtime::Context& c) -> Status {
+          BatchRequest& batch = batches[i];
+          batch.header.txn->meta.sequence = 3;
+          batch.requests = {second_steps[i]};
+          BatchResponse response = cluster.Send(c, batch);
+          if (response.error && ToStatus(*response.error).sqlstate() != "40P01") return ToStatus(*response.error);
+          victims += response.error ? 1 : 0;
+          batch.requests = {EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = {{keys[0]}, {keys[1]}}}};
+          response = cluster.Send(c, batch);
+          return response.error ? ToStatus(*response.error) : OkStatus();
+        });
+      }
+      return group.Join();
+    });
+    EXPECT_TRUE(status.ok()) << status.ToString();
+    return victims;
+  }
+
+  static constexpr const char* kFirstKey = "\x10k";
+  static constexpr const char* kSecondKey = "\x10l";
+};
+
+TEST_P(Deadlocks, TwoWritersHaveOneVictim) { EXPECT_EQ(RunCycle(PutRequest{kSecondKey, "y"}), 1); }
+
+TEST_P(Deadlocks, AReadOfASerializableWriteHasNoVictim) { EXPECT_EQ(RunCycle(GetRequest{kSecondKey}), 0); }
+
+INSTANTIATE_TEST_SUITE_P(Polls, Deadlocks, testing::Values("", "locks.push_wait_max=low,replica.deadlock_poll=high"));
+
+}  // namespace
+}  // namespace orrery::kv
