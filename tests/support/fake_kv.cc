@@ -231,6 +231,7 @@ struct View {
     }
     return OkStatus();
   }
+  Status Do(const BackfillRequest& r, Response& out) { return Do(InsertManyRequest{r.span, r.rows}, out); }
   template <class R>
   Status Do(const R&, Response&) {
     return InvalidArgumentError("only reads and writes can be put in a batch");

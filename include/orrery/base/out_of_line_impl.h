@@ -2,6 +2,9 @@
 // stored also instantiates its codec there:
 //
 //   template struct wire::internal::OutOfLineCodec<RequestVariant>;
+//
+// The codec numbers the alternatives by position, unless that file defines EncodeVariant and DecodeVariant in their
+// namespace.
 #pragma once
 
 #include <cstdint>
@@ -34,11 +37,13 @@ OutOfLine<Variant>::~OutOfLine() {}
 
 template <class Variant>
 void wire::internal::OutOfLineCodec<Variant>::Encode(Encoder& encoder, uint32_t field, const Variant& value) {
-  encoder(field, value);
+  if constexpr (requires { EncodeVariant(encoder, field, value); }) EncodeVariant(encoder, field, value);
+  else encoder(field, value);
 }
 template <class Variant>
 bool wire::internal::OutOfLineCodec<Variant>::Decode(FieldSetter& setter, Variant& value) {
-  return setter.Set(value);
+  if constexpr (requires { DecodeVariant(setter, value); }) return DecodeVariant(setter, value);
+  else return setter.Set(value);
 }
 
 }  // namespace orrery

@@ -22,16 +22,7 @@ void Batch::Insert(std::string_view key, std::string_view value, InsertedKey who
 }
 
 void Batch::InsertMany(KvBlock rows) {
-  InsertManyRequest request;
-  std::string_view last;
-  for (auto row = rows.Begin(); row.Next();) {
-    if (request.span.start.empty()) request.span.start = row.key();
-    last = row.key();
-  }
-  if (request.span.start.empty()) return;
-  request.span.end.assign(last).push_back('\0');
-  request.rows = std::move(rows);
-  requests.emplace_back(std::move(request));
+  if (!rows.empty()) requests.emplace_back(InsertManyRequest{SpanOfBlock(rows), std::move(rows)});
 }
 
 void Batch::ConditionalPut(std::string_view key, std::string_view value, std::optional<std::string> expected,

@@ -15,9 +15,7 @@ inline std::string SummarizeBatch(const BatchRequest& batch) {
     if (std::holds_alternative<GetRequest>(request)) ++gets;
     else if (std::holds_alternative<ScanRequest>(request)) ++scans;
     else if (std::holds_alternative<EndTxnRequest>(request)) ends = true;
-    else if (std::holds_alternative<PutRequest>(request) || std::holds_alternative<ConditionalPutRequest>(request) ||
-             std::holds_alternative<DeleteRequest>(request) || std::holds_alternative<InsertManyRequest>(request))
-      ++writes;
+    else if (WritesRows(request)) ++writes;
     else ++others;
   }
   const auto count = [](size_t n, const char* noun) {

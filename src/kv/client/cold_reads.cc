@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "kv/client/export.h"
-#include "kv/client/routing.h"
 #include "orrery/kv/api/cold_keys.h"
 
 namespace orrery::kv {
@@ -13,7 +12,7 @@ bool IsColdRequest(const Request& request) {
   const auto is_cold = []<class R>(const R& r) {
     if constexpr (std::is_same_v<R, ScanRequest>) {
       return !ColdAnchorOf(r.span.start).empty();
-    } else if constexpr (std::is_same_v<R, InsertManyRequest>) {
+    } else if constexpr (requires { r.rows; }) {
       bool found = false;
       for (auto row = r.rows.Begin(); !found && row.Next();) found = IsColdKey(row.key());
       return found;
@@ -99,7 +98,8 @@ class ColdBatch {
     if (get == nullptr) return ColdIsReadOnly();
     ASSIGN_OR_RETURN(const ScanResponse found, Read({{get->key, get->key + '\0'}}, get->lock));
     if (auto row = found.rows.Begin(); row.Next()) response = GetResponse{std::string(row.value())};
-    else if (get->must_exist == 1) return ToStatus(KvError{ConditionFailedError{.key = get->key}, std::nullopt});
+    else if (get->mode == GetMode::kMustExist)
+      return ToStatus(KvError{ConditionFailedError{.key = get->key}, std::nullopt});
     return OkStatus();
   }
 

@@ -55,13 +55,13 @@ ConcurrentBlocks::~ConcurrentBlocks() { ORRERY_ASSERT(started_.empty(), "no bloc
 bool ConcurrentBlocks::HasSentWrites() const { return owner_.left_locks_ && !owner_.buffer_.has_unsent(); }
 
 bool ConcurrentBlocks::MayGoBeside(const Batch& batch) const {
-  return HasSentWrites() && batch.requests.size() == 1 &&
-         std::holds_alternative<InsertManyRequest>(batch.requests[0]) && !HasColdRequests(batch);
+  return HasSentWrites() && batch.requests.size() == 1 && BlockOf(batch.requests[0]) != nullptr &&
+         !HasColdRequests(batch);
 }
 
 bool ConcurrentBlocks::IsClearOfOthers(const Batch& batch) const {
   if (owner_.Planted(PlantedBug::kMixesBlocks)) return true;
-  const Span& span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  const Span span = SpanOf(batch.requests[0], {});
   const auto behind = in_flight_.lower_bound(span.end);
   return behind == in_flight_.begin() || std::prev(behind)->second <= span.start;
 }
@@ -88,7 +88,7 @@ Status ConcurrentBlocks::BeginBeside(const runtime::Context& context, Batch& bat
   beside.request.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
   beside.request.header.max_keys = 0;
   beside.request.header.max_bytes = 0;
-  const Span& span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  const Span span = SpanOf(batch.requests[0], {});
   in_flight_.emplace(span.start, span.end);
   beside.request.requests.swap(batch.requests);
   return OkStatus();
@@ -98,7 +98,7 @@ Status ConcurrentBlocks::BeginBeside(const runtime::Context& context, Batch& bat
 Status ConcurrentBlocks::EndBeside(Batch& batch, Beside& beside, BatchResponse& response) {
   MutexLock lock(mutex_);
   beside.request.requests.swap(batch.requests);
-  in_flight_.erase(std::get<InsertManyRequest>(batch.requests[0]).span.start);
+  in_flight_.erase(SpanOf(batch.requests[0], {}).start);
   changed_.NotifyAll();
   owner_.TakeTxn(response);
   if (response.error) {
@@ -198,9 +198,8 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock changes,
   auto block = std::make_unique<Started>(context);
   Batch& batch = block->batch;
   batch.lock_timeout = options.lock_timeout;
-  batch.InsertMany(std::move(changes));
-  std::get<InsertManyRequest>(batch.requests[0]).is_changes = true;
-  block->span = std::get<InsertManyRequest>(batch.requests[0]).span;
+  block->span = SpanOfBlock(changes);
+  batch.requests.emplace_back(ChangeManyRequest{block->span, std::move(changes)});
   owner_.env_.CheckPriority(owner_.priority_, batch);
   RETURN_IF_ERROR(DrainTo(context, MayPrecede(batch, options)));
   if (!MayGoBeside(batch)) return failure_ = owner_.Run(context, batch);

@@ -101,7 +101,7 @@ BatchResponse DistSender::RoutePage(const runtime::Context& context, BatchReques
       if (pieces == Pieces::kOne) return CommitTogether(context, request);
       // A part may carry other sequence numbers than the whole did: a write that may have happened
       // would not be recognised as a replay.
-      if (effort.maybe_executed && HasNumberedWrites(request)) {
+      if (effort.maybe_executed && std::ranges::any_of(request.requests, WritesRows)) {
         return ErrorResponse(
             Status(Code::kAmbiguous, kSplitUnderWriteState, "a write was under way when its range was split"));
       }
@@ -267,7 +267,7 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
       effort.in_vain_since.reset();
       effort.timeout_factor = std::min(2 * effort.timeout_factor, kTimeoutFactorMax);
     }
-    if (IsReadOnly(request)) effort.maybe_executed = false;  // without effect, however often it was executed
+    if (!HasWrites(request)) effort.maybe_executed = false;  // without effect, however often it was executed
     if (target.next < target.nodes.size()) continue;
     // Everyone was asked in vain.
     if (target.missing > 0) {
@@ -341,7 +341,7 @@ BatchResponse DistSender::Ask(const runtime::Context& context, NodeId node, cons
   }
   const auto* other = ErrorOf<OtherError>(response);
   const bool perhaps = other && (Code(other->code) == Code::kDeadlineExceeded || Code(other->code) == Code::kCancelled);
-  if (perhaps && !IsReadOnly(request)) {
+  if (perhaps && HasWrites(request)) {
     return ErrorResponse(AmbiguousError("no answer from node " + ToString(node) + ": " + other->message));  // T18
   }
   return response;

@@ -94,10 +94,7 @@ bool LocksInKeyOrder(const BatchRequest& batch, std::string_view& index) {
   };
   for (const Request& request : batch.requests) {
     if (std::holds_alternative<HeartbeatTxnRequest>(request)) continue;  // creates the transaction record
-    const auto* get = std::get_if<GetRequest>(&request);
-    const auto* scan = std::get_if<ScanRequest>(&request);
-    const LockStrength lock = get ? get->lock : scan ? scan->lock : LockStrength::kNone;
-    if (lock == LockStrength::kNone || lock == LockStrength::kKeyShared) return false;
+    if (!ReadsRows(request) || !LocksRows(request) || LockOf(request) == LockStrength::kKeyShared) return false;
     if (index.empty()) index = index_of(request);
     if (index.empty() || index != index_of(request)) return false;
   }
@@ -171,7 +168,7 @@ Status DistSender::SendPieces(const runtime::Context& context, std::vector<Piece
     piece.response = RouteWithEffort(c, piece.batch, Pieces::kMany, own);
   };
   const bool quick = std::all_of(pieces.begin(), pieces.end(), [&](const Piece& piece) {
-    return piece.location.leaseholder == options_.node && local_ && IsReadOnly(piece.batch);
+    return piece.location.leaseholder == options_.node && local_ && !HasWrites(piece.batch);
   });
   std::string_view index;
   const auto is_ordered = [&](const Piece& piece) { return LocksInKeyOrder(piece.batch, index); };

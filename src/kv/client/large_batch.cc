@@ -11,9 +11,7 @@ constexpr size_t kWholeBytesMax = 4 * kPartBytes;
 
 // A single large write counts as one part, so that no part is too large to send.
 size_t WeightOf(const Request& request) {
-  const auto* const put = std::get_if<PutRequest>(&request);
-  const auto* const insert = std::get_if<ConditionalPutRequest>(&request);
-  return std::min(kPartBytes, put != nullptr ? put->value.size() : insert != nullptr ? insert->value.size() : 0);
+  return BlockOf(request) != nullptr ? 0 : std::min<size_t>(kPartBytes, WriteSizeOf(request).bytes);
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ constexpr size_t kLedgerBytesMax = size_t{12} << 20;
 size_t LedgerBytesOf(const ClaimedLock& lock) { return sizeof lock + lock.key.size(); }
 
 bool WasLocked(const GetRequest& get, const GetResponse& answer, WaitPolicy wait) {
-  if (get.must_exist == kLockIfAbsent) return !answer.value && get.lock != LockStrength::kShared;
+  if (get.mode == GetMode::kLockIfAbsent) return !answer.value && get.lock != LockStrength::kShared;
   return answer.value || (wait != WaitPolicy::kSkip && !MayLeaveUnlocked(get));
 }
 

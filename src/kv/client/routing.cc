@@ -5,11 +5,6 @@
 namespace orrery::kv {
 namespace {
 
-template <class... F>
-struct Overloaded : F... {
-  using F::operator()...;
-};
-
 int Rank(const KvError& error) {
   if (const auto* other = std::get_if<OtherError>(&error.detail)) {
     return Code(other->code) == Code::kAmbiguous ? 6 : 5;
@@ -25,57 +20,32 @@ int Rank(const KvError& error) {
 bool IsRetrySafe(const BatchRequest& request) {
   const bool in_txn = request.header.txn.has_value();
   // A staged write may have been committed and resolved by others before it arrives for the second time (B37).
-  if (in_txn && request.header.txn->status == TxnStatus::kStaging && !IsReadOnly(request)) return false;
+  if (in_txn && request.header.txn->status == TxnStatus::kStaging && HasWrites(request)) return false;
   return std::all_of(request.requests.begin(), request.requests.end(), [&](const Request& r) {
-    return std::visit(
-        Overloaded{
-            [&](const PutRequest&) { return in_txn; },
-            [&](const ConditionalPutRequest&) { return in_txn; },
-            [&](const DeleteRequest&) { return in_txn; },
-            [&](const InsertManyRequest&) { return in_txn; },
-            [](const EndTxnRequest& e) { return e.outcome == TxnStatus::kAborted; },
-            [](const AdminChangeReplicasRequest&) { return false; },
-            [](const auto&) { return true; },
-        },
-        r);
+    const auto* end = std::get_if<EndTxnRequest>(&r);
+    const Idempotent idempotent =
+        end && end->outcome == TxnStatus::kAborted ? Idempotent::kYes : TraitsOf(r).idempotent;
+    return idempotent == Idempotent::kYes || (idempotent == Idempotent::kInTransaction && in_txn);
   });
-}
-
-bool HasNumberedWrites(const BatchRequest& request) {
-  return std::any_of(request.requests.begin(), request.requests.end(), [](const Request& r) {
-    return std::holds_alternative<PutRequest>(r) || std::holds_alternative<DeleteRequest>(r) ||
-           std::holds_alternative<ConditionalPutRequest>(r) || std::holds_alternative<InsertManyRequest>(r);
-  });
-}
-
-bool IsReadOnly(const BatchRequest& request) {
-  return std::none_of(request.requests.begin(), request.requests.end(), [](const Request& r) { return IsWrite(r); });
-}
-
-bool ReadsOnly(const Request& request) {
-  const auto* get = std::get_if<GetRequest>(&request);
-  const auto* scan = std::get_if<ScanRequest>(&request);
-  return (get && get->lock == LockStrength::kNone) || (scan && scan->lock == LockStrength::kNone);
 }
 
 Request WithSpan(const Request& request, Span span) {
-  if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-    InsertManyRequest part;
-    for (auto row = many->rows.Begin(); row.Next();) {
-      if (span.Contains(row.key())) part.rows.Append(row.key(), row.value());
+  const auto cut = [&]<class Command>(const Command& whole) -> Request {
+    if constexpr (requires { whole.rows; }) {
+      Command part;
+      for (auto row = whole.rows.Begin(); row.Next();) {
+        if (span.Contains(row.key())) part.rows.Append(row.key(), row.value());
+      }
+      if constexpr (requires { whole.snapshot; }) part.snapshot = whole.snapshot;
+      part.span = std::move(span);
+      return part;
+    } else {
+      Command part = whole;
+      if constexpr (requires { whole.span; }) part.span = std::move(span);
+      return part;
     }
-    part.backfill_of = many->backfill_of;
-    part.is_changes = many->is_changes;
-    part.span = std::move(span);
-    return part;
-  }
-  Request out = request;
-  std::visit(
-      [&](auto& r) {
-        if constexpr (requires { r.span; }) r.span = std::move(span);
-      },
-      out);
-  return out;
+  };
+  return std::visit(cut, request);
 }
 
 const KvError& WorseOf(const KvError& a, const KvError& b) {

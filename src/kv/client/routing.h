@@ -11,13 +11,8 @@ namespace orrery::kv {
 
 // Whether executing the batch twice has the effect of executing it once (T19).
 bool IsRetrySafe(const BatchRequest& request);
-bool HasNumberedWrites(const BatchRequest& request);
-// The SQLSTATE of such a batch whose outcome is unknown only because its range has been split. Clients see 40003.
+// The SQLSTATE of a write of rows whose outcome is unknown only because its range has been split. Clients see 40003.
 inline constexpr const char* kSplitUnderWriteState = "40S03";
-// Plain or locking reads without effect on the disk.
-bool IsReadOnly(const BatchRequest& request);
-// A Get or a Scan that locks nothing.
-bool ReadsOnly(const Request& request);
 // The request with its span replaced by a part of it. Precondition: it has a span.
 Request WithSpan(const Request& request, Span span);
 

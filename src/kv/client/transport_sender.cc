@@ -115,7 +115,7 @@ class TransportNodeSender : public NodeSender {
     if (!bytes.ok()) return ErrorResponse(bytes.status());
     if (Status s = wire::Decode(*bytes, observed); !s.ok()) {
       // It was executed, only we do not understand with what result.
-      return ErrorResponse(IsReadOnly(request) ? s : AmbiguousError("malformed answer of node " + ToString(node)));
+      return ErrorResponse(!HasWrites(request) ? s : AmbiguousError("malformed answer of node " + ToString(node)));
     }
     wait.CountAsLockWait(Duration(observed.lock_wait_ns));
     if (stamped.is_traced) AddRemoteSpans(context, node, sent, std::move(observed.spans));

@@ -31,7 +31,7 @@ bool IsEntry(const Request& request) {
 
 bool IsTakenForGranted(const Request& request) {
   const auto* get = std::get_if<GetRequest>(&request);
-  return get && get->must_exist == kTakenForGranted;
+  return get && get->mode == GetMode::kTakenForGranted;
 }
 
 std::optional<std::string> ValueFound(const Batch& gets, std::string_view key) {
@@ -59,7 +59,7 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
     if (get->durability == LockDurability::kReplicated && !buffer_.is_reused()) continue;
     const auto* answer = std::get_if<GetResponse>(&batch.responses[i]);
     const bool may_be_free = batch.wait == WaitPolicy::kSkip || MayLeaveUnlocked(*get);
-    if (answer && answer->value && get->must_exist == kLockIfAbsent) continue;
+    if (answer && answer->value && get->mode == GetMode::kLockIfAbsent) continue;
     if (answer && (answer->value || !may_be_free)) {
       const bool is_of_snapshot = answer->value && answer->newer.IsZero();
       const Timestamp read_at = is_of_snapshot ? txn().read_ts : Timestamp();
@@ -85,8 +85,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::RunBuffered(const runtime::Co
     const auto* get = std::get_if<GetRequest>(&request);
     const auto* scan = std::get_if<ScanRequest>(&request);
     apart = apart && (get ? buffer_.Unsent(get->key) == nullptr : scan && !buffer_.OverlapsUnsent(scan->span));
-    const bool is_plain = (get && get->lock == LockStrength::kNone) || (scan && scan->lock == LockStrength::kNone);
-    if (apart || is_plain) continue;
+    if (apart || ReadsOnly(request)) continue;
     RETURN_IF_ERROR(Flush(context));
     return Buffered::kSend;
   }
@@ -164,7 +163,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     if (buffer_.Holds(cput->key, lock)) continue;
     (cput->is_fresh ? fresh : locks).Get(cput->key, lock);
     if (!cput->is_fresh && !cput->expected && !Planted(PlantedBug::kTakesDuplicates))
-      std::get<GetRequest>(locks.requests.back()).must_exist = kLockIfAbsent;
+      std::get<GetRequest>(locks.requests.back()).mode = GetMode::kLockIfAbsent;
   }
   if (!locks.requests.empty()) {
     const Status locked = Send(context, locks);
@@ -244,7 +243,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
     if (get && get->durability == LockDurability::kConfirmed) {
       get->durability = in_memory ? LockDurability::kUnreplicated : LockDurability::kReplicated;
       // A snapshot is no hindrance: other columns of the row may have changed since.
-      get->must_exist = isolation_ == IsolationLevel::kReadCommitted ? 0 : 2;
+      get->mode = isolation_ == IsolationLevel::kReadCommitted ? GetMode::kPlain : GetMode::kNewest;
     }
     sent.requests.push_back(batch.requests[i]);
     asked.push_back(i);

@@ -15,8 +15,7 @@ namespace {
 std::vector<Span> WrittenKeys(const std::vector<Request>& requests, const BatchHeader& header) {
   std::vector<Span> keys;
   for (const Request& request : requests) {
-    const bool reads = std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request);
-    if (reads) continue;
+    if (ReadsRows(request)) continue;
     const KeySpan span = KeySpanOf(request, header);
     keys.push_back({std::string(span.start), std::string(span.end)});
   }
@@ -84,21 +83,8 @@ EndTxnRequest TxnCoordinator::EndRequest() {
 
 bool FitsOnePhase(const Batch& batch) {
   if (batch.max_keys != 0 || batch.max_bytes != 0 || IsTooLargeToSend(batch)) return false;
-  bool writes = false;
-  for (const Request& request : batch.requests) {
-    if (const auto* get = std::get_if<GetRequest>(&request)) {
-      if (get->lock != LockStrength::kNone) return false;
-    } else if (const auto* scan = std::get_if<ScanRequest>(&request)) {
-      if (scan->lock != LockStrength::kNone) return false;
-    } else if (std::holds_alternative<PutRequest>(request) || std::holds_alternative<DeleteRequest>(request) ||
-               std::holds_alternative<ConditionalPutRequest>(request) ||
-               std::holds_alternative<InsertManyRequest>(request)) {
-      writes = true;
-    } else {
-      return false;
-    }
-  }
-  return writes;
+  return std::ranges::any_of(batch.requests, WritesRows) &&
+         std::ranges::all_of(batch.requests, [](const Request& r) { return WritesRows(r) || ReadsOnly(r); });
 }
 
 Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batch) {
@@ -145,9 +131,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
     return status;
   }
   if (!ProvesNoCommit(status)) {
-    const bool loads = std::any_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
-      return std::holds_alternative<InsertManyRequest>(request);
-    });
+    const bool loads = std::ranges::any_of(batch.requests, BlockOf);
     status = ResolveAmbiguity(context, status, loads ? Patience::kOfLoad : Patience::kOfClient);
     // Committed, but what it read on the way is lost with the answer.
     if (status.ok()) batch.responses.assign(batch.requests.size(), EmptyResponse{});

@@ -17,40 +17,19 @@ namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
 
-LockStrength LockOf(const Request& request) {
-  if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock;
-  if (const auto* scan = std::get_if<ScanRequest>(&request)) return scan->lock;
-  return LockStrength::kIntent;
-}
-
-bool IsReplicatedLock(const Request& request) {
-  const auto* get = std::get_if<GetRequest>(&request);
-  const auto* scan = std::get_if<ScanRequest>(&request);
-  return (get && get->durability == LockDurability::kReplicated) ||
-         (scan && scan->durability == LockDurability::kReplicated);
-}
-
 bool IsToConfirm(const Request& request) {
   const auto* get = std::get_if<GetRequest>(&request);
   return get && get->durability == LockDurability::kConfirmed;
 }
 
-bool IsReadOrWrite(const Request& request) {
-  return std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request) ||
-         std::holds_alternative<PutRequest>(request) || std::holds_alternative<ConditionalPutRequest>(request) ||
-         std::holds_alternative<DeleteRequest>(request) || std::holds_alternative<InsertManyRequest>(request);
-}
+bool IsReadOrWrite(const Request& request) { return ReadsRows(request) || WritesRows(request); }
 
 // A range numbers the requests that it receives consecutively. After a split or merge, a write among several would get
 // another number and not be recognised as a replay (T19).
 bool NeedsNewNumbers(const std::vector<Request>& requests) {
-  bool writes = false;
-  for (const Request& request : requests) {
-    const auto* many = std::get_if<InsertManyRequest>(&request);
-    if (many && !many->backfill_of.IsZero()) return false;  // it skips the keys that it has written
-    writes = writes || (IsReadOrWrite(request) && LockOf(request) == LockStrength::kIntent);
-  }
-  return writes && requests.size() > 1;
+  // A backfill skips the keys that it has written.
+  const auto backfills = [](const Request& request) { return std::holds_alternative<BackfillRequest>(request); };
+  return requests.size() > 1 && std::ranges::any_of(requests, WritesRows) && std::ranges::none_of(requests, backfills);
 }
 
 std::string NewTxnId(runtime::Random& random, uint32_t owner) {
@@ -192,9 +171,9 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
   if (!LocksWhatItFinds(batch)) NoteLocked(batch, last_sequence_ + 1);
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
-    writes |= !std::holds_alternative<GetRequest>(request) && !std::holds_alternative<ScanRequest>(request);
+    writes |= WritesRows(request);
     // A one-phase commit has nothing to resolve, so what has to be resolved rules it out.
-    if (IsReplicatedLock(request)) {
+    if (TakesReplicatedLocks(request)) {
       const bool is_of_row = KeySpanOf(request, request_.header).start >= UserDataStart();
       left_only_row_locks_ = is_of_row && (!left_locks_ || left_only_row_locks_) && env_.Has(Feature::kLockRecovery);
       left_locks_ = true;
@@ -307,9 +286,8 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunConfirmed(context, batch);
   if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
   // What waits here was written after the view was opened.
-  const bool as_viewed = (view_sequence_ != 0 || batch.own_writes_up_to != 0) &&
-                         std::all_of(batch.requests.begin(), batch.requests.end(),
-                                     [](const Request& r) { return LockOf(r) == LockStrength::kNone; });
+  const bool as_viewed =
+      (view_sequence_ != 0 || batch.own_writes_up_to != 0) && std::ranges::all_of(batch.requests, ReadsOnly);
   if (view_sequence_ != 0 || !newer_.empty()) NameSnapshotRows(batch.requests);
   if (view_sequence_ != 0 && !as_viewed) return RunAsOfNow(context, batch);
   if (view_sequence_ == 0 && as_viewed) {
@@ -520,25 +498,19 @@ void TxnCoordinator::NoteReads(const std::vector<Request>& requests, const std::
   for (size_t i = 0; i < requests.size(); ++i) {
     const auto* scan = std::get_if<ScanRequest>(&requests[i]);
     const auto* get = std::get_if<GetRequest>(&requests[i]);
-    const auto* cput = std::get_if<ConditionalPutRequest>(&requests[i]);
-    const auto* many = std::get_if<InsertManyRequest>(&requests[i]);
-    if (!scan && !get && !cput && (!many || many->is_changes)) continue;
+    if (TraitsOf(requests[i]).reads == Reads::kNothing) continue;
     txn_has_read_ = true;
     statement_has_read_ = true;
-    const bool is_newest = get && get->must_exist != 0 && get->must_exist != kLockIfAbsent;  // its lock keeps it true
+    const bool is_newest =
+        get && get->mode != GetMode::kPlain && get->mode != GetMode::kLockIfAbsent;  // its lock keeps it true
     const auto* answer = i < responses.size() ? std::get_if<ScanResponse>(&responses[i]) : nullptr;
     const bool is_plain = (scan && scan->lock == LockStrength::kNone) || (get && get->lock == LockStrength::kNone);
     if (is_plain) NotePlainRead(scan, get, answer);
     const auto* found = get && i < responses.size() ? std::get_if<GetResponse>(&responses[i]) : nullptr;
     const bool is_left_out = found && !found->value && request_.header.wait == WaitPolicy::kSkip;  // whatever its value is
     if (isolation_ == IsolationLevel::kReadCommitted || is_newest || is_left_out) continue;
-    if (many) {
-      reads_.Add(many->span.start, many->span.end);
-    } else if (scan) {
-      NoteScan(*scan, answer, reads_);
-    } else {
-      reads_.Add(get ? get->key : cput->key, "");
-    }
+    if (const auto keys = KeysRead(requests[i], i < responses.size() ? &responses[i] : nullptr))
+      reads_.Add(keys->start, keys->end);
   }
 }
 

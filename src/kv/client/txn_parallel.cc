@@ -29,9 +29,7 @@ bool TxnCoordinator::MayStage(const std::vector<Request>& requests) const {
   if (!env_.options.parallel_commits || (env_.version && !env_.version->IsActive(Feature::kParallelCommits)))
     return false;
   if (env_.options.is_overloaded != nullptr && *env_.options.is_overloaded) return false;
-  return requests.size() <= Knob("client.staged_writes_max") &&
-         std::none_of(requests.begin(), requests.end(),
-                      [](const Request& request) { return std::holds_alternative<InsertManyRequest>(request); });
+  return requests.size() <= Knob("client.staged_writes_max") && std::ranges::none_of(requests, BlockOf);
 }
 
 // Names all that is written or locked: the record's range knows which of that it has itself.
@@ -64,7 +62,7 @@ void TxnCoordinator::SendStaged(const runtime::Context& context, BatchResponse& 
 Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchResponse& response) {
   for (Request& request : request_.requests) {  // what was locked in memory is to last as long as the intents beside it
     auto* get = std::get_if<GetRequest>(&request);
-    if (get && get->must_exist != 0) get->durability = LockDurability::kReplicated;
+    if (get && get->mode != GetMode::kPlain) get->durability = LockDurability::kReplicated;
   }
   const bool nothing_left = !left_locks_;
   left_locks_ = true;

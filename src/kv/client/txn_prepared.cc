@@ -29,13 +29,12 @@ bool IsPrepared(const TxnRecord& record) {
 // Requests that replicate the row locks held in memory. A row may have been locked and then not written, for example
 // because a trigger skipped it. The locks of foreign key checks are replicated when the write buffer confirms them.
 Batch ReplicateRowLocks(Heartbeat& heartbeat) {
-  constexpr uint8_t kNewestVersion = 2;  // the value is not used, so this is no read of the snapshot
   Batch batch;
   const runtime::MutexLock guard(heartbeat.mutex);
   for (const ClaimedLock& lock : heartbeat.ledger.locks()) {
     if (lock.strength == LockStrength::kKeyShared || lock.key < UserDataStart()) continue;
     batch.Get(lock.key, lock.strength, LockDurability::kReplicated);
-    std::get<GetRequest>(batch.requests.back()).must_exist = kNewestVersion;
+    std::get<GetRequest>(batch.requests.back()).mode = GetMode::kNewest;  // it is no read of the snapshot
   }
   return batch;
 }

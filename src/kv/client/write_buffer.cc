@@ -124,7 +124,7 @@ void WriteBuffer::NoteLocksLost() {
 void WriteBuffer::NoteSent(const std::vector<Request>& requests) {
   if (lost_.empty()) return;
   for (const Request& request : requests) {
-    if (std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request)) continue;
+    if (ReadsRows(request)) continue;
     const Span written = SpanOf(request, {});
     lost_.erase(lost_.lower_bound(written.start),
                 written.is_point() ? lost_.upper_bound(written.start) : lost_.lower_bound(written.end));
@@ -135,7 +135,7 @@ void WriteBuffer::NoteSent(const std::vector<Request>& requests) {
 void WriteBuffer::AppendConfirmed(std::vector<Request>& out) const {
   for (const Confirmed& confirmed : confirmed_) {
     if (confirmed.sent_sequence != 0 || Unsent(confirmed.key)) continue;
-    out.emplace_back(GetRequest{.key = confirmed.key, .lock = LockStrength::kKeyShared, .must_exist = 1});
+    out.emplace_back(GetRequest{.key = confirmed.key, .lock = LockStrength::kKeyShared, .mode = GetMode::kMustExist});
   }
 }
 

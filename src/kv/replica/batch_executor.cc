@@ -225,7 +225,7 @@ Status BatchExecutor::CheckMayLock(const BatchRequest& batch) {
   if (!batch.header.txn) return OkStatus();
   const TxnMeta& txn = batch.header.txn->meta;
   if (txn.min_ts.wall_ns > gate_.lease().start_ns()) return OkStatus();  // nearly always
-  if (!TakesLocks(batch)) return OkStatus();
+  if (std::ranges::none_of(batch.requests, LocksRows)) return OkStatus();
   {
     const StateLock lock(state_);
     if (!lock->descriptor || !lock->descriptor->ContainsKey(txn.anchor_key)) return OkStatus();
@@ -264,11 +264,7 @@ void BatchExecutor::ChooseTimestamps(const StateLock& lock, const BatchRequest& 
   }
   if (attempt.writes && !Planted(host_, PlantedBug::kWritesUnderReads)) {  // T7
     for (const auto& request : batch.requests) {
-      if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-        write_ts = BlockWritableAt(sequencer_.reads(lock), *many, write_ts, attempt.txn.id);
-      } else if (const auto key = WrittenKey(request)) {
-        write_ts = sequencer_.reads(lock).WritableAt(*key, write_ts, attempt.txn.id);
-      }
+      if (WritesRows(request)) write_ts = WritableAt(sequencer_.reads(lock), request, write_ts, attempt.txn.id);
     }
   }
   if (txn && txn->status == TxnStatus::kStaging)
@@ -490,25 +486,18 @@ void BatchExecutor::RememberReads(const StateLock& lock, const BatchRequest& bat
   }
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const Request& request = batch.requests[i];
-    if (const auto* get = std::get_if<GetRequest>(&request)) {
-      sequencer_.reads(lock).AddRead(SpanRef(get->key), attempt.read_ts, attempt.txn.id);
-    } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
-      // One that is committed left its own version where it read: no other write gets below that. (An intent may
-      // yet be rolled back to a savepoint, and what was read is known all the same.)
-      if (attempt.one_phase && !responses.empty()) continue;
-      sequencer_.reads(lock).AddRead(SpanRef(cput->key), attempt.read_ts, attempt.txn.id);
-    } else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-      if (many->is_changes || (attempt.one_phase && !responses.empty())) continue;
-      sequencer_.reads(lock).AddRead(SpanRef(many->span), attempt.read_ts, attempt.txn.id);
-    } else if (const auto* refresh = std::get_if<RefreshRequest>(&request)) {
-      sequencer_.reads(lock).AddRead(SpanRef(refresh->span), attempt.read_ts, attempt.txn.id);
-    } else if (const auto* query = std::get_if<QueryIntentRequest>(&request)) {
-      const auto* answer = i < responses.size() ? std::get_if<QueryIntentResponse>(&responses[i]) : nullptr;
+    const Response* response = i < responses.size() ? &responses[i] : nullptr;
+    if (const auto* query = std::get_if<QueryIntentRequest>(&request)) {
+      const auto* answer = std::get_if<QueryIntentResponse>(response);
       if (Planted(host_, PlantedBug::kRecoversUnprevented) || (answer && answer->found != 0)) continue;
       sequencer_.reads(lock).AddRead(SpanRef(StagingMark(query->txn.id)), query->txn.write_ts, {});
-    } else if (const auto span = eval::SpanRead(request, i < responses.size() ? &responses[i] : nullptr)) {
-      sequencer_.reads(lock).AddRead(SpanRef(*span), attempt.read_ts, attempt.txn.id);
     }
+    // A condition that is committed left its own version where it read: no other write gets below that. (An intent may
+    // yet be rolled back to a savepoint, and what was read is known all the same.)
+    const Reads reads = TraitsOf(request).reads;
+    if (reads == Reads::kNothing || (reads == Reads::kCondition && attempt.one_phase && response)) continue;
+    if (const auto keys = KeysRead(request, response))
+      sequencer_.reads(lock).AddRead(SpanRef(keys->start, keys->end), attempt.read_ts, attempt.txn.id);
   }
 }
 

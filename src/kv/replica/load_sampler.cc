@@ -12,11 +12,6 @@ namespace {
 constexpr size_t kSampledKeyBytesMax = 128;
 constexpr size_t kSampledKeysMax = 64;
 
-bool WritesRows(const Request& request) {
-  return std::holds_alternative<PutRequest>(request) || std::holds_alternative<ConditionalPutRequest>(request) ||
-         std::holds_alternative<DeleteRequest>(request) || std::holds_alternative<InsertManyRequest>(request);
-}
-
 }  // namespace
 
 RequestSample SampleRequest(const BatchRequest& batch, uint32_t random) {

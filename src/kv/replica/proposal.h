@@ -8,6 +8,7 @@
 
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/records.h"
+#include "kv/replica/request_storage.h"
 #include "orrery/kv/concurrency/concurrency_manager.h"
 #include "orrery/runtime/sync.h"
 
@@ -17,32 +18,6 @@ namespace orrery::kv {
 struct ProposalSpace {
   storage::SpaceLevel level = storage::SpaceLevel::kEnough;
   bool own_disk = false;
-};
-
-// What an Admission's views point into. A write may outlive its caller (the outcome of its proposal is decided
-// later than the caller waits), so it keeps copies of its keys.
-struct RequestStorage {
-  explicit RequestStorage(const BatchRequest& batch);
-  RequestStorage(const RequestStorage&) = delete;
-  RequestStorage& operator=(const RequestStorage&) = delete;
-  // A view that lives as long as this; copies if the batch writes.
-  std::string_view Keep(std::string_view bytes);
-  SpanRef Keep(const Span& span) { return span.is_point() ? SpanRef(Keep(span.start)) : SpanRef(Keep(span.start), Keep(span.end)); }
-
-  // A copy of both, one behind the other, that lives as long as this.
-  std::string_view Copy(std::string_view bytes, std::string_view more = {});
-
-  bool copies;
-  std::optional<TxnMeta> txn;  // a copy, if the batch writes in a transaction
-  std::vector<std::unique_ptr<char[]>> blocks;  // of copies
-  size_t block_left = 0;                        // at the end of the last block
-  char* block_at = nullptr;
-};
-
-// How the keys that an EndTxn resolves are isolated.
-enum class EndTxnLatches : uint8_t {
-  kOwn,        // by latches of their own
-  kAsWritten,  // by those of the batch's writes: it is the whole transaction (eval::IsOnePhase)
 };
 
 // Guarded by the replica's mutex, but for construction and the storage.

@@ -136,10 +136,7 @@ void RangeChanger::EndChange(RangeId range) {
 }
 
 bool RangeChanger::IsAdmin(const BatchRequest& request) {
-  if (request.requests.size() != 1) return false;
-  const Request& only = request.requests.front();
-  return std::holds_alternative<AdminSplitRequest>(only) || std::holds_alternative<AdminTransferLeaseRequest>(only) ||
-         std::holds_alternative<AdminChangeReplicasRequest>(only);
+  return request.requests.size() == 1 && IsOfKind(request.requests.front(), CommandKind::kAdmin);
 }
 
 BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPtr replica,

@@ -27,10 +27,7 @@ constexpr uint64_t kIntentsExaminedMax = 256;
 Timestamp EarlierBy(Timestamp ts, Duration by) { return {ts.wall_ns - by.count(), 0}; }
 
 bool IsPlainPastRead(const BatchRequest& batch) {
-  return !batch.header.txn && std::ranges::all_of(batch.requests, [](const Request& request) {
-    return !IsWrite(request) &&
-           (std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request));
-  });
+  return !batch.header.txn && !HasWrites(batch) && std::ranges::all_of(batch.requests, ReadsRows);
 }
 
 }  // namespace

@@ -109,11 +109,11 @@ Status SplitQueue::MaybeSplit(const runtime::Context& context, const ReplicaPtr&
   return changer_.AdminSplit(context, replica, *key, Boundary::kMergeable);
 }
 
-void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica,
-                              const InsertManyRequest& block) {
-  if (block.is_changes || !store().limits().IsLargeLoad(block.rows.bytes()) || !replica->IsLeaseholder()) return;
+void SplitQueue::SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica, const Request& block) {
+  const bool adds_rows = !std::holds_alternative<ChangeManyRequest>(block);
+  if (!adds_rows || !store().limits().IsLargeLoad(WriteSizeOf(block).bytes) || !replica->IsLeaseholder()) return;
   const auto range = replica->descriptor();
-  const std::string& key = block.span.start;
+  const std::string key = SpanOf(block, {}).start;
   if (std::string_view(range->start) < kTableDataStart || key <= range->start || key >= range->end) return;
   // An index that fits in one range stays there. A larger one gets ranges half full, as the queue would leave them.
   const uint64_t eighths = IndexOfKey(range->start) == IndexOfKey(key) ? 4 : 7;

@@ -25,7 +25,7 @@ class SplitQueue : public StorePart {
   Status MaybeSplit(const runtime::Context& context, const ReplicaPtr& replica);
   // Splits before a block of a load that appends to a range which is full enough. A later split would have to read the
   // range twice, for its middle and for its statistics. If this fails, that one follows.
-  void SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica, const InsertManyRequest& block);
+  void SplitAheadOf(const runtime::Context& context, const ReplicaPtr& replica, const Request& block);
 
  private:
   RangeChanger& changer_;

@@ -241,8 +241,8 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
     }
   }
   if (RangeChanger::IsAdmin(request)) return changer_.SendAdmin(context, std::move(replica), request);
-  const auto* block = request.requests.empty() ? nullptr : std::get_if<InsertManyRequest>(&request.requests[0]);
-  if (block && !draining_) split_queue_.SplitAheadOf(context, replica, *block);  // the sender then finds the new range
+  if (!request.requests.empty() && BlockOf(request.requests[0]) && !draining_)
+    split_queue_.SplitAheadOf(context, replica, request.requests[0]);  // the sender then finds the new range
   return SendTo(*replica, context, request);
 }
 

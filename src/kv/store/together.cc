@@ -22,11 +22,9 @@ constexpr size_t kNameBytes = 40;  // beside the range's first key
 
 // Of a write, or of a read which confirms a lock.
 std::string_view KeyOf(const Request& request) {
-  if (const auto* get = std::get_if<GetRequest>(&request)) return get->must_exist != 0 ? get->key : std::string_view();
-  if (const auto* put = std::get_if<PutRequest>(&request)) return put->key;
-  if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) return cput->key;
-  if (const auto* del = std::get_if<DeleteRequest>(&request)) return del->key;
-  return {};
+  const auto* get = std::get_if<GetRequest>(&request);
+  const std::string* key = get && get->mode != GetMode::kPlain ? &get->key : WrittenKeyOf(request);
+  return key ? *key : std::string_view();
 }
 
 BatchResponse Refused(const Status& status) {

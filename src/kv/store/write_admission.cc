@@ -5,6 +5,7 @@
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/overload.h"
 #include "orrery/runtime/activity.h"
 
@@ -33,18 +34,12 @@ Status OverloadError(const runtime::Context& context, NodeId node, bool is_bulk)
 
 WriteAdmission::Write WriteAdmission::Weigh(const BatchRequest& batch) const {
   Write write{.since = batch.header.txn ? batch.header.txn->meta.min_ts : batch.header.now};
-  const auto add = [&](const std::string& key, size_t bytes) {
-    if (key >= user_data_) write.bytes += kVersionOverheadBytes + double(key.size() + bytes);
-  };
   for (const Request& request : batch.requests) {
-    if (const auto* put = std::get_if<PutRequest>(&request)) add(put->key, put->value.size());
-    else if (const auto* change = std::get_if<ConditionalPutRequest>(&request)) add(change->key, change->value.size());
-    else if (const auto* deletion = std::get_if<DeleteRequest>(&request)) add(deletion->key, 0);
-    else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-      const size_t overhead = many->rows.count() * size_t(kVersionOverheadBytes);
-      add(many->span.start, many->rows.bytes() + overhead);
-      write.row_overhead += double(overhead);
-    }
+    const WriteSize size = WriteSizeOf(request);
+    const double overhead = double(size.rows) * kVersionOverheadBytes;
+    if (size.rows > 0 && KeySpanOf(request, batch.header).start >= user_data_)
+      write.bytes += overhead + double(size.bytes);
+    if (BlockOf(request) != nullptr) write.row_overhead += overhead;
   }
   // A small block is still part of a load or job, which a refusal would end.
   write.of = write.bytes < kBulkWriteBytes && write.row_overhead == 0 ? kClient : kBulk;

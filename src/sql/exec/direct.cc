@@ -130,7 +130,7 @@ class DirectRun {
     if (!possible) return OkStatus();
     batch.Get(key, strength, durability);
     if (strength != kv::LockStrength::kNone && env_.txn->isolation() == kv::IsolationLevel::kReadCommitted)
-      std::get<kv::GetRequest>(batch.requests.back()).must_exist = kv::kSeenRowOnly;
+      std::get<kv::GetRequest>(batch.requests.back()).mode = kv::GetMode::kSeenRowOnly;
     RETURN_IF_ERROR(SendKv(context_, env_, batch, node.table.get()));
     const auto* get = std::get_if<kv::GetResponse>(&batch.responses[0]);
     if (get != nullptr && get->left) {  // it qualifies only if it has come back to this key

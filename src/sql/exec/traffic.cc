@@ -5,17 +5,10 @@
 namespace orrery::sql {
 
 void CountWrites(const kv::Batch& batch, Traffic& traffic) {
-  const auto count = [&](uint64_t keys, uint64_t bytes) {
-    traffic.writes += keys;
-    traffic.bytes_written += bytes;
-  };
   for (const kv::Request& request : batch.requests) {
-    if (const auto* const put = std::get_if<kv::PutRequest>(&request)) count(1, put->key.size() + put->value.size());
-    if (const auto* const put = std::get_if<kv::ConditionalPutRequest>(&request))
-      count(1, put->key.size() + put->value.size());
-    if (const auto* const erase = std::get_if<kv::DeleteRequest>(&request)) count(1, erase->key.size());
-    if (const auto* const many = std::get_if<kv::InsertManyRequest>(&request))
-      count(many->rows.count(), many->rows.bytes());
+    const kv::WriteSize size = kv::WriteSizeOf(request);
+    traffic.writes += size.rows;
+    traffic.bytes_written += size.bytes;
   }
 }
 

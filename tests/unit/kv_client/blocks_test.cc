@@ -26,8 +26,8 @@ class BlocksTest : public KvClientTest {
   // Acts once, while a batch that begins with the insertion of a block from this key on is on its way to its range.
   void WhileItIsOnItsWay(const std::string& key, std::function<void()> act, MiniCluster::Fate fate = MiniCluster::Fate::kDeliver) {
     cluster_.fate = [key, act = std::move(act), fate, done = false](const BatchRequest& request) mutable {
-      const auto* insert = std::get_if<InsertManyRequest>(&request.requests[0]);
-      if (insert == nullptr || insert->span.start != K(key)) return MiniCluster::Fate::kDeliver;
+      const Request& first = request.requests[0];
+      if (BlockOf(first) == nullptr || SpanOf(first, {}).start != K(key)) return MiniCluster::Fate::kDeliver;
       if (!std::exchange(done, true)) act();
       return fate;
     };
@@ -166,7 +166,7 @@ TEST_F(BlocksTest, OnlyOneRowOfALargeFirstBlockIsWrittenAlone) {
   ASSERT_TRUE(AutoCommit({{keys.front(), "old"}, {keys[1], "old"}, {keys.back(), "old"}, {"c", "old"}}).ok());
   std::vector<std::pair<uint64_t, WaitPolicy>> sent;
   cluster_.fate = [&](const BatchRequest& request) {
-    if (const auto* block = std::get_if<InsertManyRequest>(&request.requests[0]))
+    if (const auto* block = std::get_if<ChangeManyRequest>(&request.requests[0]))
       sent.emplace_back(block->rows.count(), request.header.wait);
     return MiniCluster::Fate::kDeliver;
   };

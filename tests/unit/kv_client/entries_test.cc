@@ -9,10 +9,10 @@ namespace {
 // Entries of an index wait beside their row, without a lock of their own.
 class EntriesTest : public KvClientTest {
  protected:
-  Status AskForParent(Txn& txn, const std::string& key, uint8_t must_exist) {
+  Status AskForParent(Txn& txn, const std::string& key, GetMode mode) {
     Batch batch;
     batch.Get(K(key), LockStrength::kKeyShared, LockDurability::kConfirmed);
-    std::get<GetRequest>(batch.requests[0]).must_exist = must_exist;
+    std::get<GetRequest>(batch.requests[0]).mode = mode;
     return txn.Run(context_, batch);
   }
 };
@@ -114,7 +114,7 @@ TEST_F(EntriesTest, T23TheCommitLooksForWhatWasTakenForGranted) {
   for (const std::string parent : {"e", "d"}) {
     auto txn = db_->Begin({});
     const size_t before = cluster_.log.size();
-    ASSERT_TRUE(AskForParent(*txn, parent, kTakenForGranted).ok());
+    ASSERT_TRUE(AskForParent(*txn, parent, GetMode::kTakenForGranted).ok());
     Batch child;
     child.Insert(K("c"), parent);
     const Status status = txn->RunAndCommit(context_, child);
@@ -126,7 +126,7 @@ TEST_F(EntriesTest, T23TheCommitLooksForWhatWasTakenForGranted) {
   }
   auto idle = db_->Begin({});
   const size_t before = cluster_.log.size();
-  ASSERT_TRUE(AskForParent(*idle, "d", kTakenForGranted).ok());
+  ASSERT_TRUE(AskForParent(*idle, "d", GetMode::kTakenForGranted).ok());
   ASSERT_TRUE(idle->Rollback(context_).ok());
   EXPECT_EQ(cluster_.log.size(), before);
 }
@@ -134,15 +134,15 @@ TEST_F(EntriesTest, T23TheCommitLooksForWhatWasTakenForGranted) {
 // Rows that are too many to wait leave as intents, and nothing that waits takes the confirmation along.
 TEST_F(EntriesTest, T23WritesThatLeftEarlyAreConfirmedToo) {
   constexpr int kChildren = 40;
-  for (const uint8_t must_exist : {uint8_t{0}, kTakenForGranted}) {
+  for (const GetMode mode : {GetMode::kPlain, GetMode::kTakenForGranted}) {
     for (const bool parent_goes : {true, false}) {
       ASSERT_TRUE(AutoCommit({{"d", "parent"}}).ok());
       auto txn = db_->Begin({});
-      ASSERT_TRUE(AskForParent(*txn, "d", must_exist).ok());
+      ASSERT_TRUE(AskForParent(*txn, "d", mode).ok());
       if (parent_goes) {
         ASSERT_TRUE(AutoDelete("d").ok());  // the mini cluster keeps no locks in memory
       }
-      const std::string name = "c" + std::to_string(must_exist) + "/";
+      const std::string name = "c" + std::to_string(int(mode)) + "/";
       Batch children;
       for (int i = 0; i < kChildren; ++i) children.Insert(K(name + std::to_string(i)), "d");
       ASSERT_TRUE(txn->Run(context_, children).ok());

@@ -12,7 +12,7 @@ class MovingLeases final : public NodeSender {
   MovingLeases(InlineRuntime& runtime, MiniCluster& cluster, Timestamp arrived)
       : runtime_(runtime), cluster_(cluster), arrived_(arrived) {}
   BatchResponse SendTo(const runtime::Context& context, NodeId node, const BatchRequest& request) override {
-    if (IsReadOnly(request) || --refusals_left_ < 0) return cluster_.SendTo(context, node, request);
+    if (!HasWrites(request) || --refusals_left_ < 0) return cluster_.SendTo(context, node, request);
     runtime_.Advance(50s);
     BatchResponse response;
     response.error = KvError{NotLeaseholderError{}, std::nullopt};

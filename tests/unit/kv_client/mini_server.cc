@@ -195,7 +195,8 @@ std::optional<KvError> MiniCluster::Write(Evaluation& e, const std::string& key,
 std::optional<KvError> MiniCluster::Do(Evaluation& e, const GetRequest& r, Response& out) {
   GetResponse get;
   auto error = Read(e, r.key, get.value);
-  if (!error && r.must_exist == 1 && !Committed(r.key)) error = KvError{ConditionFailedError{r.key, {}}, std::nullopt};
+  if (!error && r.mode == GetMode::kMustExist && !Committed(r.key))
+    error = KvError{ConditionFailedError{r.key, {}}, std::nullopt};
   out = std::move(get);
   return error;
 }
@@ -259,15 +260,18 @@ std::optional<KvError> MiniCluster::Do(Evaluation& e, const ConditionalPutReques
   return Write(e, r.key, r.value);
 }
 
+std::optional<KvError> MiniCluster::Do(Evaluation& e, const ChangeManyRequest& r, Response& out) {
+  for (auto row = r.rows.Begin(); row.Next();) {
+    const std::string key(row.key());
+    const auto value = DecodeBlockChange(row.value()).value;
+    auto error = value ? Do(e, PutRequest{key, std::string(*value)}, out) : Do(e, DeleteRequest{key}, out);
+    if (error) return error;
+  }
+  return std::nullopt;
+}
+
 std::optional<KvError> MiniCluster::Do(Evaluation& e, const InsertManyRequest& r, Response& out) {
   for (auto row = r.rows.Begin(); row.Next();) {
-    if (r.is_changes) {
-      const std::string key(row.key());
-      const auto value = DecodeBlockChange(row.value()).value;
-      auto error = value ? Do(e, PutRequest{key, std::string(*value)}, out) : Do(e, DeleteRequest{key}, out);
-      if (error) return error;
-      continue;
-    }
     const ConditionalPutRequest one{std::string(row.key()), std::string(row.value()), std::nullopt};
     if (auto error = Do(e, one, out)) return error;
   }

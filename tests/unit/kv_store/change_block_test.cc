@@ -19,7 +19,7 @@ Span ChangedSpan() { return {ChangedKey(0), ChangedKey(kChangedKeys)}; }
 
 // Puts the odd rows and deletes the even ones.
 BatchRequest ChangesOf(const Transaction& txn, std::string_view value) {
-  InsertManyRequest block{.span = ChangedSpan(), .is_changes = true};
+  ChangeManyRequest block{.span = ChangedSpan()};
   for (int row = 0; row < kChangedKeys; ++row) {
     std::string change;
     EncodeBlockChange(row % 2 == 0 ? BlockChange() : BlockChange{value}, change);

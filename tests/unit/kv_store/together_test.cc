@@ -106,7 +106,7 @@ TEST(Together, ARangeMayOnlyConfirmALock) {
       CLUSTER_CHECK(!cluster.Send(context, lock).error);
       txn.meta.sequence = 5;
       const auto entries = store.GetMetrics().entries_synced;
-      const Request confirmed = GetRequest{.key = kLeft, .lock = LockStrength::kKeyShared, .must_exist = 1};
+      const Request confirmed = GetRequest{.key = kLeft, .lock = LockStrength::kKeyShared, .mode = GetMode::kMustExist};
       const auto response = store.CommitTogether(context, WholeTxn(txn, {Inserted(kRight, "child"), confirmed}));
       if (exists) {
         if (response.error) return ToStatus(*response.error);

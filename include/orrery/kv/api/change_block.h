@@ -1,6 +1,5 @@
-// A block of changes is an InsertManyRequest with `is_changes`. Each pair acts as a PutRequest or DeleteRequest of a
-// transaction, and all have one sequence number. An empty value is a deletion; any other is a byte of KeyColumns and
-// then the new value. Pure functions.
+// The values of a ChangeManyRequest. An empty value is a deletion; any other is a byte of KeyColumns and then the new
+// value. Pure functions.
 #pragma once
 
 #include <optional>
@@ -18,9 +17,7 @@ struct BlockChange {
   std::optional<std::string_view> value;  // none: a deletion
   KeyColumns key_columns = KeyColumns::kMayChange;
 
-  LockStrength intent() const {
-    return key_columns == KeyColumns::kKept ? LockStrength::kNoKeyIntent : LockStrength::kIntent;
-  }
+  LockStrength intent() const { return IntentOf(key_columns); }
 };
 
 inline void EncodeBlockChange(const BlockChange& change, std::string& out) {

@@ -6,7 +6,7 @@
 
 #include "orrery/base/kv_block.h"
 #include "orrery/base/timestamp.h"
-#include "orrery/kv/api/keys.h"
+#include "orrery/kv/api/command_traits.h"
 
 namespace orrery::kv {
 
@@ -20,9 +20,12 @@ enum class ExportedVersions : uint8_t {
 // batch, which has no transaction and says its timestamp. FailedPrecondition if `from` lies below the range's GC
 // threshold and is not zero: deletions would be missing.
 struct ExportRequest {
+  static constexpr CommandTraits kTraits{18,           "Export",      CommandKind::kSpanRead,
+                                         Reads::kKeys, Proposes::kNo, Idempotent::kYes};
   Span span;
   Timestamp from;  // zero: since ever, and without deletions
   ExportedVersions versions = ExportedVersions::kNewest;
+  KeySpan Keys() const { return ViewOf(span); }
   template <class V>
   void Visit(V& v) {
     v(1, span);

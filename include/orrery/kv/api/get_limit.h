@@ -14,8 +14,7 @@ namespace orrery::kv {
 inline bool LimitsGets(const BatchRequest& batch) {
   return batch.header.max_bytes != 0 &&
          std::all_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
-           const auto* get = std::get_if<GetRequest>(&request);
-           return get != nullptr && get->lock == LockStrength::kNone;
+           return std::holds_alternative<GetRequest>(request) && ReadsOnly(request);
          });
 }
 

@@ -8,13 +8,6 @@
 
 namespace orrery::kv {
 
-// Views into the request and header. Empty `end`: a point.
-struct KeySpan {
-  std::string_view start;
-  std::string_view end;
-  bool is_point() const { return end.empty(); }
-};
-
 // As SpanOf.
 KeySpan KeySpanOf(const Request& request, const BatchHeader& header);
 bool Contains(const RangeDescriptor& descriptor, const KeySpan& span);

@@ -1,16 +1,12 @@
-// The response to each kind of request in batch.h.
+// The response to each kind of request in commands.h.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "orrery/base/kv_block.h"
-#include "orrery/base/out_of_line.h"
-#include "orrery/kv/api/export_request.h"
-#include "orrery/kv/api/recovery_request.h"
 #include "orrery/kv/api/transaction.h"
 #include "orrery/storage/mvcc/departure.h"
 
@@ -23,7 +19,7 @@ struct EmptyResponse {
 struct GetResponse {
   std::optional<std::string> value;
   Timestamp newer{};  // of the value or its removal, if a locking read found that above the read timestamp; else zero
-  std::optional<storage::Departure> left{};  // of a Get for one row only (seen_rows.h): it left the key at `newer`
+  std::optional<storage::Departure> left{};  // of a Get for one row only (GetMode): it left the key at `newer`
   template <class V>
   void Visit(V& v) {
     v(1, value);
@@ -84,9 +80,5 @@ struct ResolveIntentResponse {
     v(2, resolved_count);
   }
 };
-// RecoverTxn is answered as a push is, with the record as it is then: what is left to resolve of a committed one.
-using ResponseVariant = std::variant<EmptyResponse, GetResponse, ScanResponse, EndTxnResponse, PushTxnResponse,
-                                     ResolveIntentResponse, ExportResponse, QueryIntentResponse>;
-using Response = OutOfLine<ResponseVariant>;
 
 }  // namespace orrery::kv

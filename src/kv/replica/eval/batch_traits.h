@@ -5,11 +5,6 @@
 
 namespace orrery::kv {
 
-bool HasWrites(const BatchRequest& batch);
-
-// Whether the batch writes or locks keys.
-bool TakesLocks(const BatchRequest& batch);
-
 // A query about staged writes must read at their timestamp, or later.
 Timestamp LatestStaging(const BatchRequest& batch);
 

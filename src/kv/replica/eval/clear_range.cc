@@ -1,7 +1,9 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const ClearRangeRequest& request) { latches.EraseVersions(request.Keys()); }
 
 StatusOr<Response> Evaluate(Evaluation& e, const ClearRangeRequest& request) {
   ASSIGN_OR_RETURN(const auto gone, Count(e, request.span, e.view.stats()));

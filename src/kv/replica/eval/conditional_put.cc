@@ -1,4 +1,4 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -29,6 +29,11 @@ Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& stat
   ASSIGN_OR_RETURN(auto newest, storage::MvccGet(e.overlay, key, Timestamp::Max()));
   if (!newest) return status;  // it was taken and given up again
   return ToStatus(KvError{ConditionFailedError{std::string(key), std::move(newest->value)}, std::nullopt});
+}
+
+void DeclareLatches(LatchSet& latches, const ConditionalPutRequest& request) {
+  latches.WriteRow(request.key, IntentOf(request));
+  if (!request.expected && request.deletes == 0) latches.MarkInsertion();
 }
 
 StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request) {

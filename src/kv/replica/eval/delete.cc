@@ -1,6 +1,10 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const DeleteRequest& request) {
+  latches.WriteRow(request.key, LockStrength::kIntent);
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const DeleteRequest& request) {
   ASSIGN_OR_RETURN(const auto result, storage::MvccDelete(e.overlay, request.key, e.written_over(request.seen),

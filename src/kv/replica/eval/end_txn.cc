@@ -2,7 +2,7 @@
 #include <set>
 #include <string_view>
 
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -84,6 +84,16 @@ StatusOr<Response> Stage(Evaluation& e, const EndTxnRequest& request, const std:
 }
 
 }  // namespace
+
+void DeclareLatches(LatchSet& latches, const EndTxnRequest& request) {
+  const TxnMeta* txn = latches.txn();
+  if (txn == nullptr) return;
+  const bool resolves = !latches.ends_in_one_phase() && request.outcome != TxnStatus::kStaging;
+  if (!resolves) return latches.WriteRecord(*txn, LatchSet::Isolated::kByOthers);
+  latches.WriteRecord(*txn);
+  latches.ResolveLocksHere(request.lock_spans, txn->min_ts);
+  if (request.split || request.merge) latches.WriteWholeRange();
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const EndTxnRequest& request) {
   if (!e.txn) return InvalidArgumentError("the end of a transaction needs a transaction");

@@ -153,23 +153,6 @@ bool IsOnePhase(const BatchRequest& batch, std::vector<std::string_view>* beside
 // For a batch that writes or resolves many keys in order, a reader that walks along them; else null.
 std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& base, const BatchRequest& batch);
 
-StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const ScanRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const PutRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const DeleteRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const InsertManyRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const ClearRangeRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const EndTxnRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const HeartbeatTxnRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const ResolveIntentRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const RefreshRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const GcRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const QueryIntentRequest& request);
-StatusOr<Response> Evaluate(Evaluation& e, const RecoverTxnRequest& request);
-
 // Whether the transaction's record is here and says that it is neither finished nor abandoned. False also means: ask.
 StatusOr<bool> IsAtWork(const storage::Reader& reader, const RangeView& view, const TxnMeta& txn);
 
@@ -189,8 +172,5 @@ StatusOr<storage::MvccStats> Count(Evaluation& e, const Span& span, const storag
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status);
 // The part of a span that lies in the range; nullopt if none does.
 std::optional<Span> Clip(const Span& span, const RangeDescriptor& descriptor);
-// What a Scan or an Export has read of its span: a limit may have cut it short. `response` null: it has failed, and read
-// all of it. nullopt: it has read nothing, or is something else.
-std::optional<Span> SpanRead(const Request& request, const Response* response);
 
 }  // namespace orrery::kv::eval

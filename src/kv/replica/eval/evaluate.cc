@@ -2,11 +2,12 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "kv/replica/local_keys.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/get_limit.h"
+#include "orrery/kv/api/key_span.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "orrery/storage/mvcc/write_many.h"
@@ -64,15 +65,6 @@ void Evaluation::NoteWritten(const storage::MvccWriteResult& result, std::string
 
 namespace {
 
-// What it reads is the transaction's view at the sequence number that it says, from the first request to the last.
-bool OnlyReads(const BatchRequest& batch) {
-  return std::all_of(batch.requests.begin(), batch.requests.end(), [](const Request& request) {
-    const auto* get = std::get_if<GetRequest>(&request);
-    const auto* scan = std::get_if<ScanRequest>(&request);
-    return (get && get->lock == LockStrength::kNone) || (scan && scan->lock == LockStrength::kNone);
-  });
-}
-
 std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Request& request) {
   if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty() && put->unless_marked == 0) {
     return storage::MvccManyWrite{put->key, put->value, e.written_over(put->seen), IntentOf(*put)};
@@ -118,10 +110,8 @@ bool IsScanSeries(const BatchRequest& batch) {
 // Of a request that looks at one row; else empty.
 std::string_view RowOf(const Request& request) {
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
-  if (const auto* put = std::get_if<PutRequest>(&request)) return put->key;
-  if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) return cput->key;
-  if (const auto* del = std::get_if<DeleteRequest>(&request)) return del->key;
-  return {};
+  const std::string* written = WrittenKeyOf(request);
+  return written ? *written : std::string_view();
 }
 
 }  // namespace
@@ -149,7 +139,8 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   e.keys_left = e.header.max_keys;
   e.bytes_left = e.header.max_bytes == 0 ? e.view.scan_bytes_max : std::min(e.header.max_bytes, e.view.scan_bytes_max);
   e.responses.reserve(batch.requests.size());
-  const bool counts = e.txn && batch.requests.size() > 1 && !OnlyReads(batch);
+  // Plain reads all see the transaction's writes up to the one sequence number that their batch states.
+  const bool counts = e.txn && batch.requests.size() > 1 && !std::ranges::all_of(batch.requests, ReadsOnly);
   ASSIGN_OR_RETURN(const size_t done, WriteAtOnce(e, batch));
   if (done > 0) e.txn->sequence += uint32_t(std::min(done, batch.requests.size() - 1));
   if (IsScanSeries(batch)) e.scans.emplace(e.reader, std::get<ScanRequest>(batch.requests.back()).span.end);
@@ -158,8 +149,8 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
     failed_index = i;
     // T19: each request is a step of its own, so that a replay finds its own traces.
     auto response = std::visit(
-        [&](const auto& request) -> StatusOr<Response> {
-          if constexpr (requires { Evaluate(e, request); }) {
+        [&]<class Command>(const Command& request) -> StatusOr<Response> {
+          if constexpr (kIsEvaluated<Command>) {
             return Evaluate(e, request);
           } else {
             return InvalidArgumentError("an administrative request stands alone in its batch");
@@ -183,27 +174,22 @@ bool IsOnePhase(const BatchRequest& batch, std::vector<std::string_view>* beside
   std::vector<std::string_view> written;
   std::vector<std::string_view> confirmed;  // locked in memory before, and looked at again with the commit
   written.reserve(batch.requests.size());
-  const InsertManyRequest* many = nullptr;
+  std::optional<Span> many;
   for (size_t i = 0; i + 1 < batch.requests.size(); ++i) {
     const Request& request = batch.requests[i];
-    if (const auto* insert = std::get_if<InsertManyRequest>(&request)) {
-      if (many || insert->is_changes) return false;
-      many = insert;
-    } else if (const auto* put = std::get_if<PutRequest>(&request)) {
-      written.push_back(put->key);
-    } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
-      written.push_back(cput->key);
-    } else if (const auto* del = std::get_if<DeleteRequest>(&request)) {
-      written.push_back(del->key);
-    } else if (const auto* get = std::get_if<GetRequest>(&request); get && get->must_exist != 0) {
+    if (const std::string* key = WrittenKeyOf(request)) {
+      written.push_back(*key);
+    } else if (BlockOf(request) && !many && !std::holds_alternative<ChangeManyRequest>(request)) {
+      many = SpanOf(request, batch.header);
+    } else if (const auto* get = std::get_if<GetRequest>(&request); get && get->mode != GetMode::kPlain) {
       confirmed.push_back(get->key);
     } else if (IsWrite(request)) {
       return false;
     }
   }
   if (many) {  // by itself: its span is all that was written
-    return written.empty() && std::all_of(end->lock_spans.begin(), end->lock_spans.end(),
-                                          [&](const Span& span) { return span == many->span; });
+    return written.empty() &&
+           std::all_of(end->lock_spans.begin(), end->lock_spans.end(), [&](const Span& span) { return span == *many; });
   }
   if (written.empty()) return false;
   if (!std::is_sorted(written.begin(), written.end())) std::sort(written.begin(), written.end());
@@ -225,7 +211,7 @@ bool AnswerReplay(Evaluation& e, const BatchRequest& batch) {
   if (mark.outcome != TxnStatus::kCommitted) return false;
   for (size_t i = 0; i + 1 < batch.requests.size(); ++i) {
     const auto* get = std::get_if<GetRequest>(&batch.requests[i]);
-    const bool is_confirmed = get && get->must_exist != 0;  // of which nobody wants the value
+    const bool is_confirmed = get && get->mode != GetMode::kPlain;   // of which nobody wants the value
     if (!IsWrite(batch.requests[i]) && !is_confirmed) return false;  // what it read then is not known any more
   }
   e.responses.assign(batch.requests.size() - 1, EmptyResponse{});
@@ -261,23 +247,19 @@ std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& b
   constexpr size_t kStepsPerBackwardMin = 8;
   const EndTxnRequest* end =
       batch.requests.empty() ? nullptr : std::get_if<EndTxnRequest>(&batch.requests.back());
-  const auto* first = batch.requests.empty() ? nullptr : std::get_if<InsertManyRequest>(&batch.requests.front());
-  const size_t inserted = first ? first->rows.count() : 0;
+  const KvBlock* first = batch.requests.empty() ? nullptr : BlockOf(batch.requests.front());
+  const size_t inserted = first ? first->count() : 0;
   if (batch.requests.size() + (end ? end->lock_spans.size() : 0) + inserted < Knob("eval.sorted_reader_keys_min"))
     return nullptr;
   KeyWalk walk;
   for (const Request& request : batch.requests) {
-    if (const auto* put = std::get_if<PutRequest>(&request)) walk.Visit(put->key);
-    else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) walk.Visit(cput->key);
-    else if (const auto* del = std::get_if<DeleteRequest>(&request)) walk.Visit(del->key);
-    else if (const auto* resolve = std::get_if<ResolveIntentRequest>(&request)) {
-      if (resolve->span.is_point()) walk.Visit(resolve->span.start);
-    }
-    else if (const auto* many = std::get_if<InsertManyRequest>(&request)) {
-      walk.Visit(many->span.start);
-      walk.Visit(many->span.end);
-      walk.count += many->rows.count();
-    }
+    if (!WritesRows(request) && !std::holds_alternative<ResolveIntentRequest>(request)) continue;
+    const KeySpan keys = KeySpanOf(request, batch.header);
+    const KvBlock* block = BlockOf(request);
+    if (keys.is_point() || block) walk.Visit(keys.start);
+    if (!block) continue;
+    walk.Visit(keys.end);
+    walk.count += block->count();
   }
   if (end) {
     for (const Span& span : end->lock_spans) {
@@ -323,24 +305,6 @@ std::optional<Span> Clip(const Span& span, const RangeDescriptor& descriptor) {
   Span out{std::max(span.start, descriptor.start), std::min(span.end, descriptor.end)};
   if (out.start >= out.end) return std::nullopt;
   return out;
-}
-
-std::optional<Span> SpanRead(const Request& request, const Response* response) {
-  const auto* scan = std::get_if<ScanRequest>(&request);
-  const auto* exported = std::get_if<ExportRequest>(&request);
-  if (!scan && !exported) return std::nullopt;
-  Span span = scan ? scan->span : exported->span;
-  const std::optional<Span>* resume = nullptr;
-  if (const auto* rows = response ? std::get_if<ScanResponse>(response) : nullptr) resume = &rows->resume;
-  if (const auto* versions = response ? std::get_if<ExportResponse>(response) : nullptr) resume = &versions->resume;
-  if (!resume || !*resume) return span;
-  if (**resume == span) return std::nullopt;
-  if (scan && scan->direction == Direction::kReverse) {
-    span.start = (*resume)->end;
-  } else {
-    span.end = (*resume)->start;
-  }
-  return span;
 }
 
 }  // namespace orrery::kv::eval

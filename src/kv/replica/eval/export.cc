@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc/export.h"
@@ -44,6 +44,10 @@ void CheckRecentKeys(const Evaluation& e, const Span& span, storage::MvccExportO
 }
 
 }  // namespace
+
+void DeclareLatches(LatchSet& latches, const ExportRequest& request) {
+  latches.ReadRows(request.Keys(), LockStrength::kNone);
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
   RETURN_IF_ERROR(Check(e, request));

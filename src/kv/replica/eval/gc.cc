@@ -1,6 +1,10 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const GcRequest& request) {
+  for (const auto& garbage : request.keys) latches.EraseVersions({garbage.key});
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const GcRequest& request) {
   std::vector<storage::GcKey> keys;

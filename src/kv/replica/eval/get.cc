@@ -1,4 +1,4 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/storage/mvcc/departure.h"
 
@@ -51,6 +51,11 @@ StatusOr<bool> HasLeft(Evaluation& e, const GetRequest& request, GetResponse& re
 
 }  // namespace
 
+void DeclareLatches(LatchSet& latches, const GetRequest& request) {
+  latches.ReadRows(request.Keys(), request.lock);
+  if (request.mode == GetMode::kLockIfAbsent && latches.txn() != nullptr) latches.MarkInsertion();
+}
+
 // A locking Get locks the key whether or not it has a value: constraint checks rely on that (T23). Only for what the
 // snapshot shows it needs one.
 StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
@@ -62,10 +67,10 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   const bool locks = options.strength != LockStrength::kNone;
   const bool only_seen = locks && WantsSeenRow(request);
   const bool may_leave = locks && MayLeaveUnlocked(request);
-  const bool only_absent = request.must_exist == kLockIfAbsent;
+  const bool only_absent = request.mode == GetMode::kLockIfAbsent;
   options.ignores_locks = only_absent;
   // Who has read nothing yet moves its snapshot instead.
-  const bool needs_newest = request.must_exist != 0 && !only_absent;
+  const bool needs_newest = request.mode != GetMode::kPlain && !only_absent;
   options.newest = may_leave ? e.takes_newest() : (e.takes_newest() && e.header.can_forward_read == 0) || needs_newest;
   if (e.header.wait == WaitPolicy::kSkip && locks) {
     ASSIGN_OR_RETURN(const bool held, IsHeldByOthers(e, request));
@@ -91,7 +96,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   // What is left out, or has gone, is not locked: the client counts on it.
   const bool leaves_none = only_seen || (locks && e.header.wait == WaitPolicy::kSkip);
   if (leaves_none && !value) return Response(std::move(response));
-  if (request.must_exist == 1 && !value) {
+  if (request.mode == GetMode::kMustExist && !value) {
     return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt});
   }
   if (locks && !(only_absent && (value || request.lock == LockStrength::kShared))) {

@@ -1,6 +1,10 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const HeartbeatTxnRequest&) {
+  if (latches.txn() != nullptr) latches.WriteRecord(*latches.txn());
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const HeartbeatTxnRequest& request) {
   if (!e.txn) return InvalidArgumentError("a heartbeat needs a transaction");

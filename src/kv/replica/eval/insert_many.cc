@@ -2,7 +2,7 @@
 #include <span>
 #include <vector>
 
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/change_block.h"
 #include "orrery/storage/mvcc/backfill.h"
@@ -12,17 +12,28 @@ namespace orrery::kv::eval {
 
 namespace {
 
-// Rows come by ascending key (MvccInsertMany sees to that): the span, which is what was isolated, holds all of them.
-Status CheckInSpan(const InsertManyRequest& request) {
+// Checks that the span, which is what was latched, holds all the rows, and reserves memory for their effects. The
+// estimate is rather too large, because memory that is never touched costs nothing.
+Status BeginBlock(Evaluation& e, const Span& span, const KvBlock& rows) {
   std::string_view last;
-  auto row = request.rows.Begin();
+  auto row = rows.Begin();
   for (bool first = true; row.Next(); first = false) {
-    if (first && row.key() < request.span.start) return InvalidArgumentError("rows to insert lie before their span");
+    if (first && row.key() < span.start) return InvalidArgumentError("rows to insert lie before their span");
     last = row.key();
   }
-  if (!request.rows.empty() && last >= request.span.end) return InvalidArgumentError("rows to insert lie behind their span");
+  if (!rows.empty() && last >= span.end) return InvalidArgumentError("rows to insert lie behind their span");
+  constexpr size_t kVersionBytes = 40;
+  constexpr size_t kIntentBytes = 96;
+  const size_t key_bytes = std::min(span.end.size(), rows.bytes() / (rows.count() + 1));
+  size_t of_intent = 0;
+  if (e.txn && !e.one_phase)
+    of_intent = key_bytes + (e.view.abbreviates_locks ? 0 : kIntentBytes + e.txn->anchor_key.size());
+  e.overlay.ReserveFor(std::min<size_t>(rows.bytes() + rows.count() * (kVersionBytes + of_intent), size_t{64} << 20));
   return OkStatus();
 }
+
+LockStrength IntentOfInsertion(std::string_view) { return LockStrength::kIntent; }
+LockStrength IntentOfChange(std::string_view change) { return DecodeBlockChange(change).intent(); }
 
 Status PutAll(Evaluation& e, const InsertManyRequest& request) {
   for (auto row = request.rows.Begin(); row.Next();) {
@@ -31,17 +42,6 @@ Status PutAll(Evaluation& e, const InsertManyRequest& request) {
     e.NoteWritten(result, std::string(row.key()));
   }
   return OkStatus();
-}
-
-// An estimate that is rather too large, because memory that is never touched costs nothing.
-size_t BytesOfEffects(const Evaluation& e, const InsertManyRequest& request) {
-  constexpr size_t kVersionBytes = 40;
-  constexpr size_t kIntentBytes = 96;
-  const size_t key_bytes = std::min(request.span.end.size(), request.rows.bytes() / (request.rows.count() + 1));
-  size_t of_intent = 0;
-  if (e.txn && !e.one_phase)
-    of_intent = key_bytes + (e.view.abbreviates_locks ? 0 : kIntentBytes + e.txn->anchor_key.size());
-  return std::min<size_t>(request.rows.bytes() + request.rows.count() * (kVersionBytes + of_intent), size_t{64} << 20);
 }
 
 bool TracksLocks(const Evaluation& e, const Span& span) {
@@ -57,9 +57,16 @@ Status WriteChange(Evaluation& e, const storage::MvccManyWrite& write) {
   return OkStatus();
 }
 
+}  // namespace
+
+void DeclareLatches(LatchSet& latches, const ChangeManyRequest& request) {
+  latches.WriteBlock(request.Keys(), request.rows, IntentOfChange);
+}
+
 // Keys are written in one pass up to the next that has a lock or a newer version. Where those are frequent, ever more
 // are written singly before the next attempt, which costs two iterators.
-Status WriteChanges(Evaluation& e, const InsertManyRequest& request) {
+StatusOr<Response> Evaluate(Evaluation& e, const ChangeManyRequest& request) {
+  RETURN_IF_ERROR(BeginBlock(e, request.span, request.rows));
   if (!e.txn || e.one_phase) return InvalidArgumentError("a block of changes leaves intents");
   std::vector<storage::MvccManyWrite> writes;
   writes.reserve(std::min<size_t>(request.rows.count(), request.rows.bytes()));
@@ -81,26 +88,28 @@ Status WriteChanges(Evaluation& e, const InsertManyRequest& request) {
     rest = rest.subspan(done + singles);
   }
   e.write_ts.Forward(e.txn->write_ts);
-  return OkStatus();
+  return Response(EmptyResponse{});
 }
 
-}  // namespace
+void DeclareLatches(LatchSet& latches, const BackfillRequest& request) {
+  latches.WriteBlock(request.Keys(), request.rows, IntentOfInsertion);
+}
+
+StatusOr<Response> Evaluate(Evaluation& e, const BackfillRequest& request) {
+  RETURN_IF_ERROR(BeginBlock(e, request.span, request.rows));
+  if (request.snapshot <= e.view.gc_threshold)
+    return Status(Code::kOutOfRange, "72000", "snapshot too old: its versions were collected");
+  const Timestamp snapshot = e.view.planted == PlantedBug::kBackfillsOverNewer ? Timestamp::Max() : request.snapshot;
+  ASSIGN_OR_RETURN(KvBlock missing, storage::MvccMissingPairs(e.overlay, request.rows, snapshot, e.txn));
+  return Evaluate(e, InsertManyRequest{.span = request.span, .rows = std::move(missing)});
+}
+
+void DeclareLatches(LatchSet& latches, const InsertManyRequest& request) {
+  latches.WriteBlock(request.Keys(), request.rows, IntentOfInsertion);
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const InsertManyRequest& request) {
-  RETURN_IF_ERROR(CheckInSpan(request));
-  e.overlay.ReserveFor(BytesOfEffects(e, request));
-  if (request.is_changes) {
-    RETURN_IF_ERROR(WriteChanges(e, request));
-    return Response(EmptyResponse{});
-  }
-  if (!request.backfill_of.IsZero()) {
-    if (request.backfill_of <= e.view.gc_threshold)
-      return Status(Code::kOutOfRange, "72000", "snapshot too old: its versions were collected");
-    const Timestamp snapshot =
-        e.view.planted == PlantedBug::kBackfillsOverNewer ? Timestamp::Max() : request.backfill_of;
-    ASSIGN_OR_RETURN(KvBlock missing, storage::MvccMissingPairs(e.overlay, request.rows, snapshot, e.txn));
-    return Evaluate(e, InsertManyRequest{.span = request.span, .rows = std::move(missing)});
-  }
+  RETURN_IF_ERROR(BeginBlock(e, request.span, request.rows));
   if (e.view.planted == PlantedBug::kInsertsUnchecked) {
     RETURN_IF_ERROR(PutAll(e, request));
     return Response(EmptyResponse{});

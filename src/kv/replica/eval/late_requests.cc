@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/replica/eval/batch_traits.h"
-
 namespace orrery::kv {
 namespace {
 
@@ -14,10 +12,7 @@ Status LocksReleasedError(const TxnMeta& txn) {
 
 // A transaction that another one has aborted would miss its own writes until its next heartbeat.
 bool ReadsAfterEnd(const RequestFence& fence, const TxnMeta& txn, const BatchRequest& batch) {
-  const auto reads = [](const Request& request) {
-    return std::holds_alternative<GetRequest>(request) || std::holds_alternative<ScanRequest>(request);
-  };
-  return !txn.anchor_key.empty() && std::ranges::all_of(batch.requests, reads) && fence.HasEnded(txn.id);
+  return !txn.anchor_key.empty() && std::ranges::all_of(batch.requests, ReadsRows) && fence.HasEnded(txn.id);
 }
 
 }  // namespace
@@ -33,7 +28,8 @@ Status CheckNotLate(const RequestFence& fence, Timestamp horizon, const Lease& l
   const BatchHeader& header = batch.header;
   if (!header.txn) return OkStatus();
   const TxnMeta& txn = header.txn->meta;
-  if (!TakesLocks(batch)) return ReadsAfterEnd(fence, txn, batch) ? LocksReleasedError(txn) : OkStatus();
+  if (std::ranges::none_of(batch.requests, LocksRows))
+    return ReadsAfterEnd(fence, txn, batch) ? LocksReleasedError(txn) : OkStatus();
   // The record decides about a batch that commits, and may know that it has committed already (T19).
   const auto* const end = std::get_if<EndTxnRequest>(&batch.requests.back());
   if (end != nullptr && end->outcome != TxnStatus::kStaging) return OkStatus();

@@ -1,4 +1,4 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/kv/api/prepared.h"
 
 namespace orrery::kv::eval {
@@ -10,6 +10,8 @@ Timestamp HeartbeatClock(const RangeView& view) {
 }
 
 }  // namespace
+
+void DeclareLatches(LatchSet& latches, const PushTxnRequest& request) { latches.WriteRecord(request.pushee); }
 
 // The caller adds the waiters' edges, and waits when e.push_must_wait is set.
 StatusOr<Response> Evaluate(Evaluation& e, const PushTxnRequest& request) {

@@ -1,6 +1,8 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const PutRequest& request) { latches.WriteRow(request.key, IntentOf(request)); }
 
 StatusOr<Response> Evaluate(Evaluation& e, const PutRequest& request) {
   if (request.unless_marked != 0) {

@@ -1,6 +1,11 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const RecoverTxnRequest& request) {
+  latches.WriteRecord(request.txn);
+  latches.ResolveLocksHere(request.locks, request.txn.min_ts);
+}
 
 // The locks that the request names have latches: they are resolved with the commit if they are here.
 StatusOr<Response> Evaluate(Evaluation& e, const RecoverTxnRequest& request) {

@@ -1,7 +1,9 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/base/hash.h"
 
 namespace orrery::kv::eval {
+
+void DeclareLatches(LatchSet& latches, const RefreshRequest& request) { latches.ReadVersions(request.Keys()); }
 
 StatusOr<Response> Evaluate(Evaluation& e, const RefreshRequest& request) {
   if (request.from <= e.view.gc_threshold) {  // T25: a deletion since then may have left no version

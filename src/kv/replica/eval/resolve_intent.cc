@@ -1,4 +1,4 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv::eval {
@@ -20,6 +20,10 @@ Status RefuseLateCopies(const Evaluation& e, const ResolveIntentRequest& request
 }
 
 }  // namespace
+
+void DeclareLatches(LatchSet& latches, const ResolveIntentRequest& request) {
+  latches.ResolveLocks(request.Keys(), request.txn.min_ts);
+}
 
 StatusOr<Response> Evaluate(Evaluation& e, const ResolveIntentRequest& request) {
   // The limit applies to the whole command. Its sender continues with the other spans one at a time.

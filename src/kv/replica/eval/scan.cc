@@ -1,4 +1,4 @@
-#include "kv/replica/eval/eval.h"
+#include "kv/replica/eval/commands.h"
 #include "orrery/kv/changes/span_images.h"
 
 namespace orrery::kv::eval {
@@ -21,6 +21,8 @@ Status LockRows(Evaluation& e, const ScanRequest& request, KvBlock& rows) {
 }
 
 }  // namespace
+
+void DeclareLatches(LatchSet& latches, const ScanRequest& request) { latches.ReadRows(request.Keys(), request.lock); }
 
 StatusOr<Response> Evaluate(Evaluation& e, const ScanRequest& request) {
   ScanResponse response;

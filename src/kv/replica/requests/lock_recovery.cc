@@ -9,9 +9,7 @@ namespace orrery::kv {
 namespace {
 
 bool IgnoresMemoryLocks(const Request& request) {
-  if (const auto* get = std::get_if<GetRequest>(&request)) return get->lock == LockStrength::kNone;
-  if (const auto* scan = std::get_if<ScanRequest>(&request)) return scan->lock == LockStrength::kNone;
-  return std::holds_alternative<RefreshRequest>(request) || std::holds_alternative<ExportRequest>(request);
+  return ReadsOnly(request) || IsOfKind(request, CommandKind::kSpanRead);
 }
 
 }  // namespace

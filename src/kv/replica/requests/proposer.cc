@@ -51,8 +51,7 @@ Status Proposer::CheckSpaceFor(const BatchRequest& batch) const {
   const bool exhausted = space.level == storage::SpaceLevel::kExhausted;
   const std::string user_data = UserDataStart();  // without system records, not even a table could be dropped
   const bool is_refused = std::any_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
-    const auto key = WrittenKey(request);
-    return key && *key >= user_data && (exhausted || !IsDeletion(request));
+    return WritesRows(request) && KeySpanOf(request, {}).start >= user_data && (exhausted || !IsDeletion(request));
   });
   if (!is_refused) return OkStatus();
   RETURN_IF_ERROR(gate_.CheckLease());  // the lease may have moved to a node with disk space

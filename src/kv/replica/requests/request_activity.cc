@@ -12,11 +12,7 @@ void RequestActivity::NoteWork(const BatchRequest& batch) {
   if (!batch.header.gateway || batch.requests.empty() || !lease_.is_owned()) return;
   // Cleanup comes from any node, and would hide where the clients are.
   const Request& first = batch.requests[0];
-  if (std::holds_alternative<ResolveIntentRequest>(first) || std::holds_alternative<PushTxnRequest>(first) ||
-      std::holds_alternative<QueryIntentRequest>(first) || std::holds_alternative<RecoverTxnRequest>(first) ||
-      std::holds_alternative<EndTxnRequest>(first)) {
-    return;
-  }
+  if (IsOfKind(first, CommandKind::kConflict) || std::holds_alternative<EndTxnRequest>(first)) return;
   load_.Record([&](uint32_t random) { return SampleRequest(batch, random); });
 }
 

@@ -151,8 +151,8 @@ class Backfill {
       const size_t count = block.count();
       kv::Batch write;
       write.lock_timeout = kLockPatience;
-      write.InsertMany(std::move(block));
-      std::get<kv::InsertManyRequest>(write.requests[0]).backfill_of = env_.exec.txn->read_timestamp();
+      write.requests.emplace_back(
+          kv::BackfillRequest{kv::SpanOfBlock(block), std::move(block), env_.exec.txn->read_timestamp()});
       const auto txn = env_.exec.database.Begin({.name = "backfill", .priority = -1});
       const Timestamp limit = env_.commit_limit();
       if (limit <= txn->read_timestamp()) return UnavailableError("the job's lease has expired");

@@ -83,9 +83,9 @@ std::vector<ConflictResolver::Look*> ConflictResolver::LooksOfNewRows() {
 Status ConflictResolver::ReadKeys(std::span<Look* const> looks, kv::LockStrength lock, const Send& send) const {
   if (looks.empty()) return OkStatus();
   kv::Batch read;
-  const uint8_t mode = locks_with_lookup() ? 0 : kv::kLockIfAbsent;
+  const kv::GetMode mode = locks_with_lookup() ? kv::GetMode::kPlain : kv::GetMode::kLockIfAbsent;
   for (const Look* look : looks) {
-    read.requests.emplace_back(kv::GetRequest{.key = look->key, .lock = lock, .must_exist = mode});
+    read.requests.emplace_back(kv::GetRequest{.key = look->key, .lock = lock, .mode = mode});
   }
   RETURN_IF_ERROR(send(read));
   for (size_t i = 0; i < looks.size(); ++i) {
@@ -110,7 +110,7 @@ StatusOr<bool> ConflictResolver::AwaitRows(ExprEnv& expr, const Send& send) {
   for (Look& look : looks_) {
     if (!look.value || look.index == 0) continue;
     read.requests.emplace_back(
-        kv::GetRequest{.key = look.row_key, .lock = kv::LockStrength::kShared, .must_exist = kv::kLockIfAbsent});
+        kv::GetRequest{.key = look.row_key, .lock = kv::LockStrength::kShared, .mode = kv::GetMode::kLockIfAbsent});
     found.push_back(&look);
   }
   return ReadRows(expr, found, read, send);
@@ -195,7 +195,7 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch&
     if (!written_.contains(insert->key)) {
       kv::Batch read;
       read.requests.emplace_back(kv::GetRequest{
-          .key = insert->key, .lock = kv::LockStrength::kNoKeyExclusive, .must_exist = kv::kLockIfAbsent});
+          .key = insert->key, .lock = kv::LockStrength::kNoKeyExclusive, .mode = kv::GetMode::kLockIfAbsent});
       RETURN_IF_ERROR(send(read));
       is_taken = std::get<kv::GetResponse>(read.responses[0]).value.has_value();
     }

@@ -79,7 +79,7 @@ class ExclusionCheck {
       // A transaction that is changing that row may yet end the conflict.
       kv::Batch wait;
       wait.requests.emplace_back(
-          kv::GetRequest{.key = rival.row, .lock = kv::LockStrength::kShared, .must_exist = kv::kLockIfAbsent});
+          kv::GetRequest{.key = rival.row, .lock = kv::LockStrength::kShared, .mode = kv::GetMode::kLockIfAbsent});
       RETURN_IF_ERROR(SendKv(context_, env_, wait, &table_));
       locked = std::move(rival.row);
     }

@@ -344,7 +344,8 @@ StatusOr<bool> AreParentsThere(const runtime::Context& context, ExecEnv& env, st
   const auto are_there = [&]() -> StatusOr<bool> {
     if (batch.requests.empty()) return true;
     if (parents == Parents::kTakenForGranted) {
-      for (kv::Request& request : batch.requests) std::get<kv::GetRequest>(request).must_exist = kv::kTakenForGranted;
+      for (kv::Request& request : batch.requests)
+        std::get<kv::GetRequest>(request).mode = kv::GetMode::kTakenForGranted;
     }
     ASSIGN_OR_RETURN(const bool locked, TryLockParents(context, env, *parent, batch));
     const bool found = locked && std::all_of(batch.responses.begin(), batch.responses.end(), IsThere);

@@ -14,7 +14,7 @@ void AppendRowLock(const ExecEnv& env, std::string_view key, kv::LockStrength st
                    kv::Batch& batch) {
   batch.Get(key, strength, durability);
   if (env.txn->isolation() == kv::IsolationLevel::kReadCommitted)
-    std::get<kv::GetRequest>(batch.requests.back()).must_exist = kv::kReadRowOnly;
+    std::get<kv::GetRequest>(batch.requests.back()).mode = kv::GetMode::kReadRowOnly;
 }
 
 // Each round leads to a later commit or to a later step of the same one, so the loop ends.
@@ -31,7 +31,7 @@ StatusOr<bool> FollowMovedRows(const runtime::Context& context, ExecEnv& env, co
                       "tuple to be locked was already moved to another partition due to concurrent update");
       auto& get = std::get<kv::GetRequest>(batch.requests[i]);
       get.key = found->left->to;
-      get.must_exist = kv::kReadRowOnly;
+      get.mode = kv::GetMode::kReadRowOnly;
       get.row = {.ts = found->newer, .step = found->left->step};
       next.requests.emplace_back(get);
       positions.push_back(i);

@@ -69,15 +69,6 @@ std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table, uint6
 
 }  // namespace
 
-size_t PendingWrites::BytesOf(const kv::Request& request) {
-  if (const auto* insert = std::get_if<kv::ConditionalPutRequest>(&request)) {
-    return insert->key.size() + insert->value.size();
-  }
-  if (const auto* put = std::get_if<kv::PutRequest>(&request)) return put->key.size() + put->value.size();
-  const auto* del = std::get_if<kv::DeleteRequest>(&request);
-  return del != nullptr ? del->key.size() : 0;
-}
-
 // Rows come with their entries behind each. By ascending key ranges walk along them, and stores take them in as a load.
 void PendingWrites::SortByKey(kv::Batch& batch) {
   if (batch.requests.size() < kSortedMin) return;

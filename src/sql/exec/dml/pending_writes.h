@@ -25,7 +25,8 @@ class PendingWrites {
   // Whoever adds to it calls Count afterwards.
   kv::Batch& batch() { return batch_; }
   void Count() {
-    for (; counted_ < batch_.requests.size(); ++counted_, ++written_) bytes_ += BytesOf(batch_.requests[counted_]);
+    for (; counted_ < batch_.requests.size(); ++counted_, ++written_)
+      bytes_ += kv::WriteSizeOf(batch_.requests[counted_]).bytes;
   }
   // Once a DELETE has proved large, its keys are collected without requests. False: the row must be deleted through
   // batch(), and nothing was done.
@@ -61,7 +62,6 @@ class PendingWrites {
   static constexpr size_t kBytesMax = size_t{4} << 20;
   static constexpr size_t kCollectedAtOnce = 1024;  // these requests stay in the CPU's cache
 
-  static size_t BytesOf(const kv::Request& request);
   static void SortByKey(kv::Batch& batch);
   static Status Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch);
   Status SendRows(const runtime::Context& context, ExecEnv& env, const TableWriter& writer);

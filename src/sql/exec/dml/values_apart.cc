@@ -117,7 +117,7 @@ class ValueFetcher {
   }
 
   StatusOr<Datum> Fetch(std::string_view key, const ValuePointer& pointer, kv::LockStrength lock) const {
-    const uint8_t newest = lock == kv::LockStrength::kNone ? 0 : 2;
+    const kv::GetMode mode = lock == kv::LockStrength::kNone ? kv::GetMode::kPlain : kv::GetMode::kNewest;
     std::string value;
     value.reserve(pointer.bytes);
     for (uint64_t offset = 0; offset < pointer.bytes;) {
@@ -125,8 +125,8 @@ class ValueFetcher {
       read.own_writes_up_to = batch_.own_writes_up_to;
       for (const uint64_t end = std::min(pointer.bytes, offset + kFetchedTogether); offset < end;
            offset += kValueChunkBytes)
-        read.requests.emplace_back(kv::GetRequest{
-            .key = ChunkKey(table_, key, pointer.column_id, offset), .lock = lock, .must_exist = newest});
+        read.requests.emplace_back(
+            kv::GetRequest{.key = ChunkKey(table_, key, pointer.column_id, offset), .lock = lock, .mode = mode});
       RETURN_IF_ERROR(source_.run(read));
       for (const kv::Response& response : read.responses)
         if (const auto& chunk = std::get<kv::GetResponse>(response).value) value += *chunk;
