@@ -56,7 +56,6 @@ class PastTxn final : public Txn {
     header.ts = read_at_;
     return reads.read(header).status();
   }
-  Status RunBeside(const runtime::Context& context, Batch& batch) override { return Run(context, batch); }
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override {
     RETURN_IF_ERROR(Run(context, batch));
     return Commit(context);

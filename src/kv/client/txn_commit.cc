@@ -113,10 +113,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
   request_.requests.swap(batch.requests);
   buffer_.AppendConfirmed(request_.requests);
   request_.requests.emplace_back(std::move(end));
-  request_.header.wait = batch.wait;
-  request_.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
-  request_.header.max_keys = 0;
-  request_.header.max_bytes = 0;
+  SetLimits(batch, request_.header);
   NumberRequests();
   BatchResponse response;
   Status status = SendAndRecover(context, DistSender::Pieces::kOne, response);
@@ -369,7 +366,7 @@ void TxnCoordinator::Release(const runtime::Context& context, TxnStatus status, 
 }
 
 Status TxnCoordinator::Rollback(const runtime::Context& context) {
-  blocks_.Abandon();
+  blocks_.AbandonAfter(0);
   if (state_ == State::kFinished) return OkStatus();
   if (is_prepared_) return RollBackPrepared(context);
   Release(context, TxnStatus::kAborted);

@@ -52,6 +52,13 @@ Status LostWriteError(const runtime::Context& context, const Transaction& txn, c
   return ToStatus(withdrawn);
 }
 
+void SetLimits(const Batch& batch, BatchHeader& header) {
+  header.wait = batch.wait;
+  header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
+  header.max_keys = batch.max_keys;
+  header.max_bytes = batch.max_bytes;
+}
+
 bool IsRecordGone(const Status& status) {
   const auto* retry = GetError<TxnRetryError>(status);
   return retry && retry->reason == RetryReason::kAbortedRecordGone;
@@ -70,7 +77,7 @@ TxnCoordinator::TxnCoordinator(CoordinatorEnv env, const TxnOptions& options)
 }
 
 TxnCoordinator::~TxnCoordinator() {
-  blocks_.Abandon();
+  blocks_.AbandonAfter(0);
   if (state_ == State::kFinished || is_prepared_) return;
   env_.background.Unregister(heartbeat_);
   if (!locks_.empty()) env_.background.Enqueue({txn(), TxnStatus::kAborted, locks_.Normalised()});
@@ -317,10 +324,7 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   request_.requests.swap(batch.requests);
   if (!newer_.empty()) SayWhatWasSeen(request_.requests);
   if (makes_record) request_.requests.emplace_back(HeartbeatTxnRequest{});
-  request_.header.wait = batch.wait;
-  request_.header.lock_timeout_ns = uint64_t(batch.lock_timeout.count());
-  request_.header.max_keys = batch.max_keys;
-  request_.header.max_bytes = batch.max_bytes;
+  SetLimits(batch, request_.header);
   NumberRequests();
   BatchResponse response;
   Status status = SendAndRecover(context, DistSender::Pieces::kMany, response);

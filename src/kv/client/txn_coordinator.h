@@ -15,7 +15,7 @@
 //
 // Uncertainty (T11): the limit is fixed for the transaction. Under READ COMMITTED each statement is a reader of
 // its own which begins when the statement does, so BeginStatement sets a new limit; a restart of the statement
-// keeps it. Not thread-safe (kv::Txn), but for RunBeside (concurrent_blocks.h).
+// keeps it. Not thread-safe (kv::Txn).
 #pragma once
 
 #include <memory>
@@ -61,16 +61,12 @@ bool ProvesNoCommit(const Status& error);
 // The answer to the EndTxn at the end of a batch; null: there is none.
 const EndTxnResponse* EndOf(const BatchResponse& response);
 
-class TxnCoordinator : public Txn {
+class TxnCoordinator final : public Txn, private BlockOwner {
  public:
   TxnCoordinator(CoordinatorEnv env, const TxnOptions& options);
   ~TxnCoordinator() override;
 
   Status Run(const runtime::Context& context, Batch& batch) override;
-  Status RunBeside(const runtime::Context& context, Batch& batch) override {
-    env_.CheckPriority(priority_, batch);
-    return blocks_.Run(context, batch);
-  }
   BlockPipeline* pipeline() override;
   Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override;
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override;
@@ -113,7 +109,6 @@ class TxnCoordinator : public Txn {
   void LimitCommit(Timestamp deadline) override { deadline_ = std::min(deadline_, deadline); }
 
  private:
-  friend class ConcurrentBlocks;
   enum class State : uint8_t {
     kOpen,
     kAborted,  // by others: only Restart (as a new transaction) or Rollback
@@ -153,6 +148,14 @@ class TxnCoordinator : public Txn {
   void NameSnapshotRows(std::vector<Request>& requests) const;
   Status Failed(const std::vector<Request>& requests, uint32_t first_sequence, Status error);
   void MoveTo(Timestamp ts);
+
+  // txn_blocks.cc
+  bool HasSentWrites() const override { return left_locks_ && !buffer_.has_unsent(); }
+  bool MayReadPastBlocks() const override { return isolation_ == IsolationLevel::kReadCommitted && !MayMoveReads(); }
+  StatusOr<BatchHeader> BeginBlock(const Batch& batch) override;
+  Status EndBlock(const Batch& batch, const BatchResponse& response) override;
+  Status ResendBlock(const runtime::Context& context, SentBlock& block, const Status& error) override;
+  Status VoidBlocks(const runtime::Context& context, std::span<const SentBlock* const> blocks) override;
 
   // txn_savepoint.cc
   void NoteSinceSavepoint(std::string_view start, std::string_view end, uint32_t sequence);
@@ -248,12 +251,16 @@ class TxnCoordinator : public Txn {
   Timestamp deadline_ = Timestamp::Max();
   Timestamp commit_ts_;
 
-  ConcurrentBlocks blocks_{*this};
+  ConcurrentBlocks blocks_{*this, env_.sender, env_.options.routing.planted};
 };
 
 void NumberMoves(std::vector<Request>& requests, uint32_t last_sequence);
 // T18: the error for a write whose outcome is unknown. No commit was sent, so the transaction has no effect.
 Status LostWriteError(const runtime::Context& context, const Transaction& txn, const Status& error);
+// The batch's way of waiting and its limits.
+void SetLimits(const Batch& batch, BatchHeader& header);
+// T30: releases what the transaction has locked in the span under these sequence numbers only.
+ResolveIntentRequest GiveBackRequest(TxnMeta txn, Span span, SequenceRange sequences);
 // Sends requests that release some locks of a running transaction. The error is never an ambiguous one.
 Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release);
 bool LocksWhatItFinds(const Batch& batch);

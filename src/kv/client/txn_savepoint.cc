@@ -6,7 +6,13 @@
 
 namespace orrery::kv {
 
+ResolveIntentRequest GiveBackRequest(TxnMeta txn, Span span, SequenceRange sequences) {
+  txn.write_ts = {};
+  return {.span = std::move(span), .txn = std::move(txn), .ignored = {sequences}};
+}
+
 Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release) {
+  if (release.requests.empty()) return OkStatus();
   const BatchResponse response = sender.Route(context, release, DistSender::Pieces::kMany);
   if (!response.error) return OkStatus();
   const Status error = ToStatus(*response.error);
@@ -59,6 +65,7 @@ void TxnCoordinator::NoteSinceSavepoint(std::string_view start, std::string_view
 
 Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t savepoint, SavepointUse use) {
   const bool is_client = use == SavepointUse::kClient;
+  if (is_client) blocks_.AbandonAfter(savepoint);
   if (is_client && (state_ == State::kFailed || state_ == State::kGaveUp)) state_ = State::kOpen;
   RETURN_IF_ERROR(CheckUsable());
   if (savepoint >= last_sequence_) return OkStatus();
@@ -94,14 +101,9 @@ Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t s
       spans.Add(it->span.start, it->span.end);
     }
   }
-  if (spans.empty()) return OkStatus();
   BatchRequest release;
-  ResolveIntentRequest give_back{.span = {}, .txn = txn().meta, .ignored = {{savepoint + 1, last_sequence_}}};
-  give_back.txn.write_ts = {};
-  for (const Span& span : spans.Normalised()) {
-    give_back.span = span;
-    release.requests.emplace_back(give_back);
-  }
+  for (const Span& span : spans.Normalised())
+    release.requests.emplace_back(GiveBackRequest(txn().meta, span, {savepoint + 1, last_sequence_}));
   RETURN_IF_ERROR(SendGivenBack(context, env_.sender, std::move(release)));
   while (!locked_since_savepoint_.empty() && locked_since_savepoint_.back().sequence > savepoint) {
     const Span& span = locked_since_savepoint_.back().span;
@@ -115,13 +117,9 @@ Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t s
 Status TxnCoordinator::GiveBack(const runtime::Context& context, const std::vector<TakenLock>& locks) {
   RETURN_IF_ERROR(CheckUsable());
   BatchRequest release;
-  for (const TakenLock& lock : locks) {
-    ResolveIntentRequest give_back{
-        .span = {lock.key, ""}, .txn = txn().meta, .ignored = {{lock.after + 1, last_sequence_}}};
-    give_back.txn.write_ts = {};
-    release.requests.emplace_back(std::move(give_back));
-  }
-  return locks.empty() ? OkStatus() : SendGivenBack(context, env_.sender, std::move(release));
+  for (const TakenLock& lock : locks)
+    release.requests.emplace_back(GiveBackRequest(txn().meta, {lock.key, ""}, {lock.after + 1, last_sequence_}));
+  return SendGivenBack(context, env_.sender, std::move(release));
 }
 
 // What waits in the buffer goes out first: the ranges keep the values of each sequence number apart, the buffer's

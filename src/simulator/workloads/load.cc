@@ -170,25 +170,24 @@ void LoadWorkload::LoadInTxn(ClientEnv& env) {
     if (status.ok()) status = txn->RollbackTo(context, savepoint, kv::SavepointUse::kStatement);
   }
   if (status.ok() && rng.Percent(30)) status = insert(run);
-  if (status.ok() && rng.Percent(40)) {
-    kv::Loader loader(context, 1 + rng.Below(3), [&txn](const runtime::Context& c, KvBlock rows) {
-      kv::Batch batch;
-      if (rows.count() > 4) {
-        batch.InsertMany(std::move(rows));
-      } else {  // as the last rows of a COPY: these are not sent beside others
-        for (auto row = rows.Begin(); row.Next();) batch.Insert(row.key(), row.value());
-      }
-      return txn->RunBeside(c, batch);
-    });
+  if (status.ok() && rng.Percent(40) && txn->pipeline() != nullptr) {
+    kv::BlockPipeline& pipeline = *txn->pipeline();
+    const kv::BlockPipeline::Options options{
+        .in_flight_max = 1 + rng.Below(3), .inserts = true, .outlives_context = rng.Percent(50)};
+    // As a COPY that meets a bad line under a savepoint, and leaves its blocks in flight.
+    const bool gives_up = rng.Percent(15);
+    const uint32_t savepoint = gives_up ? txn->CreateSavepoint(kv::SavepointUse::kClient) : 0;
     // In order, as a dump has its rows, or with keys in common.
     const uint64_t first = rng.Below(regions_);
     const uint64_t step = rng.Percent(80) ? 2 : 0;
     for (uint64_t i = 0, count = 2 + rng.Below(4); i < count && status.ok(); ++i) {
       KvBlock rows;
       ids.push_back(NewBlock(rng, (first + i * step) % regions_, rows));
-      status = loader.Write(context, std::move(rows));
+      blocks_[ids.back()].never = gives_up;
+      status = pipeline.Start(context, std::move(rows), options);
     }
-    if (status.ok()) status = loader.Finish(context);
+    if (status.ok())
+      status = gives_up ? txn->RollbackTo(context, savepoint, kv::SavepointUse::kClient) : pipeline.Await(context);
   }
   if (status.ok() && rng.Percent(20)) txn->BeginStatement();
   if (status.ok() && rng.Percent(20)) {

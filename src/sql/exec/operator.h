@@ -78,9 +78,8 @@ struct ExecState {
 
 // The same for callers without an ExecState.
 Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, const Table* table);
-using RunInTxn = Status (kv::Txn::*)(const runtime::Context& context, kv::Batch& batch);
 Status SendInTxn(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, kv::Batch& batch,
-                 const Table* table, RunInTxn run = &kv::Txn::Run);
+                 const Table* table);
 
 // What a batch of reads takes with its answers.
 uint64_t BytesOfPage(const kv::Batch& batch);

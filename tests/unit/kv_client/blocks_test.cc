@@ -11,12 +11,16 @@ namespace {
 
 class BlocksTest : public KvClientTest {
  protected:
-  Status InsertBlock(Txn& txn, const std::vector<std::string>& keys) {
+  Status StartInserts(Txn& txn, const std::vector<std::string>& keys) {
     KvBlock rows;
     for (const std::string& key : keys) rows.Append(K(key), key);
-    Batch batch;
-    batch.InsertMany(std::move(rows));
-    return txn.RunBeside(context_, batch);
+    return txn.pipeline()->Start(context_, std::move(rows), {.in_flight_max = 2, .inserts = true});
+  }
+  // Returns the error of the earliest block, which may be one that was started before.
+  Status InsertBlock(Txn& txn, const std::vector<std::string>& keys) {
+    const Status started = StartInserts(txn, keys);
+    RETURN_IF_ERROR(txn.pipeline()->Await(context_));
+    return started;
   }
   Status StartInLockOrder(Txn& txn, const std::vector<std::string>& keys) {
     KvBlock deletions;
@@ -37,8 +41,8 @@ class BlocksTest : public KvClientTest {
 TEST_F(BlocksTest, BlocksOfOneTransactionAreOnTheirWayTogether) {
   auto txn = Serializable();
   ASSERT_TRUE(InsertBlock(*txn, {"a", "b"}).ok());  // the first: it makes the record
-  WhileItIsOnItsWay("c", [&] { EXPECT_TRUE(InsertBlock(*txn, {"e", "z"}).ok()); });
-  ASSERT_TRUE(InsertBlock(*txn, {"c", "d"}).ok());
+  ASSERT_TRUE(StartInserts(*txn, {"c", "d"}).ok());
+  ASSERT_TRUE(StartInserts(*txn, {"e", "z"}).ok());
   EXPECT_EQ(Get(*txn, "c") + Get(*txn, "z"), "cz");
   ASSERT_TRUE(txn->Commit(context_).ok());
   for (const char* key : {"a", "b", "c", "d", "e", "z"}) EXPECT_EQ(Committed(key), key);
@@ -52,9 +56,9 @@ TEST_F(BlocksTest, ABlockThatHasToBeSentAgainWaitsForTheOthers) {
   ASSERT_TRUE(AutoCommit({{"d", "gone"}}).ok());
   auto eraser = db_->Begin({});
   ASSERT_TRUE(Delete(*eraser, "d").ok() && eraser->Commit(context_).ok());
-  WhileItIsOnItsWay("c", [&] { EXPECT_TRUE(InsertBlock(*txn, {"e", "f"}).ok()); });
   cluster_.log.clear();
-  ASSERT_TRUE(InsertBlock(*txn, {"c", "d"}).ok());
+  ASSERT_TRUE(StartInserts(*txn, {"c", "d"}).ok());
+  ASSERT_TRUE(InsertBlock(*txn, {"e", "f"}).ok());
   EXPECT_EQ(std::count(cluster_.log.begin(), cluster_.log.end(), "n1 r2 InsertMany"), 3);
   EXPECT_TRUE(std::any_of(cluster_.log.begin(), cluster_.log.end(), [](const std::string& line) {
     return line.find("Refresh") != std::string::npos;
@@ -68,8 +72,8 @@ TEST_F(BlocksTest, ABlockThatFailsTakesOnlyItselfAlong) {
   ASSERT_TRUE(AutoCommit({{"z", "there"}}).ok());
   auto txn = Serializable();
   ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
-  WhileItIsOnItsWay("m", [&] { EXPECT_TRUE(InsertBlock(*txn, {"e", "f"}).ok()); });
-  const Status failed = InsertBlock(*txn, {"k", "y", "z"});
+  ASSERT_TRUE(StartInserts(*txn, {"k", "y", "z"}).ok());
+  const Status failed = InsertBlock(*txn, {"e", "f"});
   const auto* condition = GetError<ConditionFailedError>(failed);
   ASSERT_TRUE(condition != nullptr && condition->key == K("z")) << failed.ToString();
   ASSERT_TRUE(txn->Commit(context_).ok());
@@ -81,13 +85,28 @@ TEST_F(BlocksTest, ABlockThatFailsTakesOnlyItselfAlong) {
 TEST_F(BlocksTest, ABlockWhoseAnswerIsLostEndsTheTransaction) {
   auto txn = Serializable();
   ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
-  WhileItIsOnItsWay("c", [&] { EXPECT_TRUE(InsertBlock(*txn, {"e"}).ok()); }, MiniCluster::Fate::kLoseAnswer);
-  const Status lost = InsertBlock(*txn, {"c"});
+  WhileItIsOnItsWay(
+      "c", [] {}, MiniCluster::Fate::kLoseAnswer);
+  ASSERT_TRUE(StartInserts(*txn, {"c"}).ok());
+  const Status lost = InsertBlock(*txn, {"e"});
   ASSERT_TRUE(GetError<TxnRetryError>(lost) && GetError<TxnRetryError>(lost)->aborted()) << lost.ToString();
   EXPECT_FALSE(InsertBlock(*txn, {"g"}).ok());
   EXPECT_FALSE(txn->Commit(context_).ok());
   EXPECT_TRUE(txn->Rollback(context_).ok());
   EXPECT_EQ(Committed("a") + Committed("c") + Committed("e") + Committed("g"), "----");
+}
+
+TEST_F(BlocksTest, ARollbackToASavepointEndsTheBlocksInFlight) {
+  ASSERT_TRUE(AutoCommit({{"z", "there"}}).ok());
+  auto txn = Serializable();
+  ASSERT_TRUE(InsertBlock(*txn, {"a"}).ok());
+  const uint32_t savepoint = txn->CreateSavepoint(SavepointUse::kClient);
+  ASSERT_TRUE(StartInserts(*txn, {"c"}).ok());
+  ASSERT_TRUE(StartInserts(*txn, {"y", "z"}).ok());  // its duplicate is never reported
+  ASSERT_TRUE(txn->RollbackTo(context_, savepoint, SavepointUse::kClient).ok());
+  ASSERT_TRUE(InsertBlock(*txn, {"e"}).ok());
+  ASSERT_TRUE(txn->Commit(context_).ok());
+  EXPECT_EQ(Committed("a") + Committed("c") + Committed("e") + Committed("y") + Committed("z"), "a-e-there");
 }
 
 TEST_F(BlocksTest, AFailedBlockOfChangesPreventsTheCommit) {

@@ -108,7 +108,7 @@ struct DelegatedRead {
   std::function<StatusOr<std::vector<Span>>(const BatchHeader&)> read;
 };
 
-// Not thread-safe, but for RunBeside: one task at a time. Destroying an open Txn rolls it back in the background.
+// Not thread-safe: one task at a time. Destroying an open Txn rolls it back in the background.
 class Txn {
  public:
   virtual ~Txn() = default;
@@ -116,9 +116,6 @@ class Txn {
   // Runs the operations. After an error other than TxnRetryError, ConditionFailedError or LockConflictError
   // the transaction can only be rolled back, as a whole or to a client's savepoint.
   virtual Status Run(const runtime::Context& context, Batch& batch) = 0;
-  // As Run. Several tasks may call this at once, as long as nobody calls anything else: a load's blocks (InsertMany) of different
-  // keys are on their way side by side then; other batches, and those of the same keys, go one after the other.
-  virtual Status RunBeside(const runtime::Context& context, Batch& batch) = 0;
   // Null if the next changes must be sent as single requests.
   virtual BlockPipeline* pipeline() { return nullptr; }
   // Isolates the reads as if Run had performed them. Errors are those of Run.

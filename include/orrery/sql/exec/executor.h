@@ -107,8 +107,7 @@ bool MakesRowsAlone(const ExecutablePlan& plan);
 // From this number on rows go as one request, and lie by ascending key; fewer may come in any order, and the first whose
 // key is there is the error.
 inline constexpr uint64_t kManyRows = 1024;
-// Writes rows of the table that a run has loaded, in the transaction. `lock_timeout`: as in ExecEnv. Several
-// tasks may do so at once (kv::Txn::RunBeside).
+// Writes rows of the table that a run has loaded, in the transaction. `lock_timeout`: as in ExecEnv.
 Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, const Table& table,
                   KvBlock rows, uint64_t many_rows = kManyRows);
 // SQL's error for kv's of writing such rows; others unchanged.

@@ -472,12 +472,12 @@ Status InsertRows(const runtime::Context& context, kv::Txn& txn, Duration lock_t
   kv::Batch batch;
   if (rows.count() < many_rows) {
     for (auto row = rows.Begin(); row.Next();) batch.Insert(row.key(), row.value());
-    return SendInTxn(context, txn, lock_timeout, batch, &table, &kv::Txn::RunBeside);
+    return SendInTxn(context, txn, lock_timeout, batch, &table);
   }
   for (KvBlock& piece : CutByIndex(table, std::move(rows))) {
     batch.Clear();
     batch.InsertMany(std::move(piece));
-    RETURN_IF_ERROR(SendInTxn(context, txn, lock_timeout, batch, &table, &kv::Txn::RunBeside));
+    RETURN_IF_ERROR(SendInTxn(context, txn, lock_timeout, batch, &table));
   }
   return OkStatus();
 }

@@ -54,9 +54,9 @@ Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, c
 }
 
 Status SendInTxn(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, kv::Batch& batch,
-                 const Table* table, RunInTxn run) {
+                 const Table* table) {
   batch.lock_timeout = lock_timeout;
-  return ToSqlError((txn.*run)(context, batch), table);
+  return ToSqlError(txn.Run(context, batch), table);
 }
 
 Status ExecState::HideOwnWrites() {

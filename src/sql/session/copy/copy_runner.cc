@@ -21,6 +21,7 @@
 #include "orrery/sql/exec/copy_format.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/optimizer/physical_changes.h"
@@ -230,7 +231,7 @@ Status CopyRunner::CopyWriteError(const Status& status) const {
 
 // Accounts for buffered input, encoded rows and the blocks being written.
 Status CopyRunner::HoldCopyMemory() {
-  const uint64_t blocks = copy_in_->loader ? kv::Loader::kWriters * kBlockBytes : 0;
+  const uint64_t blocks = copy_in_->loader || copy_in_->pipeline ? kv::Loader::kWriters * kBlockBytes : 0;
   return copy_in_->memory.Resize(copy_in_->held_bytes,
                                  copy_in_->parser->buffered_bytes() + copy_in_->rows.bytes() + blocks);
 }
@@ -320,17 +321,36 @@ StatusOr<bool> CopyRunner::ReadCopyRow(const BoundCopy& copy, std::span<Datum> r
   return true;
 }
 
-// A small load is one block and needs no tasks. Once the loader has started, only its tasks use the transaction until
-// FinishCopyRows.
+// A small load is one block and needs no tasks.
 Status CopyRunner::WriteCopyRows() {
   copy_in_->lines.StartBlock(copy_in_->rows);
   auto rows = copy_in_->rows.Take();
   if (!rows.ok()) return CopyWriteError(rows.status());
-  if (!copy_in_->pipelined) return CopyWriteError(CopyBlockWriter()(state_.context, std::move(*rows)));
+  if (!copy_in_->beside) {
+    if (copy_in_->pipelined) copy_in_->pipeline = transaction_.txn->pipeline();
+    return CopyWriteError(copy_in_->pipeline ? StartCopyBlocks(std::move(*rows))
+                                             : CopyBlockWriter()(state_.context, std::move(*rows)));
+  }
   if (!copy_in_->loader) {
     copy_in_->loader = std::make_unique<kv::Loader>(state_.context.Detached(), kv::Loader::kWriters, CopyBlockWriter());
   }
   return CopyWriteError(copy_in_->loader->Write(state_.context, std::move(*rows)));
+}
+
+// The blocks remain in flight while the session waits for the client's next message.
+Status CopyRunner::StartCopyBlocks(KvBlock rows) {
+  std::vector<KvBlock> blocks = CutByIndex(CopyTable(), std::move(rows));
+  const kv::BlockPipeline::Options options{.in_flight_max = kv::Loader::kWriters * blocks.size(),
+                                           .lock_timeout = state_.settings.hot().lock_timeout,
+                                           .inserts = true,
+                                           .outlives_context = true};
+  for (KvBlock& block : blocks) {
+    const Status started = copy_in_->pipeline->Start(state_.context, std::move(block), options);
+    if (started.ok()) continue;
+    const Status earliest = copy_in_->pipeline->Await(state_.context);
+    return ToSqlError(earliest.ok() ? started : earliest, &CopyTable());
+  }
+  return OkStatus();
 }
 
 kv::Loader::WriteBlock CopyRunner::CopyBlockWriter() {
@@ -350,9 +370,10 @@ kv::Loader::WriteBlock CopyRunner::CopyBlockWriter() {
 
 Status CopyRunner::FinishCopyRows() {
   Status status;
-  if (copy_in_->loader) {
-    if (!copy_in_->rows.empty()) status = WriteCopyRows();
-    if (status.ok()) status = CopyWriteError(copy_in_->loader->Finish(state_.context));
+  if (copy_in_->loader || copy_in_->pipeline) {
+    if (!copy_in_->rows.empty()) RETURN_IF_ERROR(WriteCopyRows());
+    status = CopyWriteError(copy_in_->loader ? copy_in_->loader->Finish(state_.context)
+                                             : ToSqlError(copy_in_->pipeline->Await(state_.context), &CopyTable()));
   } else if (!copy_in_->rows.empty()) {
     copy_in_->in_order = !copy_in_->beside && copy_in_->rows.count() < kManyRows;
     copy_in_->lines.StartBlock(copy_in_->rows);

@@ -60,6 +60,7 @@ class CopyRunner {
   Status RunCopyRows(bool& more);
   StatusOr<bool> ReadCopyRow(const BoundCopy& copy, std::span<Datum> row);
   Status WriteCopyRows();
+  Status StartCopyBlocks(KvBlock rows);
   kv::Loader::WriteBlock CopyBlockWriter();
   Status FinishCopyRows();
   const Table& CopyTable() const;
