@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <sstream>
 
 namespace tidy {
 namespace {
@@ -103,21 +102,6 @@ class ClassGraph {
   std::vector<std::vector<size_t>> friends_;
 };
 
-bool IsInSqlLayer(const std::string& path) {
-  return path.starts_with("src/sql/") || path.starts_with("include/orrery/sql/");
-}
-
-// Returns what is wrong with an entry of the list, or "". `actual` is null if the class does not exist.
-std::string CheckEntry(const ClassSize& entry, const ClassSize* actual) {
-  if (IsInSqlLayer(entry.path)) return "a class of the SQL layers may not be listed";
-  if (actual == nullptr) return "no such class in " + entry.path + "; update or remove the entry";
-  const std::string has = "has " + std::to_string(actual->methods) + " methods";
-  if (actual->methods <= kClassMethodsMax) return has + " and is within the limit; remove the entry";
-  if (actual->methods < entry.methods) return has + "; lower the count of the entry";
-  if (actual->methods > entry.methods) return has + ", but a listed class may only shrink";
-  return "";
-}
-
 }  // namespace
 
 std::vector<ClassSize> MeasureClasses(const std::vector<Class>& classes) {
@@ -131,27 +115,9 @@ std::vector<ClassSize> MeasureClasses(const std::vector<Class>& classes) {
   return sizes;
 }
 
-void CheckClasses(const std::vector<ClassSize>& sizes, const std::vector<std::string>& listed,
-                  std::vector<Finding>& findings) {
-  std::set<const ClassSize*> excused;
-  int line = 0;
-  for (const std::string& text : listed) {
-    ++line;
-    if (text.empty() || text.starts_with('#')) continue;
-    ClassSize entry;
-    if (!(std::istringstream(text) >> entry.methods >> entry.name >> entry.path)) {
-      findings.push_back({std::string(kLargeClassesPath), line, "expected METHODS CLASS PATH"});
-      continue;
-    }
-    const auto found = std::ranges::find_if(
-        sizes, [&](const ClassSize& size) { return size.name == entry.name && size.path == entry.path; });
-    const ClassSize* actual = found == sizes.end() ? nullptr : &*found;
-    if (!IsInSqlLayer(entry.path)) excused.insert(actual);
-    const std::string problem = CheckEntry(entry, actual);
-    if (!problem.empty()) findings.push_back({std::string(kLargeClassesPath), line, entry.name + ": " + problem});
-  }
+void CheckClasses(const std::vector<ClassSize>& sizes, std::vector<Finding>& findings) {
   for (const ClassSize& size : sizes) {
-    if (size.methods <= kClassMethodsMax || excused.contains(&size)) continue;
+    if (size.methods <= kClassMethodsMax) continue;
     findings.push_back({size.path, size.line,
                         size.name + " has " + std::to_string(size.methods) +
                             " methods with its bases, nested classes and friends (limit " +

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "class_parser.h"
@@ -13,7 +12,6 @@ namespace tidy {
 
 inline constexpr int kDirectoryFilesMax = 60;
 inline constexpr int kClassMethodsMax = 100;
-inline constexpr std::string_view kLargeClassesPath = "tools/tidy/large_classes.txt";
 
 struct ClassSize {
   std::string name;
@@ -26,10 +24,8 @@ struct ClassSize {
 // that it overrides count as one. The largest class comes first.
 std::vector<ClassSize> MeasureClasses(const std::vector<Class>& classes);
 
-// Reports the classes over the limit that `listed`, the lines of kLargeClassesPath, does not excuse, and the lines that
-// are out of date.
-void CheckClasses(const std::vector<ClassSize>& sizes, const std::vector<std::string>& listed,
-                  std::vector<Finding>& findings);
+// Reports the classes over the limit. There are no exceptions.
+void CheckClasses(const std::vector<ClassSize>& sizes, std::vector<Finding>& findings);
 
 // Reports the directories under src/ that directly contain too many of `paths`.
 void CheckDirectories(const std::vector<std::string>& paths, std::vector<Finding>& findings);

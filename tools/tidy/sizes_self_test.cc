@@ -79,25 +79,17 @@ int TestFriends() {
          ExpectMethods(0, "struct A { friend class Unknown; };");
 }
 
-std::vector<Finding> CheckClass(const std::string& path, int methods, const std::string& entry) {
+std::vector<Finding> CheckClass(const std::string& path, int methods) {
   std::string text = "class A {";
   for (int i = 0; i < methods; ++i) text += "void F();";
   std::vector<Finding> findings;
-  CheckClasses(Measure({{path, text + "};"}}), {entry}, findings);
+  CheckClasses(Measure({{path, text + "};"}}), findings);
   return findings;
 }
 
 int TestClassLimit() {
-  return ExpectFinding("", CheckClass("src/kv/a.h", 100, "")) +
-         ExpectFinding("A has 101 methods", CheckClass("src/kv/a.h", 101, "")) +
-         ExpectFinding("", CheckClass("src/kv/a.h", 110, "110 A src/kv/a.h")) +
-         ExpectFinding("may only shrink", CheckClass("src/kv/a.h", 111, "110 A src/kv/a.h")) +
-         ExpectFinding("lower the count", CheckClass("src/kv/a.h", 109, "110 A src/kv/a.h")) +
-         ExpectFinding("within the limit", CheckClass("src/kv/a.h", 100, "110 A src/kv/a.h")) +
-         ExpectFinding("no such class", CheckClass("src/kv/b.h", 110, "110 A src/kv/a.h")) +
-         ExpectFinding("A has 110 methods", CheckClass("src/kv/b.h", 110, "110 A src/kv/a.h")) +
-         ExpectFinding("may not be listed", CheckClass("src/sql/a.h", 110, "110 A src/sql/a.h")) +
-         ExpectFinding("expected METHODS", CheckClass("src/kv/a.h", 1, "A"));
+  return ExpectFinding("", CheckClass("src/kv/a.h", 100)) +
+         ExpectFinding("A has 101 methods", CheckClass("src/kv/a.h", 101));
 }
 
 std::vector<Finding> CheckDirectory(const std::string& directory, int files) {

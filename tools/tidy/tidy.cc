@@ -201,7 +201,7 @@ int CheckTree(const fs::path& root) {
     ++files;
   }
   CheckDirectories(paths, findings);
-  CheckClasses(MeasureClasses(classes), Load(root, root / kLargeClassesPath).lines, findings);
+  CheckClasses(MeasureClasses(classes), findings);
   std::sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
     return std::tie(a.path, a.line) < std::tie(b.path, b.line);
   });

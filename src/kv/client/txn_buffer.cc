@@ -47,6 +47,28 @@ bool IsTooOld(const Status& status) {
   return retry != nullptr && retry->reason == RetryReason::kWriteTooOld && !retry->aborted();
 }
 
+// Few writes, each conditional or of a key that is held; and the buffer has room.
+bool FitsBuffer(const WriteBuffer& buffer, const Batch& batch) {
+  const auto entries = size_t(std::count_if(batch.requests.begin(), batch.requests.end(), IsEntry));
+  const size_t keys = batch.requests.size() - entries;
+  if (keys > Knob("client.buffered_batch_keys_max")) return false;
+  size_t new_keys = 0;
+  size_t bytes = 0;
+  for (const Request& request : batch.requests) {
+    if (const auto* put = std::get_if<PutRequest>(&request)) {
+      if (!put->is_entry && !buffer.Holds(put->key, LockFor(IntentOf(*put)))) return false;
+      bytes += put->key.size() + put->value.size();
+    } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
+      new_keys += buffer.Holds(cput->key, LockFor(IntentOf(*cput))) ? 0 : 1;
+      bytes += cput->key.size() + cput->value.size() + (cput->expected ? cput->expected->size() : 0);
+    } else if (const auto* del = std::get_if<DeleteRequest>(&request);
+               !del || (!del->is_entry && !buffer.Holds(del->key))) {
+      return false;
+    }
+  }
+  return (buffer.is_reused() || new_keys <= Knob("client.buffered_new_keys_max")) && buffer.HasRoom(new_keys, bytes);
+}
+
 }  // namespace
 
 // The value of a key read under a lock that no other writer goes with: from now on a write of it may wait for the
@@ -74,7 +96,7 @@ void TxnCoordinator::NoteHeld(const Batch& batch) {
 StatusOr<TxnCoordinator::Buffered> TxnCoordinator::RunBuffered(const runtime::Context& context, Batch& batch) {
   RETURN_IF_ERROR(StrengthenLock(context, batch));
   if (AnswerFromBuffer(batch)) return Buffered::kDone;
-  if (MayBuffer() && FitsBuffer(batch)) {
+  if (MayBuffer() && FitsBuffer(buffer_, batch)) {
     ASSIGN_OR_RETURN(const Buffered done, BufferWrites(context, batch));
     if (done == Buffered::kDone) return done;
   }
@@ -125,27 +147,6 @@ bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
   if (!own || (get->lock != LockStrength::kNone && !buffer_.Holds(get->key, get->lock))) return false;
   batch.responses.emplace_back(GetResponse{.value = *own});
   return true;
-}
-
-// Few writes, each conditional or of a key that is held; and the buffer has room.
-bool TxnCoordinator::FitsBuffer(const Batch& batch) const {
-  const auto entries = size_t(std::count_if(batch.requests.begin(), batch.requests.end(), IsEntry));
-  const size_t keys = batch.requests.size() - entries;
-  if (keys > Knob("client.buffered_batch_keys_max")) return false;
-  size_t new_keys = 0;
-  size_t bytes = 0;
-  for (const Request& request : batch.requests) {
-    if (const auto* put = std::get_if<PutRequest>(&request)) {
-      if (!put->is_entry && !buffer_.Holds(put->key, LockFor(IntentOf(*put)))) return false;
-      bytes += put->key.size() + put->value.size();
-    } else if (const auto* cput = std::get_if<ConditionalPutRequest>(&request)) {
-      new_keys += buffer_.Holds(cput->key, LockFor(IntentOf(*cput))) ? 0 : 1;
-      bytes += cput->key.size() + cput->value.size() + (cput->expected ? cput->expected->size() : 0);
-    } else if (const auto* del = std::get_if<DeleteRequest>(&request); !del || (!del->is_entry && !buffer_.Holds(del->key))) {
-      return false;
-    }
-  }
-  return (buffer_.is_reused() || new_keys <= Knob("client.buffered_new_keys_max")) && buffer_.HasRoom(new_keys, bytes);
 }
 
 // The condition of a conditional put is judged now, under a lock that holds until the commit.
@@ -217,7 +218,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
     RETURN_IF_ERROR(Flush(context));
   const bool in_memory =
       only_gets && MayBuffer() && view_sequence_ == 0 && buffer_.HasRoomToConfirm(batch.requests.size());
-  if (in_memory && !left_locks_ && !has_savepoint_ &&
+  if (in_memory && !left_locks_ && !savepoints_.has_client() &&
       std::all_of(batch.requests.begin(), batch.requests.end(), IsTakenForGranted)) {
     // As locks that were lost at once (B44). They are no anchor: that is better where the transaction writes.
     NoteLocked(batch, ++last_sequence_);
@@ -260,13 +261,9 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
   return OkStatus();
 }
 
-// A condition that fails at the end says that the lock was lost with its lease and somebody else wrote (B44).
-Status TxnCoordinator::LostLock(const Status& error) const {
+Status LostLock(const Status& error, const TxnMeta& txn) {
   if (!GetError<ConditionFailedError>(error)) return error;
-  KvError lost;
-  lost.detail =
-      TxnRetryError{RetryReason::kWriteTooOld, txn().meta.id, txn().meta.write_ts.Next(), std::string(kLostLockDetail)};
-  return ToStatus(lost);
+  return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
 }
 
 // What waits, as requests.
@@ -300,9 +297,9 @@ Status TxnCoordinator::Flush(const runtime::Context& context) {
     if (auto* get = std::get_if<GetRequest>(&request)) get->durability = LockDurability::kReplicated;
   }
   const Status status = Send(context, batch);
-  if (!status.ok()) return LostLock(status);
+  if (!status.ok()) return LostLock(status, txn().meta);
   buffer_.MarkSent(last_sequence_);
-  if (buffer_.is_reused()) buffer_.Retire(savepoints_);
+  if (buffer_.is_reused()) buffer_.Retire(savepoints_.all());
   return OkStatus();
 }
 
@@ -311,7 +308,7 @@ void TxnCoordinator::ExpectManyWrites() {
   const bool has_sent = !MayBuffer();
   if (buffer_.is_reused() || (has_sent && buffer_.has_unsent())) return;
   buffer_.Grow();
-  if (has_sent) buffer_.Retire(savepoints_);
+  if (has_sent) buffer_.Retire(savepoints_.all());
 }
 
 }  // namespace orrery::kv

@@ -136,7 +136,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
   }
   const auto* failed = GetError<ConditionFailedError>(status);
   // What is there already is in the way of an insertion, which may refer to that very key.
-  if (failed && !failed->actual && buffer_.Confirms(failed->key)) status = LostLock(status);
+  if (failed && !failed->actual && buffer_.Confirms(failed->key)) status = LostLock(status, txn().meta);
   if (had_locks) {
     left_locks_ = false;
     write_sequences_.clear();
@@ -144,7 +144,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
     ForgetLocks();
   }
   if (GetError<RangeKeyMismatchError>(status)) {  // more than one range's
-    if (MayStage(batch.requests)) return CommitInParallel(context, batch);
+    if (env_.MayStage(batch.requests)) return CommitInParallel(context, batch);
     RETURN_IF_ERROR(Run(context, batch));
     return Commit(context);
   }
@@ -178,14 +178,15 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
   if (isolation_ == IsolationLevel::kReadCommitted) statement_has_read_ = false;
   request_.requests.clear();
   AppendBuffered(request_.requests);
-  if (!newer_.empty()) SayWhatWasSeen(request_.requests);
+  newer_.MarkWrites(request_.requests);
   BatchResponse response;
   const auto commit_on_many_ranges = [&] {
     // A lock that is held already is not taken again: it proves nothing about what the commit has to confirm.
     const auto confirms = [](const Request& r) { return std::holds_alternative<GetRequest>(r); };
-    if (!MayStage(request_.requests) || (left_locks_ && std::ranges::any_of(request_.requests, confirms)))
+    if (!env_.MayStage(request_.requests) || (left_locks_ && std::ranges::any_of(request_.requests, confirms)))
       return CommitInTwoPhases(context);
-    return LostLock(CommitInParallel(context, response));
+    const Status status = CommitInParallel(context, response);
+    return LostLock(status, txn().meta);
   };
   if (left_locks_ && !left_only_row_locks_) return commit_on_many_ranges();  // earlier writes may be anywhere
   std::get<EndTxnRequest>(request_.requests.emplace_back(EndRequest())).resolves = left_locks_;
@@ -214,7 +215,7 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
     request_.requests.pop_back();
     return commit_on_many_ranges();
   }
-  return Failed(request_.requests, first_sequence, LostLock(status));
+  return Failed(request_.requests, first_sequence, LostLock(status, txn().meta));
 }
 
 Status TxnCoordinator::CommitInTwoPhases(const runtime::Context& context) {
@@ -333,8 +334,9 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
   }
   // A client hears how it ended even if he has given up; who loads rows has no use for them then.
   const bool is_patient = patience == Patience::kOfLoad && context.Check().ok();
-  const auto outcome = FindOutcome(is_patient ? context.WithTimeout(KnobTime("client.load_outcome_timeout"))
-                                              : context.Detached().WithTimeout(KnobTime("client.outcome_timeout")));
+  const runtime::Context limited = is_patient ? context.WithTimeout(KnobTime("client.load_outcome_timeout"))
+                                              : context.Detached().WithTimeout(KnobTime("client.outcome_timeout"));
+  const auto outcome = env_.FindOutcome(limited, txn(), locks_.Normalised());
   if (!outcome.ok()) {
     state_ = State::kFinished;
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));

@@ -71,8 +71,8 @@ TxnCoordinator::TxnCoordinator(CoordinatorEnv env, const TxnOptions& options)
       owner_(options.owner),
       refreshes_(options.refreshes),
       locks_(env.options.span_bytes_max),
-      reads_(env.options.span_bytes_max),
-      plain_reads_(env.options.span_bytes_max) {
+      savepoints_(env.options.span_bytes_max),
+      reads_(env.options.span_bytes_max) {
   Reset();
 }
 
@@ -105,20 +105,17 @@ void TxnCoordinator::Reset() {
   state_ = State::kOpen;
   last_sequence_ = 0;
   replicated_sequence_ = 0;
-  savepoints_.clear();
+  savepoints_.Restart();
   write_sequences_.clear();
   buffer_.Clear();
   left_locks_ = left_only_row_locks_ = false;
   locks_.Clear();
-  locked_since_savepoint_.clear();
-  locked_bytes_ = 0;
   reads_.Clear();
-  plain_reads_.Clear();
   refreshed_to_ = txn().read_ts;
   txn_has_read_ = false;
   statement_has_read_ = false;
-  newer_.clear();
-  newest_seen_ = latest_response_ = {};
+  newer_ = {};
+  latest_response_ = {};
   deadline_ = Timestamp::Max();
 }
 
@@ -162,7 +159,7 @@ bool LocksWhatItFinds(const Batch& batch) {
 void TxnCoordinator::NoteLocked(const Batch& batch, uint32_t sequence) {
   KeyRuns runs(batch.requests.size(), [&](std::string_view start, std::string_view end) {
     locks_.Add(start, end);
-    if (has_savepoint_) NoteSinceSavepoint(start, end, sequence);
+    savepoints_.NoteLocked(start, end, sequence);
   });
   for (size_t i = 0; i < batch.requests.size(); ++i) {
     const auto* answer = i < batch.responses.size() ? std::get_if<GetResponse>(&batch.responses[i]) : nullptr;
@@ -191,7 +188,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
   if (writes) {
     write_sequences_.push_back(last_sequence_ + 1);
     replicated_sequence_ = last_sequence_ + 1;
-    if (buffer_.is_reused() && !buffer_.has_unsent()) buffer_.Retire(savepoints_);  // these writes bypass it
+    if (buffer_.is_reused() && !buffer_.has_unsent()) buffer_.Retire(savepoints_.all());  // these writes bypass it
     left_locks_ = true;
     left_only_row_locks_ = false;
   }
@@ -221,7 +218,7 @@ void TxnCoordinator::ForgetLocks() {
   env_.background.Unregister(heartbeat_);
   heartbeat_.reset();
   locks_.Clear();
-  locked_since_savepoint_.clear();
+  savepoints_.ForgetLocks();
   write_sequences_.clear();
   txn().meta.anchor_key.clear();
 }
@@ -295,7 +292,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   // What waits here was written after the view was opened.
   const bool as_viewed =
       (view_sequence_ != 0 || batch.own_writes_up_to != 0) && std::ranges::all_of(batch.requests, ReadsOnly);
-  if (view_sequence_ != 0 || !newer_.empty()) NameSnapshotRows(batch.requests);
+  newer_.NameRows(batch.requests, txn().read_ts, /*is_of_cursor=*/view_sequence_ != 0);
   if (view_sequence_ != 0 && !as_viewed) return RunAsOfNow(context, batch);
   if (view_sequence_ == 0 && as_viewed) {
     view_sequence_ = batch.own_writes_up_to;
@@ -322,7 +319,7 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   // The record is written with the first of what it decides about: a change of lease then takes nothing away (T16).
   const bool makes_record = nothing_left && left_locks_;
   request_.requests.swap(batch.requests);
-  if (!newer_.empty()) SayWhatWasSeen(request_.requests);
+  newer_.MarkWrites(request_.requests);
   if (makes_record) request_.requests.emplace_back(HeartbeatTxnRequest{});
   SetLimits(batch, request_.header);
   NumberRequests();
@@ -360,7 +357,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
     return status;
   }
   NoteReads(batch.requests, response.responses);
-  NoteNewer(batch.requests, response.responses);
+  if (isolation_ == IsolationLevel::kReadCommitted) newer_.Note(batch.requests, response.responses);
   buffer_.NoteSent(batch.requests);
   batch.responses = std::move(response.responses);
   if (MayBuffer()) NoteHeld(batch);
@@ -393,7 +390,7 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
     status = ToStatus(*response.error);
     const auto* retry = GetError<TxnRetryError>(status);
     if (resends - losses >= kResendsMax) break;
-    if (retry && retry->reason == RetryReason::kUncertainty && HasReadBefore(request_.requests)) {
+    if (retry && retry->reason == RetryReason::kUncertainty && reads_.WasReadBefore(txn(), request_.requests)) {
       txn().uncertainty_limit = txn().read_ts;
     } else if (!commits && status.code() == Code::kAmbiguous) {
       const DistSenderOptions& routing = env_.options.routing;
@@ -435,20 +432,6 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
   }
 }
 
-// Whether all of this is read for the second time at the same timestamp. What is new there has come since the reader
-// began, whatever clocks say (T11): at the first time nothing was uncertain. Another node may have been asked then
-// (read_loans.md), so that the clock of the one that is asked now was not known.
-bool TxnCoordinator::HasReadBefore(const std::vector<Request>& requests) {
-  if (txn().uncertainty_limit <= txn().read_ts || plain_reads_ts_ != txn().read_ts) return false;
-  return std::all_of(requests.begin(), requests.end(), [&](const Request& request) {
-    if (LockOf(request) != LockStrength::kNone) return false;
-    if (const auto* scan = std::get_if<ScanRequest>(&request))
-      return plain_reads_.Covers(scan->span.start, scan->span.end);
-    const auto* get = std::get_if<GetRequest>(&request);
-    return get != nullptr && plain_reads_.Covers(get->key, "");
-  });
-}
-
 // What the answer says of the transaction.
 void TxnCoordinator::TakeTxn(const BatchResponse& response) {
   if (!response.txn || response.txn->meta.id != txn().meta.id) return;
@@ -487,7 +470,7 @@ Status TxnCoordinator::Refresh(const runtime::Context& context, Timestamp to) {
   refresh.header.txn = txn();
   refresh.header.txn->read_ts = to;
   refresh.header.txn->meta.write_ts.Forward(to);
-  for (const Span& span : reads_.Normalised()) {
+  for (const Span& span : reads_.spans()) {
     refresh.requests.emplace_back(RefreshRequest{.span = span, .from = refreshed_to_});
   }
   if (!refresh.requests.empty() && !Planted(PlantedBug::kSkipsRefresh)) {
@@ -499,78 +482,7 @@ Status TxnCoordinator::Refresh(const runtime::Context& context, Timestamp to) {
 }
 
 void TxnCoordinator::NoteReads(const std::vector<Request>& requests, const std::vector<Response>& responses) {
-  for (size_t i = 0; i < requests.size(); ++i) {
-    const auto* scan = std::get_if<ScanRequest>(&requests[i]);
-    const auto* get = std::get_if<GetRequest>(&requests[i]);
-    if (TraitsOf(requests[i]).reads == Reads::kNothing) continue;
-    txn_has_read_ = true;
-    statement_has_read_ = true;
-    const bool is_newest =
-        get && get->mode != GetMode::kPlain && get->mode != GetMode::kLockIfAbsent;  // its lock keeps it true
-    const auto* answer = i < responses.size() ? std::get_if<ScanResponse>(&responses[i]) : nullptr;
-    const bool is_plain = (scan && scan->lock == LockStrength::kNone) || (get && get->lock == LockStrength::kNone);
-    if (is_plain) NotePlainRead(scan, get, answer);
-    const auto* found = get && i < responses.size() ? std::get_if<GetResponse>(&responses[i]) : nullptr;
-    const bool is_left_out = found && !found->value && request_.header.wait == WaitPolicy::kSkip;  // whatever its value is
-    if (isolation_ == IsolationLevel::kReadCommitted || is_newest || is_left_out) continue;
-    if (const auto keys = KeysRead(requests[i], i < responses.size() ? &responses[i] : nullptr))
-      reads_.Add(keys->start, keys->end);
-  }
-}
-
-// A statement of READ COMMITTED that reads again scans again; a row by its key it has found for good.
-void TxnCoordinator::NotePlainRead(const ScanRequest* scan, const GetRequest* get, const ScanResponse* answer) {
-  if (isolation_ == IsolationLevel::kSerializable || (get && isolation_ == IsolationLevel::kReadCommitted)) return;
-  if (plain_reads_ts_ != txn().read_ts) plain_reads_.Clear();
-  plain_reads_ts_ = txn().read_ts;
-  if (get) return plain_reads_.Add(get->key, "");
-  NoteScan(*scan, answer, plain_reads_);
-}
-
-// Only as far as it came (B46: what a limit cut off was not read, all before it was, rows or not).
-void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads) {
-  if (!answer || !answer->resume) {
-    reads.Add(scan.span.start, scan.span.end);
-  } else if (scan.direction == Direction::kForward) {
-    if (answer->resume->start > scan.span.start) reads.Add(scan.span.start, answer->resume->start);
-  } else if (answer->resume->end < scan.span.end) {
-    reads.Add(answer->resume->end, scan.span.end);
-  }
-}
-
-// What a locking read finds above the statement's read timestamp is not too new for this statement to write over.
-// Somebody else's version above that is: the lock was lost (B44).
-void TxnCoordinator::NoteNewer(const std::vector<Request>& requests, const std::vector<Response>& responses) {
-  if (isolation_ != IsolationLevel::kReadCommitted) return;
-  for (size_t i = 0; i < requests.size() && i < responses.size(); ++i) {
-    const auto* answer = std::get_if<GetResponse>(&responses[i]);
-    const auto* get = std::get_if<GetRequest>(&requests[i]);
-    if (!answer || !get || answer->newer.IsZero()) continue;
-    newer_[get->key].Forward(answer->newer);
-    newest_seen_.Forward(answer->newer);
-  }
-}
-
-void TxnCoordinator::SayWhatWasSeen(std::vector<Request>& requests) const {
-  const auto seen = [this](const std::string& key) {
-    const auto it = newer_.find(key);
-    return it == newer_.end() ? Timestamp() : it->second;
-  };
-  for (Request& request : requests) {
-    // An index entry is as new as the row that is locked.
-    if (auto* put = std::get_if<PutRequest>(&request)) put->seen = put->is_entry ? newest_seen_ : seen(put->key);
-    if (auto* del = std::get_if<DeleteRequest>(&request)) del->seen = del->is_entry ? newest_seen_ : seen(del->key);
-  }
-}
-
-// T34. A range traces a row when it finds a version above the read timestamp. It finds none for a cursor, whose locks
-// are taken as of now, nor at a key where the statement has written since: there the request has to name the row.
-void TxnCoordinator::NameSnapshotRows(std::vector<Request>& requests) const {
-  for (Request& request : requests) {
-    auto* get = std::get_if<GetRequest>(&request);
-    if (!get || !MayLeaveUnlocked(*get) || !get->row.ts.IsZero()) continue;
-    if (view_sequence_ != 0 || newer_.contains(get->key)) get->row.ts = txn().read_ts;
-  }
+  if (reads_.Note(request_.header, isolation_, requests, responses)) txn_has_read_ = statement_has_read_ = true;
 }
 
 // What an error leaves of the transaction.
@@ -598,8 +510,8 @@ Status TxnCoordinator::Failed(const std::vector<Request>& requests, uint32_t fir
 void TxnCoordinator::BeginStatement() {
   if (isolation_ != IsolationLevel::kReadCommitted || state_ != State::kOpen) return;
   statement_has_read_ = false;
-  MoveTo(std::max({env_.clock.Now(), newest_seen_, latest_response_}));  // a statement sees what earlier ones have
-  newer_.clear();
+  MoveTo(std::max({env_.clock.Now(), newer_.newest(), latest_response_}));  // a statement sees what earlier ones have
+  newer_.EndStatement();
   txn().uncertainty_limit = UncertaintyLimit();
   txn().started = txn().read_ts;
   txn().observed.clear();
@@ -612,9 +524,9 @@ Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& r
   RETURN_IF_ERROR(CheckUsable());
   if (retry->aborted()) return retry_error;
   statement_has_read_ = false;
-  MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newest_seen_, latest_response_}));
+  MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newer_.newest(), latest_response_}));
   if (is_certain_) txn().uncertainty_limit = txn().read_ts;
-  newer_.clear();
+  newer_.EndStatement();
   return OkStatus();
 }
 
@@ -637,7 +549,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   reads_.Clear();
   txn_has_read_ = false;
   statement_has_read_ = false;
-  newer_.clear();
+  newer_.EndStatement();
   deadline_ = Timestamp::Max();
   MoveTo(std::max(retry->retry_ts, env_.clock.Now()));
   if (is_certain_) txn().uncertainty_limit = txn().read_ts;

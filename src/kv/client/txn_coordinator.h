@@ -22,10 +22,12 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
 #include "kv/client/concurrent_blocks.h"
+#include "kv/client/newer_versions.h"
+#include "kv/client/read_set.h"
+#include "kv/client/savepoints.h"
 #include "kv/client/span_set.h"
 #include "kv/client/write_buffer.h"
 
@@ -45,6 +47,12 @@ struct CoordinatorEnv {
   // A plain read only moves the timestamps of writers, so it alone may outrank them.
   void CheckPriority(int32_t priority, const Batch& batch) const;
   bool Has(Feature feature) const { return !version || version->IsActive(feature); }
+  bool Planted(PlantedBug bug) const { return options.routing.planted == bug; }
+  // Whether these writes may leave together with a STAGING record.
+  bool MayStage(const std::vector<Request>& requests) const;
+  // The timestamp of a commit that was sent; zero if it never takes effect.
+  StatusOr<Timestamp> FindOutcome(const runtime::Context& context, const Transaction& txn,
+                                  const std::vector<Span>& locks) const;
 };
 
 // The transaction has no record, and none can be made for it any more (T16).
@@ -56,6 +64,8 @@ inline constexpr int kRenamesMax = 8;  // of a transaction whose record is gone
 bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now);
 // T33: fails if the transaction has given up the lock of a row that it has not written.
 Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn);
+// A condition that fails at the end says that the lock was lost with its lease and somebody else wrote (B44).
+Status LostLock(const Status& error, const TxnMeta& txn);
 // After a commit was sent, only these errors prove that it did not happen (T18).
 bool ProvesNoCommit(const Status& error);
 // The answer to the EndTxn at the end of a batch; null: there is none.
@@ -95,7 +105,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   StatusOr<uint32_t> OwnWritesSoFar(const runtime::Context& context) override;
   void SuspendStatement() override;
   void ResumeStatement() override;
-  void ReleaseSavepoint(uint32_t savepoint) override;
+  void ReleaseSavepoint(uint32_t savepoint) override { savepoints_.Release(savepoint); }
   void ExpectManyWrites() override;
   IsolationLevel isolation() const override { return isolation_; }
   Timestamp read_timestamp() const override { return txn().read_ts; }
@@ -120,7 +130,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Transaction& txn() { return *request_.header.txn; }
   const Transaction& txn() const { return *request_.header.txn; }
 
-  bool Planted(PlantedBug bug) const { return env_.options.routing.planted == bug; }
+  bool Planted(PlantedBug bug) const { return env_.Planted(bug); }
   Timestamp UncertaintyLimit() const;
 
   // Stages.
@@ -139,13 +149,8 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
   void TakeTxn(const BatchResponse& response);
   Status Recover(const runtime::Context& context, const Status& error);
-  bool HasReadBefore(const std::vector<Request>& requests);
   Status Refresh(const runtime::Context& context, Timestamp to);
   void NoteReads(const std::vector<Request>& requests, const std::vector<Response>& responses);
-  void NotePlainRead(const ScanRequest* scan, const GetRequest* get, const ScanResponse* answer);
-  void NoteNewer(const std::vector<Request>& requests, const std::vector<Response>& responses);
-  void SayWhatWasSeen(std::vector<Request>& requests) const;
-  void NameSnapshotRows(std::vector<Request>& requests) const;
   Status Failed(const std::vector<Request>& requests, uint32_t first_sequence, Status error);
   void MoveTo(Timestamp ts);
 
@@ -158,7 +163,6 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Status VoidBlocks(const runtime::Context& context, std::span<const SentBlock* const> blocks) override;
 
   // txn_savepoint.cc
-  void NoteSinceSavepoint(std::string_view start, std::string_view end, uint32_t sequence);
   Status GiveBackLocks(const runtime::Context& context, uint32_t savepoint);
   Status RunAsOfNow(const runtime::Context& context, Batch& batch);
 
@@ -167,23 +171,19 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   StatusOr<Buffered> RunBuffered(const runtime::Context& context, Batch& batch);
   bool MayBuffer() const { return !left_locks_ || left_only_row_locks_ || buffer_.is_reused(); }
   bool AnswerFromBuffer(Batch& batch) const;
-  bool FitsBuffer(const Batch& batch) const;
   StatusOr<Buffered> BufferWrites(const runtime::Context& context, Batch& batch);
   void NoteHeld(const Batch& batch);
   Status StrengthenLock(const runtime::Context& context, const Batch& batch);
   Status Flush(const runtime::Context& context);
   Status RunConfirmed(const runtime::Context& context, Batch& batch);
-  Status LostLock(const Status& error) const;
   void AppendBuffered(std::vector<Request>& out) const;
   Status CommitBuffered(const runtime::Context& context);
 
   // txn_parallel.cc
-  bool MayStage(const std::vector<Request>& requests) const;
   EndTxnRequest StagingOf(const std::vector<Request>& requests);
   Status CommitInParallel(const runtime::Context& context, BatchResponse& response);
   Status CommitInParallel(const runtime::Context& context, Batch& batch);
   void SendStaged(const runtime::Context& context, BatchResponse& response);
-  StatusOr<Timestamp> FindOutcome(const runtime::Context& context);
 
   // txn_prepared.cc
   Status MakePrepared(const runtime::Context& context);
@@ -219,32 +219,20 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   bool left_locks_ = false;  // intents or replicated locks stand, of this or an earlier epoch
   bool left_only_row_locks_ = false;  // and all of these are locks on users' rows, such as those of FOR UPDATE
   SpanSet locks_;
-  struct LockedSpan {
-    uint32_t sequence;
-    Span span;
-  };
-  std::vector<LockedSpan> locked_since_savepoint_;  // a client's first; in order of sequence
-  size_t locked_bytes_ = 0;                         // of those; over the limit of `locks_`, that is used in their place
-  bool has_savepoint_ = false;
-  std::vector<uint32_t> savepoints_;   // that may be rolled back to, in order
-  size_t first_client_savepoint_ = 0;  // its position among them, if has_savepoint_
+  Savepoints savepoints_;
   uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
   struct Suspended {
     ReadView view;
-    absl::flat_hash_map<std::string, Timestamp> newer;
+    NewerVersions::ByKey newer;
   };
   std::vector<Suspended> suspended_;
   bool is_prepared_ = false;    // by somebody, some time ago: it ends by Commit or Rollback alone
   uint32_t view_sequence_ = 0;  // of the cursor whose turn it is; 0: none
-  SpanSet reads_;             // not of READ COMMITTED
-  SpanSet plain_reads_;       // without locks, at this read timestamp; not of SERIALIZABLE
-  Timestamp plain_reads_ts_;
+  ReadSet reads_;
   Timestamp refreshed_to_;    // all reads hold up to here
   bool txn_has_read_ = false;
   bool statement_has_read_ = false;
-  // READ COMMITTED: versions above the statement's read timestamp that it has locked, by key (T24).
-  absl::flat_hash_map<std::string, Timestamp> newer_;
-  Timestamp newest_seen_;
+  NewerVersions newer_;
   Timestamp latest_response_;  // the highest clock reading that a certain statement has received
   std::shared_ptr<Heartbeat> heartbeat_;
   Timestamp confirmed_at_;  // the record has a heartbeat of this time or later
@@ -265,6 +253,5 @@ ResolveIntentRequest GiveBackRequest(TxnMeta txn, Span span, SequenceRange seque
 Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release);
 bool LocksWhatItFinds(const Batch& batch);
 bool FitsOnePhase(const Batch& batch);
-void NoteScan(const ScanRequest& scan, const ScanResponse* answer, SpanSet& reads);
 
 }  // namespace orrery::kv

@@ -25,10 +25,9 @@ bool MayPassAsIntents(const Status& error) {
 
 }  // namespace
 
-bool TxnCoordinator::MayStage(const std::vector<Request>& requests) const {
-  if (!env_.options.parallel_commits || (env_.version && !env_.version->IsActive(Feature::kParallelCommits)))
-    return false;
-  if (env_.options.is_overloaded != nullptr && *env_.options.is_overloaded) return false;
+bool CoordinatorEnv::MayStage(const std::vector<Request>& requests) const {
+  if (!options.parallel_commits || !Has(Feature::kParallelCommits)) return false;
+  if (options.is_overloaded != nullptr && *options.is_overloaded) return false;
   return requests.size() <= Knob("client.staged_writes_max") && std::ranges::none_of(requests, BlockOf);
 }
 
@@ -134,7 +133,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, Batch& 
   request_.requests.resize(request_count);
   request_.requests.swap(batch.requests);
   const auto* failed = GetError<ConditionFailedError>(status);
-  if (failed && !failed->actual && buffer_.Confirms(failed->key)) return LostLock(status);
+  if (failed && !failed->actual && buffer_.Confirms(failed->key)) return LostLock(status, txn().meta);
   if (!status.ok()) return status;
   // Committed for certain, but what it read on the way may be lost with an answer.
   response.responses.resize(request_count, EmptyResponse{});
@@ -142,29 +141,29 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, Batch& 
   return status;
 }
 
-// What became of a commit: its timestamp; zero if it never commits. Whoever finds the record STAGING recovers it, and
-// else makes sure by trying to abort, which either proves that it never commits or finds that it has.
-StatusOr<Timestamp> TxnCoordinator::FindOutcome(const runtime::Context& context) {
+// A STAGING record is recovered. Otherwise an attempt to abort either proves that the transaction never commits, or
+// finds that it has.
+StatusOr<Timestamp> CoordinatorEnv::FindOutcome(const runtime::Context& context, const Transaction& txn,
+                                                const std::vector<Span>& locks) const {
   Status why;
   for (int look = 0; look < Knob<int>("client.outcome_attempts_max"); ++look) {
     BatchRequest query;
-    query.requests.emplace_back(PushTxnRequest{.pushee = txn().meta, .type = PushType::kQuery});
-    const BatchResponse seen = env_.sender.Route(context, query, DistSender::Pieces::kOne);
+    query.requests.emplace_back(PushTxnRequest{.pushee = txn.meta, .type = PushType::kQuery});
+    const BatchResponse seen = sender.Route(context, query, DistSender::Pieces::kOne);
     const auto* push =
         seen.error || seen.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&seen.responses[0]);
     if (push && push->pushee.status == TxnStatus::kCommitted) return push->pushee.meta.write_ts;
     if (push && push->pushee.status == TxnStatus::kStaging) {
       if (Planted(PlantedBug::kAnswersBeforeAll)) return push->pushee.meta.write_ts;
-      ASSIGN_OR_RETURN(const TxnRecord record,
-                       RecoverStaged(context, env_.sender, push->pushee, env_.options.routing.planted));
+      ASSIGN_OR_RETURN(const TxnRecord record, RecoverStaged(context, sender, push->pushee, options.routing.planted));
       if (record.status == TxnStatus::kCommitted) return record.meta.write_ts;
       if (record.status == TxnStatus::kAborted) return Timestamp();
       continue;
     }
     BatchRequest abort;
-    abort.header.txn = txn();
-    abort.requests.emplace_back(EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = locks_.Normalised()});
-    const BatchResponse ended = env_.sender.Route(context, abort, DistSender::Pieces::kOne);
+    abort.header.txn = txn;
+    abort.requests.emplace_back(EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = locks});
+    const BatchResponse ended = sender.Route(context, abort, DistSender::Pieces::kOne);
     if (!ended.error && EndOf(ended)) return EndOf(ended)->commit_ts;
     if (Planted(PlantedBug::kUnknownAsAborted)) return Timestamp();
     why = ended.error ? ToStatus(*ended.error) : DataLossError("malformed answer to the end of a transaction");

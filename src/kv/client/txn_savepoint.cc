@@ -22,19 +22,8 @@ Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchR
 }
 
 uint32_t TxnCoordinator::CreateSavepoint(SavepointUse use) {
-  if (use == SavepointUse::kClient && !std::exchange(has_savepoint_, true))
-    first_client_savepoint_ = savepoints_.size();
-  savepoints_.push_back(last_sequence_);
+  savepoints_.Create(last_sequence_, use);
   return last_sequence_;
-}
-
-void TxnCoordinator::ReleaseSavepoint(uint32_t savepoint) {
-  while (!savepoints_.empty() && savepoints_.back() > savepoint) savepoints_.pop_back();
-  if (!savepoints_.empty() && savepoints_.back() == savepoint) savepoints_.pop_back();
-  if (!has_savepoint_ || savepoints_.size() > first_client_savepoint_) return;
-  has_savepoint_ = false;
-  locked_since_savepoint_.clear();
-  locked_bytes_ = 0;
 }
 
 void TxnCoordinator::SuspendStatement() {
@@ -44,7 +33,7 @@ void TxnCoordinator::SuspendStatement() {
                 .uncertainty_limit = txn().uncertainty_limit,
                 .started = txn().started};
   ExchangeView(outer.view);
-  outer.newer.swap(newer_);
+  newer_.Exchange(outer.newer);
 }
 
 void TxnCoordinator::ResumeStatement() {
@@ -52,15 +41,8 @@ void TxnCoordinator::ResumeStatement() {
   // A statement that has not read anything has no snapshot to return to.
   if (outer.view.has_read || outer.view.sequence != 0) ExchangeView(outer.view);
   else statement_has_read_ = false;
-  outer.newer.swap(newer_);
+  newer_.Exchange(outer.newer);
   suspended_.pop_back();
-}
-
-// What is about to be locked, for GiveBackLocks.
-void TxnCoordinator::NoteSinceSavepoint(std::string_view start, std::string_view end, uint32_t sequence) {
-  if (locked_bytes_ > env_.options.span_bytes_max) return;
-  locked_bytes_ += sizeof(LockedSpan) + start.size() + end.size();
-  locked_since_savepoint_.push_back({sequence, {std::string(start), std::string(end)}});
 }
 
 Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t savepoint, SavepointUse use) {
@@ -75,7 +57,7 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   // The list travels with every request, so a loop that catches errors must not lengthen it without need.
   const bool is_in_memory = buffer_.is_reused() && replicated_sequence_ <= savepoint;
   if (!is_in_memory && !Planted(PlantedBug::kRollbackKeepsWrites)) ignored.push_back({savepoint + 1, last_sequence_});
-  while (!savepoints_.empty() && savepoints_.back() > savepoint) savepoints_.pop_back();
+  savepoints_.DropAfter(savepoint);
   while (!write_sequences_.empty() && write_sequences_.back() > savepoint) write_sequences_.pop_back();
   if (!is_client || Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
   buffer_.ForgetHeldSince(savepoint);
@@ -92,25 +74,12 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
 // Frees what was locked after the savepoint alone, as the ranges know it by sequence number. A request of before that
 // is still on its way there, its answer lost or not waited for, is refused once this is answered (T47).
 Status TxnCoordinator::GiveBackLocks(const runtime::Context& context, uint32_t savepoint) {
-  SpanSet spans(env_.options.span_bytes_max);
-  if (locked_bytes_ > env_.options.span_bytes_max) {
-    spans = locks_;
-  } else {
-    for (auto it = locked_since_savepoint_.rbegin(); it != locked_since_savepoint_.rend(); ++it) {
-      if (it->sequence <= savepoint) break;
-      spans.Add(it->span.start, it->span.end);
-    }
-  }
+  SpanSet spans = savepoints_.LockedAfter(savepoint, locks_);
   BatchRequest release;
   for (const Span& span : spans.Normalised())
     release.requests.emplace_back(GiveBackRequest(txn().meta, span, {savepoint + 1, last_sequence_}));
   RETURN_IF_ERROR(SendGivenBack(context, env_.sender, std::move(release)));
-  while (!locked_since_savepoint_.empty() && locked_since_savepoint_.back().sequence > savepoint) {
-    const Span& span = locked_since_savepoint_.back().span;
-    if (locked_bytes_ <= env_.options.span_bytes_max)
-      locked_bytes_ -= sizeof(LockedSpan) + span.start.size() + span.end.size();
-    locked_since_savepoint_.pop_back();
-  }
+  savepoints_.ForgetLockedAfter(savepoint);
   return OkStatus();
 }
 
