@@ -130,8 +130,8 @@ StatusOr<JobReport> BackupDesk::Ask(const Context& context, const JobRequest& re
   question.scope = StatusScope::kNode;
   for (const NodeId node : others_()) {
     JobReport answer;
-    const Status asked =
-        runtime::CallMessage(transport_, context.WithTimeout(kAskTimeout), node, kJobMethod, question, answer);
+    const Status asked = runtime::CallMessage(transport_, context.WithTimeout(kAskTimeout), node, runtime::Method::kJob,
+                                              question, answer);
     if (asked.ok()) return answer;
   }
   return record.status();
@@ -156,8 +156,8 @@ std::vector<JobReport> BackupDesk::ListJobs(const Context& context, StatusScope 
   if (scope == StatusScope::kNode) return all;
   for (const NodeId node : others_()) {
     JobListResponse answer;
-    const Status asked = runtime::CallMessage(transport_, context.WithTimeout(kAskTimeout), node, kJobListMethod,
-                                              JobListRequest{StatusScope::kNode}, answer);
+    const Status asked = runtime::CallMessage(transport_, context.WithTimeout(kAskTimeout), node,
+                                              runtime::Method::kJobList, JobListRequest{StatusScope::kNode}, answer);
     if (asked.ok()) std::ranges::move(answer.jobs, std::back_inserter(all));
   }
   std::ranges::sort(all, {}, &JobReport::job);

@@ -37,7 +37,7 @@ Status SharedDirectories::Probe(const Context& context, const std::string& url) 
   for (auto peer = peers.begin(); peer != peers.end() && outcome.ok(); ++peer) {
     ArchiveResponse response;
     const Status called = runtime::CallMessage(context.runtime().transport(), context.WithTimeout(kMarkerTimeout),
-                                               *peer, kArchiveMethod, request, response);
+                                               *peer, runtime::Method::kArchive, request, response);
     if (!called.ok() || response.warning.empty()) continue;
     outcome = FailedPreconditionError("node " + std::to_string(peer->value()) +
                                       " cannot read what this node has written to " + url + ": " + response.warning);

@@ -122,7 +122,8 @@ Channels::Counts Channels::Broadcast(const runtime::Context& context, const Chan
   runtime::TaskGroup group(context.WithTimeout(kBroadcastTimeout), "resp channels");
   for (size_t i = 0; i < peers.size(); ++i) {
     group.Spawn({.name = "resp channels"}, [&, i](const runtime::Context& c) {
-      return runtime::CallMessage(c.runtime().transport(), c, peers[i], kChannelsMethod, request, responses[i]);
+      return runtime::CallMessage(c.runtime().transport(), c, peers[i], runtime::Method::kChannels, request,
+                                  responses[i]);
     });
   }
   Counts counts = Apply(request);

@@ -200,7 +200,7 @@ StatusOr<std::vector<BackupReport>> GetBackups(const Settings& settings, const B
     ASSIGN_OR_RETURN(response, backup_jobs::ListBackups(context, repository, id));
     return OkStatus();
   };
-  const auto ask = [&] { return Ask(settings, backup_jobs::kBackupListMethod, request, response); };
+  const auto ask = [&] { return Ask(settings, runtime::Method::kBackupList, request, response); };
   const Status asked =
       IsOffline(settings, words) ? WithLocalBackups(request.place, read) : S3Access(settings, request.place).Run(ask);
   if (asked.code() == Code::kDataLoss)
@@ -421,7 +421,7 @@ int Archive(const Settings& settings, const BackupWords& words) {
   access.ForgetKeys();
   const Status asked = access.Run([&] {
     const backup_jobs::ArchiveRequest request{kStep, place.address.url, words.passphrase_file};
-    return Ask(settings, backup_jobs::kArchiveMethod, request, archive);
+    return Ask(settings, runtime::Method::kArchive, request, archive);
   });
   if (!asked.ok()) return Fail(asked);
   if (!archive.warning.empty()) std::fprintf(stderr, "WARNING: %s\n", archive.warning.c_str());

@@ -19,7 +19,7 @@ namespace orrery::cli {
 namespace {
 
 StatusOr<nlohmann::json> RequestHealth(const Settings& settings) {
-  const StatusOr<std::string> response = AskBytes(settings, server::kHealthReportMethod, "");
+  const StatusOr<std::string> response = AskBytes(settings, runtime::Method::kHealthReport, "");
   if (response.status().code() == Code::kUnimplemented)
     return UnavailableError("the node is in recovery mode, or runs an older release").WithHint("See dbctl dr assess.");
   ASSIGN_OR_RETURN(const std::string text, response);

@@ -65,7 +65,7 @@ int Events(const Settings& settings, const std::string& since) {
   server::EventListRequest request;
   if (!since.empty()) request.since_wall_ns = *ParseSince(since);
   server::EventListResponse answer;
-  if (const Status asked = Ask(settings, server::kEventListMethod, request, answer); !asked.ok()) return Fail(asked);
+  if (const Status asked = Ask(settings, runtime::Method::kEventList, request, answer); !asked.ok()) return Fail(asked);
   for (const std::string& missing : answer.missing)
     std::fprintf(stderr, "dbctl: the events of a node are missing: %s\n", missing.c_str());
   if (settings.format == "json") {

@@ -93,7 +93,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
   const Interruptions interruptions;
   ProgressLine line;
   backup_jobs::StartJobResponse begun;
-  RETURN_IF_ERROR(Ask(settings, backup_jobs::kStartJobMethod, request, begun));
+  RETURN_IF_ERROR(Ask(settings, runtime::Method::kStartJob, request, begun));
   backup_jobs::JobRequest question{.job = begun.job};
   int failures = 0;
   const auto local = runtime::ThreadsRuntime::Create();
@@ -108,7 +108,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
       question.cancel = 1;
     }
     JobReport report;
-    const Status asked = Ask(settings, backup_jobs::kJobMethod, question, report);
+    const Status asked = Ask(settings, runtime::Method::kJob, question, report);
     const MonoTime now = local->clock().MonoNow();
     // The first failure is always retried: this process may have been suspended since the last answer.
     if (!asked.ok() && (!MayPass(asked) || (++failures > 1 && now - answered_at > kSilenceMax))) {

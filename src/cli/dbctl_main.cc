@@ -151,7 +151,7 @@ int SplitAt(const Settings& settings, const std::vector<std::string>& texts) {
     request.keys.push_back(std::move(*key));
   }
   Nothing answer;
-  const Status asked = Ask(settings, server::kRangeSplitMethod, request, answer);
+  const Status asked = Ask(settings, runtime::Method::kRangeSplit, request, answer);
   if (!asked.ok()) return Fail(asked);
   std::printf(settings.format == "json" ? "{\"keys\": %zu}\n" : "Ranges begin at %zu keys.\n", request.keys.size());
   std::fflush(stdout);  // who writes the next group waits for it

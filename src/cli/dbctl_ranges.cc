@@ -28,7 +28,8 @@ int ChangeRange(const Settings& settings, RangeAction action, uint64_t range, co
   kv::RangeAdminRequest request{.kind = action, .range = RangeId(range)};
   for (const uint64_t node : nodes) request.nodes.emplace_back(node);
   kv::RangeAdminResponse response;
-  if (const Status asked = Ask(settings, kv::kRangeAdminMethod, request, response); !asked.ok()) return Fail(asked);
+  if (const Status asked = Ask(settings, runtime::Method::kRangeAdmin, request, response); !asked.ok())
+    return Fail(asked);
   std::printf(settings.format == "json" ? "{\"range\": %s, \"result\": \"%s\"}\n" : "Range %s was %s.\n",
               std::to_string(range).c_str(), action == RangeAction::kMove ? "moved" : "merged");
   return 0;
@@ -52,7 +53,7 @@ std::map<uint64_t, std::string> NameHotKeys(const Settings& settings) {
 
 int ListHotRanges(const Settings& settings, size_t limit) {
   kv::RangeAdminResponse response;
-  const Status asked = Ask(settings, kv::kRangeAdminMethod, kv::RangeAdminRequest(), response);
+  const Status asked = Ask(settings, runtime::Method::kRangeAdmin, kv::RangeAdminRequest(), response);
   if (!asked.ok()) return Fail(asked);
   std::ranges::stable_sort(response.ranges, std::greater(), &kv::RangeSummary::requests_per_second);
   response.ranges.resize(std::min(limit, response.ranges.size()));
@@ -110,7 +111,7 @@ int CheckUpgrade(const Settings& settings) {
       Ask(settings, runtime::Method::kStoreStatus, server::StatusRequest{server::StatusScope::kCluster, 0}, status);
   if (!asked.ok()) return Fail(asked);
   server::UpgradeResponse upgrade;
-  const bool knows_hold = Ask(settings, server::kUpgradeMethod, server::UpgradeRequest(), upgrade).ok();
+  const bool knows_hold = Ask(settings, runtime::Method::kUpgrade, server::UpgradeRequest(), upgrade).ok();
   const std::vector<std::string> obstacles = FindUpgradeObstacles(status);
   const uint32_t version = std::max(status.cluster_version, kv::kFirstClusterVersion);
   std::vector<uint64_t> older;
@@ -147,7 +148,7 @@ int ChangeUpgrade(const Settings& settings, UpgradeAction action, bool is_dry_ru
   if (const Status expected = operation.Expect(cluster); !expected.ok()) return Fail(expected);
   operation.Add(
       {.title = finalizes ? "Raise the cluster version to that of the nodes' release" : "Hold the cluster version",
-       .run = [&] { return Ask(settings, server::kUpgradeMethod, server::UpgradeRequest{action}, response); },
+       .run = [&] { return Ask(settings, runtime::Method::kUpgrade, server::UpgradeRequest{action}, response); },
        .is_final = finalizes});
   if (is_dry_run) {
     operation.PrintPlan(settings.format);

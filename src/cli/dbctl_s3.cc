@@ -61,7 +61,7 @@ S3Access::S3Access(const Settings& settings, backup::Place& place)
     // The cluster recognizes the location of its archive by the text of the URL.
     backup_jobs::ArchiveResponse archive;
     const backup_jobs::ArchiveRequest request{backup_jobs::ArchiveStep::kStatus, "", ""};
-    const bool is_known = Ask(settings, backup_jobs::kArchiveMethod, request, archive).ok();
+    const bool is_known = Ask(settings, runtime::Method::kArchive, request, archive).ok();
     if (is_known && (archive.url == given || archive.url == url_without_region_))
       place.address.url = url_without_region_ = archive.url;
   }
@@ -86,7 +86,7 @@ void S3Access::Probe() {
     backup_jobs::BackupListRequest request;
     request.place = place_;
     backup_jobs::BackupListResponse response;
-    return Ask(settings_, backup_jobs::kBackupListMethod, request, response);
+    return Ask(settings_, runtime::Method::kBackupList, request, response);
   });
   // The node may be waiting for an unreachable source of credentials. The job reports all other errors.
   if (listed.code() == Code::kDeadlineExceeded && HasUnsentKeys()) AddKeys();

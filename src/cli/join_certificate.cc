@@ -66,7 +66,7 @@ Status WriteCertificateFile(const std::string& folder, const std::string& name, 
 // The secret goes to nobody but a node of the token's authority: its certificate comes first, from whoever answers,
 // and is known by its fingerprint; the next connection is checked by it.
 Status FetchFrom(const std::string& address, const server::JoinToken& token, const StartSettings& settings) {
-  ASSIGN_OR_RETURN(const std::string authority, Ask(address, "", server::kAuthorityMethod, ""));
+  ASSIGN_OR_RETURN(const std::string authority, Ask(address, "", runtime::Method::kAuthority, ""));
   ASSIGN_OR_RETURN(const runtime::CertificateFacts facts, runtime::ReadCertificate(authority));
   if (facts.fingerprint != token.fingerprint)
     return Status(Code::kPermissionDenied,
@@ -78,7 +78,8 @@ Status FetchFrom(const std::string& address, const server::JoinToken& token, con
   server::CertificateRequest request{
       .token = token.name, .secret = token.secret, .public_key = {}, .hosts = HostsOf(settings)};
   ASSIGN_OR_RETURN(request.public_key, runtime::PublicKeyOf(key));
-  ASSIGN_OR_RETURN(const std::string bytes, Ask(address, authority, server::kCertificateMethod, wire::Encode(request)));
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   Ask(address, authority, runtime::Method::kCertificate, wire::Encode(request)));
   server::CertificateResponse response;
   RETURN_IF_ERROR(wire::Decode(bytes, response));
   return WriteCertificateFile(settings.certs, "node.crt", response.certificate);

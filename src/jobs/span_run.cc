@@ -190,7 +190,7 @@ StatusOr<std::string> SpanRun::Call(const std::shared_ptr<Attempt>& attempt, Spa
   request.attempt = context.runtime().random().Next();
   workers_->AddLease(request.attempt, std::make_shared<Lease>(shared_from_this(), attempt));
   StatusOr<std::string> result =
-      context.runtime().transport().Call(context, attempt->node, kSpanWorkMethod, wire::Encode(request));
+      context.runtime().transport().Call(context, attempt->node, runtime::Method::kSpanWork, wire::Encode(request));
   workers_->RemoveLease(request.attempt);
   return result;
 }

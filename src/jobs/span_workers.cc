@@ -46,7 +46,8 @@ StatusOr<std::string> SpanWorkers::RunAttempt(const runtime::Context& context, N
   const LeasedAttempt::Send send = [&](const runtime::Context& c, SpanNote note) -> StatusOr<SpanGrant> {
     SpanGrant grant;
     const SpanRequest message{.attempt = request.attempt, .note = std::move(note)};
-    RETURN_IF_ERROR(runtime::CallMessage(runtime.transport(), c, coordinator, kSpanWorkMethod, message, grant));
+    RETURN_IF_ERROR(
+        runtime::CallMessage(runtime.transport(), c, coordinator, runtime::Method::kSpanWork, message, grant));
     return grant;
   };
   LeasedAttempt attempt(database_, this, request, send);

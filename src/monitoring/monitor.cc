@@ -77,7 +77,7 @@ Monitor::Monitor(MonitorSources sources)
       webhook_(sources_.log, sources_.post_alert) {
   RegisterMetrics();
   sources_.runtime.transport().Serve(
-      kMonitorMethod,
+      runtime::Method::kMonitor,
       [this](const runtime::Context& context, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
         if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may request statistics");
         MonitorRequest request;
@@ -391,7 +391,7 @@ std::vector<MonitorResponse> Monitor::Gather(const runtime::Context& context, co
                 [&, i, id = node.node](const runtime::Context& task) {
                   if (id == parts.self.node) responses[i] = Respond(task, request);
                   else if (!CallMessage(task.runtime().transport(), nodes[i].live ? task : task.WithTimeout(1s), id,
-                                        kMonitorMethod, request, responses[i])
+                                        runtime::Method::kMonitor, request, responses[i])
                                 .ok())
                     responses[i] = {};
                   return OkStatus();

@@ -11,8 +11,6 @@
 namespace orrery::runtime {
 namespace {
 
-constexpr auto kRelayMethod = Method(12);
-
 // docs/formats/node_frames.md
 struct RelayEnvelope {
   NodeId origin;
@@ -33,8 +31,8 @@ struct RelayEnvelope {
 class RelayingTransport final : public Transport {
  public:
   RelayingTransport(Transport& direct, const Clock& clock) : direct_(direct), clock_(clock) {
-    direct_.Serve(kRelayMethod, [this](const auto&... call) { return OnRelayedCall(call...); });
-    direct_.ServeOneWay(kRelayMethod, [this](const auto&... message) { OnRelayedMessage(message...); });
+    direct_.Serve(Method::kRelay, [this](const auto&... call) { return OnRelayedCall(call...); });
+    direct_.ServeOneWay(Method::kRelay, [this](const auto&... message) { OnRelayedMessage(message...); });
   }
 
   void SetIdentity(NodeId node, std::string_view cluster_id) override {
@@ -56,14 +54,14 @@ class RelayingTransport final : public Transport {
     if (!relay) return direct_.Call(context, to, method, request);
     ORRERY_PROBE(context.runtime(), "transport: a call goes around a broken link");
     const std::string envelope = wire::Encode(RelayEnvelope{self_, to, method, std::string(request)});
-    return direct_.Call(context, relay, kRelayMethod, envelope);
+    return direct_.Call(context, relay, Method::kRelay, envelope);
   }
 
   void Send(NodeId to, Method method, std::string message) override {
     if (method == Method::kGossip) return SendGossip(to, std::move(message));
     const NodeId relay = RelayTo(to);
     if (!relay) return direct_.Send(to, method, std::move(message));
-    direct_.Send(relay, kRelayMethod, wire::Encode(RelayEnvelope{self_, to, method, std::move(message)}));
+    direct_.Send(relay, Method::kRelay, wire::Encode(RelayEnvelope{self_, to, method, std::move(message)}));
   }
 
   void Serve(Method method, CallHandler handler) override {
@@ -105,7 +103,7 @@ class RelayingTransport final : public Transport {
       relays = links_.NextRelaysToTry(to, clock_.MonoNow());
       envelope.misses_target = !links_.Hears(to, clock_.MonoNow());
     }
-    for (const NodeId relay : relays) direct_.Send(relay, kRelayMethod, wire::Encode(envelope));
+    for (const NodeId relay : relays) direct_.Send(relay, Method::kRelay, wire::Encode(envelope));
     direct_.Send(to, Method::kGossip, std::move(envelope.payload));
   }
 
@@ -119,7 +117,7 @@ class RelayingTransport final : public Transport {
 
   StatusOr<std::string> OnRelayedCall(const Context& context, NodeId from, std::string_view bytes) {
     ASSIGN_OR_RETURN(const RelayEnvelope envelope, Open(from, bytes));
-    if (envelope.target != self_.load()) return direct_.Call(context, envelope.target, kRelayMethod, bytes);
+    if (envelope.target != self_.load()) return direct_.Call(context, envelope.target, Method::kRelay, bytes);
     const auto handler = call_handlers_.find(envelope.method);
     if (handler == call_handlers_.end()) return Status(Code::kUnimplemented, "method not served");
     return handler->second(context, envelope.origin, envelope.payload);
@@ -139,7 +137,7 @@ class RelayingTransport final : public Transport {
         return;  // forwarding it would offer the target a way back that does not work
       }
     }
-    if (!has_arrived) return direct_.Send(envelope->target, kRelayMethod, std::string(bytes));
+    if (!has_arrived) return direct_.Send(envelope->target, Method::kRelay, std::string(bytes));
     const auto handler = message_handlers_.find(envelope->method);
     if (handler != message_handlers_.end()) handler->second(context, envelope->origin, envelope->payload);
   }

@@ -14,28 +14,24 @@
 
 namespace orrery::server {
 
-inline constexpr auto kHealthReportMethod = runtime::Method(81);  // nothing → the JSON of /api/health
-inline constexpr auto kInheritanceMethod = runtime::Method(83);   // server/inheritance.h
-inline constexpr auto kMembershipMethod = runtime::Method(88);    // server/api/membership_messages.h
-
 inline std::vector<runtime::Method> AdministrativeMethods() {
   using runtime::Method;
   return {Method::kBootstrap,
           Method::kStoreStatus,
-          kRangeSplitMethod,
-          kRetireNodeMethod,
-          kEventListMethod,
-          backup_jobs::kStartJobMethod,
-          backup_jobs::kJobMethod,
-          backup_jobs::kJobListMethod,
-          backup_jobs::kBackupListMethod,
-          backup_jobs::kArchiveMethod,
-          kUpgradeMethod,
-          kv::kRangeAdminMethod,
-          kHealthReportMethod,
-          kInheritanceMethod,
-          kMembershipMethod,
-          kRecoveryMethod};
+          runtime::Method::kRangeSplit,
+          runtime::Method::kRetireNode,
+          runtime::Method::kEventList,
+          runtime::Method::kStartJob,
+          runtime::Method::kJob,
+          runtime::Method::kJobList,
+          runtime::Method::kBackupList,
+          runtime::Method::kArchive,
+          runtime::Method::kUpgrade,
+          runtime::Method::kRangeAdmin,
+          runtime::Method::kHealthReport,
+          runtime::Method::kInheritance,
+          runtime::Method::kMembership,
+          runtime::Method::kRecovery};
 }
 
 inline constexpr std::string_view kDbctlService = "/orrery.Dbctl/";

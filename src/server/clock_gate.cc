@@ -37,7 +37,8 @@ std::vector<ClockGate::Other> ClockGate::Ask(const runtime::Context& context, No
   for (const std::string& address : addresses) {
     group.Spawn({.name = "ask for the time"}, [&, address](const runtime::Context& c) {
       const MonoTime asked = runtime_.clock().MonoNow();
-      const auto bytes = runtime_.transport().CallAddress(c.WithTimeout(kClockAskTimeout), address, kClockMethod, "");
+      const auto bytes =
+          runtime_.transport().CallAddress(c.WithTimeout(kClockAskTimeout), address, runtime::Method::kClock, "");
       const Duration round_trip = runtime_.clock().MonoNow() - asked;
       const int64_t now = runtime_.clock().WallNowNs();
       Other other;

@@ -12,7 +12,7 @@
 
 namespace orrery::server {
 
-// kClockMethod, a call by address; the request is empty.
+// runtime::Method::kClock, a call by address; the request is empty.
 struct ClockAnswer {
   NodeId node;
   int64_t wall_ns = 0;

@@ -215,9 +215,9 @@ void IncarnationKeeper::AskAll(const Context& context, std::vector<Peer>& peers,
   for (Peer& peer : peers) {
     group.Spawn({.name = "introduction"}, [this, &peer, &request, timeout](const Context& c) {
       const Context limited = c.WithTimeout(timeout);
-      const auto bytes = peer.node
-                             ? runtime_.transport().Call(limited, peer.node, kIntroductionMethod, request)
-                             : runtime_.transport().CallAddress(limited, peer.address, kIntroductionMethod, request);
+      const auto bytes =
+          peer.node ? runtime_.transport().Call(limited, peer.node, runtime::Method::kIntroduction, request)
+                    : runtime_.transport().CallAddress(limited, peer.address, runtime::Method::kIntroduction, request);
       peer.response = {};
       peer.answered = bytes.ok() && wire::Decode(*bytes, peer.response).ok();
       // An older release, or a node of another cluster by now: it will never say more.

@@ -54,7 +54,7 @@ enum class Verdict : uint8_t {
 // Whether a store with these incarnations, the last ones, oldest first, goes on from what is remembered. Pure.
 Verdict Judge(const PeerMemory& memory, const std::vector<Incarnation>& incarnations);
 
-// kIntroductionMethod, a call by address or node.
+// runtime::Method::kIntroduction, a call by address or node.
 struct IntroductionRequest {
   NodeId node;
   std::string rpc_address;

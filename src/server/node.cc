@@ -555,7 +555,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.tell_notified = [this](Timestamp committed) {
     for (const kv::NodeState& node : membership_->Nodes()) {
       if (node.live && node.descriptor.node != self_.node)
-        runtime_.transport().Send(node.descriptor.node, kNotifiedMethod, wire::Encode(committed));
+        runtime_.transport().Send(node.descriptor.node, runtime::Method::kNotified, wire::Encode(committed));
     }
   };
   services.list_locks = [this](const runtime::Context& c) { return ListLocks(c); };
@@ -563,7 +563,7 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   services.range_sizes = [this](const runtime::Context& c) { return ListRangeSizes(c); };
   services.statement_elsewhere = [this](const runtime::Context& c, NodeId node, int32_t pid) {
     RunningStatementResponse answer;
-    (void)runtime::CallMessage(runtime_.transport(), c.WithTimeout(1s), node, kRunningStatementMethod,
+    (void)runtime::CallMessage(runtime_.transport(), c.WithTimeout(1s), node, runtime::Method::kRunningStatement,
                                RunningStatementRequest{pid}, answer);
     return answer.text;
   };

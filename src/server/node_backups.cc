@@ -63,11 +63,11 @@ void NodeImpl::RegisterBackupHandlers() {
       return (backups_->desk().*handle)(c, b);
     });
   };
-  serve(backup_jobs::kStartJobMethod, &backup_jobs::BackupDesk::HandleStart);
-  serve(backup_jobs::kJobMethod, &backup_jobs::BackupDesk::HandleJob);
-  serve(backup_jobs::kJobListMethod, &backup_jobs::BackupDesk::HandleJobList);
-  serve(backup_jobs::kBackupListMethod, &backup_jobs::BackupDesk::HandleBackupList);
-  ServeAdministration(backup_jobs::kArchiveMethod,
+  serve(runtime::Method::kStartJob, &backup_jobs::BackupDesk::HandleStart);
+  serve(runtime::Method::kJob, &backup_jobs::BackupDesk::HandleJob);
+  serve(runtime::Method::kJobList, &backup_jobs::BackupDesk::HandleJobList);
+  serve(runtime::Method::kBackupList, &backup_jobs::BackupDesk::HandleBackupList);
+  ServeAdministration(runtime::Method::kArchive,
                       [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
                         if (!ready_) return Unready();
                         return backups_->HandleArchive(c, b);
@@ -80,12 +80,12 @@ void NodeImpl::RegisterBackupHandlers() {
     backups_->WakeArchive();
     return wire::Encode(response);
   };
-  ServeAdministration(kInheritanceMethod, decide);
-  runtime_.transport().Serve(jobs::kSpanWorkMethod, [this](const Context& c, NodeId from, std::string_view b) {
+  ServeAdministration(runtime::Method::kInheritance, decide);
+  runtime_.transport().Serve(runtime::Method::kSpanWork, [this](const Context& c, NodeId from, std::string_view b) {
     return ready_ ? jobs_->workers().Serve(c, from, b) : StatusOr<std::string>(Unready());
   });
   runtime_.transport().Serve(
-      services::kResolveChangesMethod, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
+      runtime::Method::kResolveChanges, [this](const Context& c, NodeId, std::string_view b) -> StatusOr<std::string> {
         if (!ready_) return Unready();
         return services::HandleResolveChanges(c, std::bind_front(&kv::Store::ResolveChanges, store_.get()), b);
       });

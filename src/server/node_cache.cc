@@ -75,8 +75,8 @@ std::vector<CacheReport> NodeImpl::ReportCaches(const Context& context) {
   for (const kv::NodeState& node : membership_->Nodes()) {
     if (!node.live || node.descriptor.node == self_.node) continue;
     CacheReport report;
-    const auto bytes =
-        runtime_.transport().Call(context.WithTimeout(kCacheTimeout), node.descriptor.node, kCacheMethod, "");
+    const auto bytes = runtime_.transport().Call(context.WithTimeout(kCacheTimeout), node.descriptor.node,
+                                                 runtime::Method::kCache, "");
     if (bytes.ok() && wire::Decode(*bytes, report).ok()) all.push_back(std::move(report));
   }
   std::ranges::sort(all, [](const CacheReport& a, const CacheReport& b) { return a.node < b.node; });

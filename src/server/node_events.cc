@@ -28,9 +28,9 @@ EventListResponse NodeImpl::ListEvents(const Context& context, const EventListRe
   for (const kv::NodeState& node : membership_->Nodes()) {
     if (!node.live || node.descriptor.node == self) continue;
     EventListResponse answer;
-    const Status asked =
-        runtime::CallMessage(runtime_.transport(), context.WithTimeout(kEventsTimeout), node.descriptor.node,
-                             kEventListMethod, EventListRequest{StatusScope::kNode, request.since_wall_ns}, answer);
+    const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kEventsTimeout),
+                                              node.descriptor.node, runtime::Method::kEventList,
+                                              EventListRequest{StatusScope::kNode, request.since_wall_ns}, answer);
     if (!asked.ok())
       all.missing.push_back("node " + ToString(node.descriptor.node) + ": " + std::string(asked.message()));
     std::move(answer.events.begin(), answer.events.end(), std::back_inserter(all.events));

@@ -116,7 +116,7 @@ void NodeImpl::ServeAdministration(runtime::Method method, runtime::CallHandler 
                                                               std::string_view bytes) -> StatusOr<std::string> {
     if (!from && options_.requires_login) return LoginRequired();
     // Passwords and rules may have been set since the start.
-    if (!from && method == backup_jobs::kStartJobMethod && ready_ && !warned_of_logins_) CheckLoginSettings(context);
+    if (!from && method == runtime::Method::kStartJob && ready_ && !warned_of_logins_) CheckLoginSettings(context);
     return handler(context, from, bytes);
   };
   runtime_.transport().Serve(method, std::move(guarded));

@@ -83,9 +83,10 @@ void NodeImpl::StartMonitor(runtime::TaskGroup& group) {
       .join_count = options_.join.size(),
       .post_traces = hooks_.post_traces});
   monitor_->Start(group);
-  ServeAdministration(kHealthReportMethod, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
-    return monitoring::HealthReport(c, *monitor_, /*age_max=*/0s);
-  });
+  ServeAdministration(runtime::Method::kHealthReport,
+                      [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
+                        return monitoring::HealthReport(c, *monitor_, /*age_max=*/0s);
+                      });
   http_.Handle("/api/health", [this](const Context& c, const HttpRequest&) {
     return HttpResponse{.body = monitoring::HealthReport(c, *monitor_, monitoring::kPublicDiagnosisAge)};
   });

@@ -91,51 +91,55 @@ StatusOr<kv::RangeAdminResponse> NodeImpl::AdministerRanges(const runtime::Conte
 
 void NodeImpl::RegisterRangeHandlers() {
   using Answer = StatusOr<std::string>;
-  for (const runtime::Method method : {kv::kClaimsMethod, kv::kClockSurveyMethod}) {
+  for (const runtime::Method method : {runtime::Method::kClaims, runtime::Method::kClockSurvey}) {
     runtime_.transport().Serve(method, [this, method](const runtime::Context& c, NodeId from, std::string_view bytes) {
       return from && kv_built_ ? client_->Serve(c, method, bytes) : Answer(Unready());
     });
   }
-  runtime_.transport().Serve(kv::kRangeCheckMethod, [this](const runtime::Context& c, NodeId from, auto bytes) {
+  runtime_.transport().Serve(runtime::Method::kRangeCheck, [this](const runtime::Context& c, NodeId from, auto bytes) {
     return from && kv_built_ ? kv::ServeRangeCheck(*store_, c, bytes) : Answer(Unready());
   });
-  ServeAdministration(kv::kRangeCommandMethod,
+  ServeAdministration(runtime::Method::kRangeCommand,
                       [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
                         if (!kv_built_) return Unready();
                         return store_->HandleCommand(c, bytes);
                       });
-  ServeAdministration(kv::kRangeAdminMethod,
+  ServeAdministration(runtime::Method::kRangeAdmin,
                       [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
                         kv::RangeAdminRequest request;
                         RETURN_IF_ERROR(wire::Decode(bytes, request));
                         ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, AdministerRanges(c, request));
                         return wire::Encode(response);
                       });
-  ServeAdministration(kRecoveryMethod, [this](const runtime::Context&, NodeId, std::string_view bytes) -> Answer {
-    RecoveryRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (request.step != RecoveryRequest::Step::kSurvey)
-      return FailedPreconditionError("the node was not started with --recovery");
-    ASSIGN_OR_RETURN(const SurvivorReport report, ReportSurvivor(engine_, *identity_));
-    return wire::Encode(report);
-  });
-  ServeAdministration(kMembershipMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
-    if (!ready_) return Unready();
-    RETURN_IF_ERROR(retirement_->Change(c, bytes));
-    return std::string();
-  });
-  ServeAdministration(kUpgradeMethod, [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
-    UpgradeRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (!ready_) return Unready();
-    if (request.action == UpgradeRequest::Action::kHold) {
-      RETURN_IF_ERROR(version_keeper_->Hold(c));
-      log_.Event("cluster version held", {{"version", version_.active()}});
-    }
-    if (request.action == UpgradeRequest::Action::kFinalize) RETURN_IF_ERROR(version_keeper_->Finalize(c));
-    ASSIGN_OR_RETURN(const bool held, version_keeper_->IsHeld(c));
-    return wire::Encode(UpgradeResponse{version_.active(), held});
-  });
+  ServeAdministration(runtime::Method::kRecovery,
+                      [this](const runtime::Context&, NodeId, std::string_view bytes) -> Answer {
+                        RecoveryRequest request;
+                        RETURN_IF_ERROR(wire::Decode(bytes, request));
+                        if (request.step != RecoveryRequest::Step::kSurvey)
+                          return FailedPreconditionError("the node was not started with --recovery");
+                        ASSIGN_OR_RETURN(const SurvivorReport report, ReportSurvivor(engine_, *identity_));
+                        return wire::Encode(report);
+                      });
+  ServeAdministration(runtime::Method::kMembership,
+                      [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+                        if (!ready_) return Unready();
+                        RETURN_IF_ERROR(retirement_->Change(c, bytes));
+                        return std::string();
+                      });
+  ServeAdministration(runtime::Method::kUpgrade,
+                      [this](const runtime::Context& c, NodeId, std::string_view bytes) -> Answer {
+                        UpgradeRequest request;
+                        RETURN_IF_ERROR(wire::Decode(bytes, request));
+                        if (!ready_) return Unready();
+                        if (request.action == UpgradeRequest::Action::kHold) {
+                          RETURN_IF_ERROR(version_keeper_->Hold(c));
+                          log_.Event("cluster version held", {{"version", version_.active()}});
+                        }
+                        if (request.action == UpgradeRequest::Action::kFinalize)
+                          RETURN_IF_ERROR(version_keeper_->Finalize(c));
+                        ASSIGN_OR_RETURN(const bool held, version_keeper_->IsHeld(c));
+                        return wire::Encode(UpgradeResponse{version_.active(), held});
+                      });
 }
 
 }  // namespace orrery::server

@@ -105,7 +105,7 @@ Status NodeRetirement::CheckAllCanRecommission(const runtime::Context& context) 
   for (const kv::NodeState& node : membership_.Nodes()) {
     const NodeId id = node.descriptor.node;
     if (!node.live || id == membership_.self()) continue;
-    const Status asked = context.runtime().transport().Call(context, id, kMembershipMethod, "").status();
+    const Status asked = context.runtime().transport().Call(context, id, runtime::Method::kMembership, "").status();
     if (!asked.ok())
       return FailedPreconditionError("node " + ToString(id) +
                                      " must be ready and run this release: " + std::string(asked.message()));

@@ -25,9 +25,9 @@ class NodeRetirement {
 
   // What was decided before this node started.
   Status Load(const runtime::Context& context);
-  // Handler of kRetireNodeMethod.
+  // Handler of runtime::Method::kRetireNode.
   StatusOr<std::string> Handle(const runtime::Context& context, std::string_view request);
-  // Handler of kMembershipMethod.
+  // Handler of runtime::Method::kMembership.
   Status Change(const runtime::Context& context, std::string_view bytes);
 
  private:

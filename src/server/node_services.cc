@@ -35,44 +35,48 @@ void NodeImpl::RegisterSessionHandlers() {
     return from && ready_ ? query_engine_->ServeFragment(c, bytes) : StatusOr<std::string>(Unready());
   });
   auto& transport = runtime_.transport();
-  transport.Serve(kRunningStatementMethod, [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    RunningStatementRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (!ready_) return Unready();
-    return wire::Encode(RunningStatementResponse{sessions_->StatementOf(request.pid)});
-  });
-  transport.Serve(kSessionCountMethod, [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    SessionCountRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (!ready_) return Unready();
-    return wire::Encode(SessionCountResponse{sessions_->SessionsIn(request.database)});
-  });
-  transport.Serve(kSessionSignalMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    sql::SessionSignal signal;
-    RETURN_IF_ERROR(wire::Decode(bytes, signal));
-    if (!ready_) return Unready();
-    ASSIGN_OR_RETURN(const bool found, sessions_->Signal(c, signal));
-    return wire::Encode(SessionSignalResponse{uint8_t(found)});
-  });
-  transport.Serve(kActivityMethod, [this](const Context&, NodeId, std::string_view) -> StatusOr<std::string> {
-    if (!ready_) return Unready();
-    SessionList list;
-    for (sql::ActivityRow& row : sessions_->Activity()) list.sessions.push_back({std::move(row)});
-    return wire::Encode(list);
-  });
-  transport.Serve(kCacheMethod, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
+  transport.Serve(runtime::Method::kRunningStatement,
+                  [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                    RunningStatementRequest request;
+                    RETURN_IF_ERROR(wire::Decode(bytes, request));
+                    if (!ready_) return Unready();
+                    return wire::Encode(RunningStatementResponse{sessions_->StatementOf(request.pid)});
+                  });
+  transport.Serve(runtime::Method::kSessionCount,
+                  [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                    SessionCountRequest request;
+                    RETURN_IF_ERROR(wire::Decode(bytes, request));
+                    if (!ready_) return Unready();
+                    return wire::Encode(SessionCountResponse{sessions_->SessionsIn(request.database)});
+                  });
+  transport.Serve(runtime::Method::kSessionSignal,
+                  [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                    sql::SessionSignal signal;
+                    RETURN_IF_ERROR(wire::Decode(bytes, signal));
+                    if (!ready_) return Unready();
+                    ASSIGN_OR_RETURN(const bool found, sessions_->Signal(c, signal));
+                    return wire::Encode(SessionSignalResponse{uint8_t(found)});
+                  });
+  transport.Serve(runtime::Method::kActivity,
+                  [this](const Context&, NodeId, std::string_view) -> StatusOr<std::string> {
+                    if (!ready_) return Unready();
+                    SessionList list;
+                    for (sql::ActivityRow& row : sessions_->Activity()) list.sessions.push_back({std::move(row)});
+                    return wire::Encode(list);
+                  });
+  transport.Serve(runtime::Method::kCache, [this](const Context& c, NodeId, std::string_view) -> StatusOr<std::string> {
     if (!ready_) return Unready();
     return wire::Encode(ReportCache(c));
   });
-  transport.Serve(cache::kChannelsMethod, [this](const Context&, NodeId from, auto bytes) -> StatusOr<std::string> {
+  transport.Serve(runtime::Method::kChannels, [this](const Context&, NodeId from, auto bytes) -> StatusOr<std::string> {
     if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may forward published messages");
     return ready_ && resp_ ? resp_->ServeChannels(bytes) : std::string();
   });
-  transport.Serve(cache::kScriptsMethod, [this](const Context&, NodeId from, auto bytes) -> StatusOr<std::string> {
+  transport.Serve(runtime::Method::kScripts, [this](const Context&, NodeId from, auto bytes) -> StatusOr<std::string> {
     if (!from) return Status(Code::kPermissionDenied, "42501", "only nodes may exchange scripts");
     return ready_ && resp_ ? resp_->ServeScripts(bytes) : std::string();
   });
-  transport.ServeOneWay(kNotifiedMethod, [this](const Context&, NodeId, std::string_view bytes) {
+  transport.ServeOneWay(runtime::Method::kNotified, [this](const Context&, NodeId, std::string_view bytes) {
     Timestamp committed;
     if (ready_ && wire::Decode(bytes, committed).ok()) sessions_->OnNotified(committed);
   });
@@ -86,9 +90,8 @@ void NodeImpl::RegisterHandlers() {
     if (IsOutdated()) return UnavailableError("this node's store takes no part, and nothing new begins in it");
     return identity_->HandleBootstrap(c, bytes);
   });
-  transport.Serve(kIntroductionMethod, [this](const Context&, NodeId, std::string_view bytes) {
-    return incarnations_->Handle(bytes);
-  });
+  transport.Serve(runtime::Method::kIntroduction,
+                  [this](const Context&, NodeId, std::string_view bytes) { return incarnations_->Handle(bytes); });
   transport.Serve(Method::kJoin, [this](const Context& c, NodeId, std::string_view bytes) { return HandleJoin(c, bytes); });
   transport.Serve(Method::kKvBatch, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     if (!kv_built_) return Unready();
@@ -110,27 +113,30 @@ void NodeImpl::RegisterHandlers() {
     if (ready_ && wire::Decode(bytes, message).ok()) sessions_->Cancel(c, message.pid, message.secret);
     return std::string();
   });
-  ServeAdministration(kRangeSplitMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    RangeSplitRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (!ready_) return Unready();
-    RETURN_IF_ERROR(SplitRangesAt(c, client_->sender(), std::move(request.keys)));
-    return std::string();
-  });
-  transport.Serve(kClockMethod, [this](const Context&, NodeId, std::string_view) -> StatusOr<std::string> {
+  ServeAdministration(runtime::Method::kRangeSplit,
+                      [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                        RangeSplitRequest request;
+                        RETURN_IF_ERROR(wire::Decode(bytes, request));
+                        if (!ready_) return Unready();
+                        RETURN_IF_ERROR(SplitRangesAt(c, client_->sender(), std::move(request.keys)));
+                        return std::string();
+                      });
+  transport.Serve(runtime::Method::kClock, [this](const Context&, NodeId, std::string_view) -> StatusOr<std::string> {
     return wire::Encode(TellTime());
   });
-  ServeAdministration(kRetireNodeMethod, [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    if (!ready_) return Unready();
-    return retirement_->Handle(c, bytes);
-  });
-  transport.Serve(kLockListMethod, [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
-    LockListRequest request;
-    RETURN_IF_ERROR(wire::Decode(bytes, request));
-    if (!kv_built_) return Unready();
-    return wire::Encode(ListOwnLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax)));
-  });
-  ServeAdministration(kEventListMethod,
+  ServeAdministration(runtime::Method::kRetireNode,
+                      [this](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                        if (!ready_) return Unready();
+                        return retirement_->Handle(c, bytes);
+                      });
+  transport.Serve(runtime::Method::kLockList,
+                  [this](const Context&, NodeId, std::string_view bytes) -> StatusOr<std::string> {
+                    LockListRequest request;
+                    RETURN_IF_ERROR(wire::Decode(bytes, request));
+                    if (!kv_built_) return Unready();
+                    return wire::Encode(ListOwnLocks(std::min<uint64_t>(request.reports_max, kLocksListedMax)));
+                  });
+  ServeAdministration(runtime::Method::kEventList,
                       [this](const Context& c, NodeId, std::string_view bytes) { return HandleEventList(c, bytes); });
   transport.ServeOneWay(Method::kRaftMessages, [this](const Context& c, NodeId from, std::string_view bytes) {
     if (!kv_built_) return;
@@ -158,7 +164,7 @@ std::vector<kv::LockReport> NodeImpl::ListLocks(const Context& context) {
       LockListResponse& answer = lists.emplace_back();
       if (!node.live) continue;
       const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout),
-                                                node.descriptor.node, kLockListMethod, question, answer);
+                                                node.descriptor.node, runtime::Method::kLockList, question, answer);
       if (!asked.ok()) answer = {};
     }
     return lists;
@@ -186,9 +192,9 @@ uint64_t NodeImpl::CountSessionsElsewhere(const Context& context, uint64_t datab
   for (const kv::NodeState& node : membership_->Nodes()) {
     if (!node.live || node.descriptor.node == self_.node) continue;
     SessionCountResponse answer;
-    const Status asked = runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout),
-                                              node.descriptor.node, kSessionCountMethod, SessionCountRequest{database},
-                                              answer);
+    const Status asked =
+        runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout), node.descriptor.node,
+                             runtime::Method::kSessionCount, SessionCountRequest{database}, answer);
     if (asked.ok()) count += answer.count;
   }
   return count;
@@ -199,8 +205,8 @@ std::vector<sql::ActivityRow> NodeImpl::ActivityElsewhere(const Context& context
   for (const kv::NodeState& node : membership_->Nodes()) {
     if (!node.live || node.descriptor.node == self_.node) continue;
     SessionList answer;  // one that does not answer says nothing of its sessions
-    const auto bytes =
-        runtime_.transport().Call(context.WithTimeout(kListTimeout), node.descriptor.node, kActivityMethod, "");
+    const auto bytes = runtime_.transport().Call(context.WithTimeout(kListTimeout), node.descriptor.node,
+                                                 runtime::Method::kActivity, "");
     if (!bytes.ok() || !wire::Decode(*bytes, answer).ok()) continue;
     for (SessionInList& session : answer.sessions) all.push_back(std::move(session.row));
   }
@@ -212,7 +218,7 @@ StatusOr<bool> NodeImpl::SignalSession(const Context& context, NodeId node, cons
   if (!membership_->IsLive(node) && signal.transaction == 0) return false;  // a wrong guess would abort it
   SessionSignalResponse answer;
   RETURN_IF_ERROR(runtime::CallMessage(runtime_.transport(), context.WithTimeout(kListTimeout), node,
-                                       kSessionSignalMethod, signal, answer));
+                                       runtime::Method::kSessionSignal, signal, answer));
   return answer.found != 0;
 }
 

@@ -30,8 +30,8 @@ std::vector<kv::ResolvedChanges> SurveyStores(const runtime::Context& context, c
   runtime::TaskGroup calls(context.WithTimeout(2 * kResolveTime), "resolve changes");
   for (size_t i = 0; i < others.size(); ++i) {
     calls.Spawn({}, [&, i](const runtime::Context& call) {
-      const Status status = runtime::CallMessage(call.runtime().transport(), call, others[i], kResolveChangesMethod,
-                                                 request, responses[i]);
+      const Status status = runtime::CallMessage(call.runtime().transport(), call, others[i],
+                                                 runtime::Method::kResolveChanges, request, responses[i]);
       if (!status.ok()) responses[i] = {};
       return OkStatus();
     });

@@ -143,21 +143,22 @@ class KvNode {
       return kv::ServeKvBatch(*store_, *clock_, c, bytes);
     });
     using Answer = StatusOr<std::string>;
-    transport.Serve(kv::kRangeCheckMethod, [this, unready](const Context& c, NodeId, std::string_view bytes) {
+    transport.Serve(runtime::Method::kRangeCheck, [this, unready](const Context& c, NodeId, std::string_view bytes) {
       return built_ ? kv::ServeRangeCheck(*store_, c, bytes) : Answer(unready);
     });
-    transport.Serve(kv::kRangeCommandMethod,
+    transport.Serve(runtime::Method::kRangeCommand,
                     [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
                       if (!built_) return unready;
                       return store_->HandleCommand(c, bytes);
                     });
-    transport.Serve(kv::kRangeAdminMethod, [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
-      if (!built_) return unready;
-      kv::RangeAdminRequest request;
-      RETURN_IF_ERROR(wire::Decode(bytes, request));
-      ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, balancer_->Administer(c, request));
-      return wire::Encode(response);
-    });
+    transport.Serve(runtime::Method::kRangeAdmin,
+                    [this, unready](const Context& c, NodeId, std::string_view bytes) -> Answer {
+                      if (!built_) return unready;
+                      kv::RangeAdminRequest request;
+                      RETURN_IF_ERROR(wire::Decode(bytes, request));
+                      ASSIGN_OR_RETURN(const kv::RangeAdminResponse response, balancer_->Administer(c, request));
+                      return wire::Encode(response);
+                    });
     transport.Serve(Method::kRaftSnapshot, [this, unready](const Context& c, NodeId from, std::string_view bytes) -> StatusOr<std::string> {
       if (!built_) return unready;
       return store_->HandleSnapshotChunk(c, from, bytes);

@@ -17,7 +17,7 @@ const kv::RangeDescriptor* ChooseAnyRange(ClientEnv& env, const std::vector<kv::
 bool AdministerRange(const runtime::Context& context, const ClientEnv& env, const kv::RangeAdminRequest& request) {
   kv::RangeAdminResponse response;
   return runtime::CallMessage(context.runtime().transport(), context.WithTimeout(5s), env.life->identity,
-                              kv::kRangeAdminMethod, request, response)
+                              runtime::Method::kRangeAdmin, request, response)
       .ok();
 }
 

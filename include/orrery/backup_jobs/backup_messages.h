@@ -18,12 +18,6 @@ namespace orrery::backup_jobs {
 
 using server::StatusScope;
 
-inline constexpr auto kStartJobMethod = runtime::Method(52);    // StartJobRequest → StartJobResponse
-inline constexpr auto kJobMethod = runtime::Method(53);         // JobRequest → JobReport
-inline constexpr auto kJobListMethod = runtime::Method(54);     // JobListRequest → JobListResponse
-inline constexpr auto kBackupListMethod = runtime::Method(55);  // BackupListRequest → BackupListResponse
-inline constexpr auto kArchiveMethod = runtime::Method(56);     // ArchiveRequest → ArchiveResponse
-
 enum class JobKind : uint8_t { kCreate = 0, kRestore = 1, kVerify = 2, kDelete = 3, kRehearse = 4, kAudit = 5 };
 enum class JobState : uint8_t { kRunning = 0, kDone = 1, kFailed = 2, kCancelled = 3 };
 

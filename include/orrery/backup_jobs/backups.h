@@ -42,7 +42,7 @@ class Backups {
   ScheduleKeeper& schedules() { return schedules_; }
   ScheduleKeeper& rehearsals() { return rehearsals_; }
   void WakeArchive() { archive_.Wake(); }
-  // Handler of kArchiveMethod.
+  // Handler of runtime::Method::kArchive.
   StatusOr<std::string> HandleArchive(const runtime::Context& context, std::string_view bytes);
   void RegisterMetrics(observability::Registry& metrics);
   void AddFunctions(services::AdminFunctions& functions);

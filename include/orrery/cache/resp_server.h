@@ -21,9 +21,6 @@
 
 namespace orrery::cache {
 
-inline constexpr auto kChannelsMethod = runtime::Method(82);  // served by ServeChannels
-inline constexpr auto kScriptsMethod = runtime::Method(84);   // served by ServeScripts
-
 // A mistake that a simulated node makes on purpose (docs/design/simulation.md).
 enum class PlantedBug : uint8_t { kNone, kScriptInSteps, kRepeatsPops, kSqlLeavesKeys };
 

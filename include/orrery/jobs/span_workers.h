@@ -17,8 +17,6 @@
 
 namespace orrery::jobs {
 
-inline constexpr auto kSpanWorkMethod = runtime::Method(97);  // only from Feature::kSpanWork on
-
 class SpanLease;
 struct SpanRequest;
 
@@ -49,7 +47,7 @@ class SpanWorkers {
 
   // Before the first call of Serve.
   void SetHandler(const std::string& kind, Handler handler) { handlers_[kind] = std::move(handler); }
-  // The handler of kSpanWorkMethod.
+  // The handler of runtime::Method::kSpanWork.
   StatusOr<std::string> Serve(const runtime::Context& context, NodeId from, std::string_view request);
   // Interrupts the attempts of other coordinators, waits for them, and refuses new ones. Idempotent.
   void Stop(const runtime::Context& context);

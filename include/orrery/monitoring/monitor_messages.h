@@ -17,8 +17,6 @@
 
 namespace orrery::monitoring {
 
-inline constexpr auto kMonitorMethod = runtime::Method(80);
-
 struct MonitorRequest {
   enum class Topic : uint8_t {
     kHealth = 0,

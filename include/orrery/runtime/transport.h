@@ -14,24 +14,10 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/context.h"
+#include "orrery/runtime/method.h"
 #include "orrery/runtime/tls.h"
 
 namespace orrery::runtime {
-
-// Every kind of message between nodes. Numbers are wire format: never re-used.
-enum class Method : uint16_t {
-  kRaftMessages = 1,    // one-way: kv/store, batch of Raft messages of many ranges
-  kKvBatch = 2,         // call: kv::BatchRequest → kv::BatchResponse
-  kRaftSnapshot = 3,    // call: chunks of a RaftSnapshot
-  kGossip = 4,          // one-way and call: kv/cluster membership and liveness exchange
-  kJoin = 5,            // call by address: a new node asks for its identity
-  kBootstrap = 6,       // call by address: dbctl init
-  kStoreStatus = 7,     // call: kv/store statistics for dbctl and views
-  kSqlCancel = 8,       // call: a cancel request that belongs to another node
-  kDescriptorLease = 9, // call: sql/catalog asks a node to let go of an old descriptor version
-  kDebug = 10,          // call: fault hooks of test builds
-  kFragment = 20,       // call: sql/exec runs part of a query where the data is
-};
 
 // Who asks: the sender's node, none for an unidentified caller (dbctl, a joining node).
 using CallHandler = std::function<StatusOr<std::string>(const Context&, NodeId from, std::string_view request)>;

@@ -129,15 +129,7 @@ struct StatusResponse {
   template <class V> void Visit(V& v) { v(1, cluster_id); v(2, nodes); v(3, cluster_version); }
 };
 
-// Numbers of methods from 32 on are the server's own.
-inline constexpr auto kIntroductionMethod = runtime::Method(38);  // server/incarnations.h
-inline constexpr auto kRangeSplitMethod = runtime::Method(32);
-
-inline constexpr auto kLockListMethod = runtime::Method(33);
-
-inline constexpr auto kRunningStatementMethod = runtime::Method(34);
-
-// kRunningStatementMethod: what a session of the node runs, or ran last; empty: there is no such session.
+// runtime::Method::kRunningStatement: what a session of the node runs, or ran last; empty: there is no such session.
 struct RunningStatementRequest {
   int32_t pid = 0;
   template <class V> void Visit(V& v) { v(1, pid); }
@@ -146,8 +138,7 @@ struct RunningStatementResponse {
   std::string text;
   template <class V> void Visit(V& v) { v(1, text); }
 };
-// kSessionCountMethod: how many of the node's sessions are in a database.
-inline constexpr auto kSessionCountMethod = runtime::Method(45);
+// runtime::Method::kSessionCount: how many of the node's sessions are in a database.
 struct SessionCountRequest {
   uint64_t database = 0;
   template <class V> void Visit(V& v) { v(1, database); }
@@ -156,17 +147,12 @@ struct SessionCountResponse {
   uint64_t count = 0;
   template <class V> void Visit(V& v) { v(1, count); }
 };
-inline constexpr auto kSessionSignalMethod = runtime::Method(37);  // sql::SessionSignal
 struct SessionSignalResponse {
   uint8_t found = 0;
   template <class V> void Visit(V& v) { v(1, found); }
 };
-inline constexpr auto kActivityMethod = runtime::Method(41);  // nothing → sql::ActivityRow of each session of the node
-inline constexpr auto kNotifiedMethod = runtime::Method(39);  // one-way: a Timestamp
-inline constexpr auto kClockMethod = runtime::Method(35);  // server/clock_gate.h
-inline constexpr auto kRetireNodeMethod = runtime::Method(36);
 
-// kRetireNodeMethod, a call by address: the node is to leave the cluster for good. Asked again, it tells how far that
+// runtime::Method::kRetireNode, a call by address: the node is to leave the cluster for good. Asked again, it tells how far that
 // is.
 struct RetireNodeRequest {
   NodeId node;
@@ -180,14 +166,14 @@ struct RetireNodeResponse {
   template <class V> void Visit(V& v) { v(1, replicas_left); v(2, stuck); v(3, live); v(4, gone); }
 };
 
-// kLockListMethod: the locks of the ranges whose lease the node has.
+// runtime::Method::kLockList: the locks of the ranges whose lease the node has.
 struct LockListRequest {
   uint64_t reports_max = 0;
   template <class V> void Visit(V& v) { v(1, reports_max); }
 };
 using LockListResponse = kv::LockList;
 
-// kRangeSplitMethod, a call by address: ranges are to begin at these keys. An empty answer.
+// runtime::Method::kRangeSplit, a call by address: ranges are to begin at these keys. An empty answer.
 struct RangeSplitRequest {
   std::vector<std::string> keys;
   template <class V> void Visit(V& v) { v(1, keys); }
@@ -200,7 +186,6 @@ struct CancelMessage {
   template <class V> void Visit(V& v) { v(1, pid); v(2, secret); }
 };
 
-inline constexpr auto kUpgradeMethod = runtime::Method(61);  // kv/cluster/version_keeper.h
 struct UpgradeRequest {
   enum class Action : uint8_t { kShow = 0, kHold = 1, kFinalize = 2 };
   Action action = Action::kShow;

@@ -10,8 +10,6 @@
 
 namespace orrery::server {
 
-inline constexpr auto kCacheMethod = runtime::Method(58);  // nothing → CacheReport of the node
-
 struct CachedKeyReport {
   std::string name;  // as Redis clients write it
   uint64_t hits = 0;

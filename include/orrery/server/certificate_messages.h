@@ -9,9 +9,6 @@
 
 namespace orrery::server {
 
-inline constexpr auto kAuthorityMethod = runtime::Method(50);  // nothing → the authority's certificate
-inline constexpr auto kCertificateMethod = runtime::Method(51);
-
 struct CertificateRequest {
   std::string token;  // its name and its secret
   std::string secret;
@@ -34,6 +31,8 @@ struct CertificateResponse {
 };
 
 // For whom a method is, whatever the peer can show. With TLS all others are for nodes.
-inline std::vector<runtime::Method> MethodsForStrangers() { return {kAuthorityMethod, kCertificateMethod}; }
+inline std::vector<runtime::Method> MethodsForStrangers() {
+  return {runtime::Method::kAuthority, runtime::Method::kCertificate};
+}
 
 }  // namespace orrery::server

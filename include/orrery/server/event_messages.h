@@ -29,8 +29,7 @@ struct EventRecord {
   }
 };
 
-// kEventListMethod, a call by address too: what happened at `since_wall_ns` or later, by time.
-inline constexpr auto kEventListMethod = runtime::Method(40);
+// runtime::Method::kEventList, a call by address too: what happened at `since_wall_ns` or later, by time.
 
 struct EventListRequest {
   StatusScope scope = StatusScope::kCluster;

@@ -7,8 +7,6 @@
 
 namespace orrery::server {
 
-inline constexpr auto kRecoveryMethod = runtime::Method(21);  // RecoveryRequest → SurvivorReport
-
 struct StoredTable {
   std::string name;  // database.schema.table
   kv::Span span;

@@ -11,8 +11,6 @@
 
 namespace orrery::services {
 
-inline constexpr auto kResolveChangesMethod = runtime::Method(57);  // ResolveChangesRequest → ResolvedChanges
-
 using ResolveHere = std::function<kv::ResolvedChanges(const runtime::Context&, const kv::ResolveChangesRequest&)>;
 
 StatusOr<std::string> HandleResolveChanges(const runtime::Context& context, const ResolveHere& store,

@@ -71,8 +71,9 @@ std::vector<ScriptMessage> ScriptCache::Broadcast(const runtime::Context& contex
   for (size_t i = 0; i < peers.size(); ++i) {
     group.Spawn({.name = "resp scripts"}, [&, i](const runtime::Context& c) {
       // A node that is down, or of an older release, has no scripts.
-      IgnoreError(runtime::CallMessage(c.runtime().transport(), c, peers[i], kScriptsMethod, message, responses[i]),
-                  "an unreachable node counts as one without the script");
+      IgnoreError(
+          runtime::CallMessage(c.runtime().transport(), c, peers[i], runtime::Method::kScripts, message, responses[i]),
+          "an unreachable node counts as one without the script");
       return OkStatus();
     });
   }

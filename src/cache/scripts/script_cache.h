@@ -18,7 +18,7 @@
 
 namespace orrery::cache {
 
-// What nodes send each other with kScriptsMethod, and the response to kFind.
+// What nodes send each other with runtime::Method::kScripts, and the response to kFind.
 struct ScriptMessage {
   enum class Kind : uint8_t { kFind = 0, kStore = 1, kFlush = 2 };
   Kind kind = Kind::kFind;

@@ -86,7 +86,7 @@ StatusOr<server::SurvivorReport> AskSurvivor(Settings settings, const std::strin
   settings.host = address;
   if (request.step != Step::kSurvey && request.step != Step::kStart) settings.timeout_s = kChangeSecondsMax;
   server::SurvivorReport report;
-  RETURN_IF_ERROR(Ask(settings, server::kRecoveryMethod, request, report));
+  RETURN_IF_ERROR(Ask(settings, runtime::Method::kRecovery, request, report));
   return report;
 }
 

@@ -50,7 +50,7 @@ int ShowInheritance(const Settings& settings, const server::InheritanceRequest& 
   constexpr const char* kStates[] = {"suspended", "taken over", "abandoned"};
   const char* const state = kStates[size_t(request.decision)];
   server::InheritanceResponse response;
-  if (const Status asked = Ask(settings, server::kInheritanceMethod, request, response); !asked.ok())
+  if (const Status asked = Ask(settings, runtime::Method::kInheritance, request, response); !asked.ok())
     return Fail(asked);
   if (settings.format == "json") {
     const nlohmann::ordered_json json{{"state", state}, {"items", response.items}};

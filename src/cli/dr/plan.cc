@@ -320,7 +320,7 @@ class Recovery {
     if (!plan_.target.empty() && plan_.target != target) plan_.last_job_before.reset();
     plan_.target = target;
     backup_jobs::JobListResponse jobs;  // a restore outlives the dbctl that started it
-    RETURN_IF_ERROR(Ask(settings_, backup_jobs::kJobListMethod, backup_jobs::JobListRequest(), jobs));
+    RETURN_IF_ERROR(Ask(settings_, runtime::Method::kJobList, backup_jobs::JobListRequest(), jobs));
     for (const backup_jobs::JobReport& job : jobs.jobs) {
       if (job.kind != backup_jobs::JobKind::kRestore || !job.url.starts_with(plan_.archive) ||
           job.job <= plan_.last_job_before.value_or(job.job))

@@ -153,7 +153,7 @@ StatusOr<bool> ServeRecovery(runtime::Runtime& runtime, const StartSettings& set
   StoreEncryption encryption(settings.store, settings.store_key);
   RETURN_IF_ERROR(encryption.Unlock());
   RecoveryServer recovery(runtime, settings.store, encryption);
-  runtime.transport().Serve(server::kRecoveryMethod, [&](const runtime::Context&, NodeId, std::string_view bytes) {
+  runtime.transport().Serve(runtime::Method::kRecovery, [&](const runtime::Context&, NodeId, std::string_view bytes) {
     return recovery.Handle(bytes);
   });
   ASSIGN_OR_RETURN(const std::string address,

@@ -41,7 +41,7 @@ class Drill {
   Status AwaitArchive() {
     const int64_t wanted = context_.runtime().clock().WallNowNs() + Duration(1s).count();
     return cluster_.Await("the archive", [&]() -> Status {
-      ASSIGN_OR_RETURN(const std::string bytes, cluster_.Call(1, backup_jobs::kArchiveMethod, ""));
+      ASSIGN_OR_RETURN(const std::string bytes, cluster_.Call(1, runtime::Method::kArchive, ""));
       backup_jobs::ArchiveResponse archive;
       RETURN_IF_ERROR(wire::Decode(bytes, archive));
       return archive.reached_wall_ns >= wanted ? OkStatus() : UnavailableError("it is behind. " + archive.last_error);
@@ -109,7 +109,7 @@ class Drill {
   Status RecoverFromSurvivor() {
     RETURN_IF_ERROR(cluster_.Start(survivor_, {"--recovery"}));
     RETURN_IF_ERROR(cluster_.Await("recovery mode",
-                                   [&] { return cluster_.Call(survivor_, server::kRecoveryMethod, "").status(); }));
+                                   [&] { return cluster_.Call(survivor_, runtime::Method::kRecovery, "").status(); }));
     RETURN_IF_ERROR(Dbctl({"dr", "assess", "--archive=" + archive_}));
     RETURN_IF_ERROR(Recover("survivors"));
     return Dbctl({"dr", "inherited", "--take-over"});

@@ -16,7 +16,7 @@ constexpr Duration kCalmTime = 1500ms;  // between faults
 constexpr Duration kEvidencePatience = 30s;
 
 StatusOr<nlohmann::json> AskDoctor(LocalCluster& cluster, int node) {
-  ASSIGN_OR_RETURN(const std::string text, cluster.Call(node, server::kHealthReportMethod, "", 15s));
+  ASSIGN_OR_RETURN(const std::string text, cluster.Call(node, runtime::Method::kHealthReport, "", 15s));
   nlohmann::json report = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!report.is_object()) return DataLossError("malformed health report");
   return report;

@@ -195,7 +195,7 @@ Injected ShiftClock(const FaultSite& site, Duration distance) {
   const auto evidence = [=]() -> std::string {
     const runtime::Clock& clock = site.cluster.context().runtime().clock();
     const int64_t before = clock.WallNowNs();
-    const StatusOr<std::string> response = site.cluster.Call(node, server::kClockMethod, "");
+    const StatusOr<std::string> response = site.cluster.Call(node, runtime::Method::kClock, "");
     server::ClockAnswer answer;
     if (!response.ok() || !wire::Decode(*response, answer).ok()) return "";
     const int64_t error = answer.wall_ns - std::clamp(answer.wall_ns, before, std::max(before, clock.WallNowNs()));
@@ -288,7 +288,7 @@ StatusOr<uint64_t> Decommission(LocalCluster& cluster, int node, int through) {
   uint64_t replicas = 0;
   RETURN_IF_ERROR(cluster.Await("a node to leave", [&]() -> Status {
     ASSIGN_OR_RETURN(const std::string bytes,
-                     cluster.Call(through, server::kRetireNodeMethod, wire::Encode(server::RetireNodeRequest{id})));
+                     cluster.Call(through, runtime::Method::kRetireNode, wire::Encode(server::RetireNodeRequest{id})));
     server::RetireNodeResponse response;
     RETURN_IF_ERROR(wire::Decode(bytes, response));
     replicas = std::max(replicas, response.replicas_left);
@@ -342,8 +342,9 @@ std::string KeyInTable(int64_t table, int64_t first_column) {
 }
 
 Status SplitAtKeys(LocalCluster& cluster, const server::RangeSplitRequest& request) {
-  return cluster.Await("ranges to split",
-                       [&] { return cluster.Call(1, server::kRangeSplitMethod, wire::Encode(request), 60s).status(); });
+  return cluster.Await("ranges to split", [&] {
+    return cluster.Call(1, runtime::Method::kRangeSplit, wire::Encode(request), 60s).status();
+  });
 }
 
 size_t CountRanges(LocalCluster& cluster) {
@@ -376,7 +377,7 @@ Injected SplitRanges(const FaultSite& site) {
 
 StatusOr<std::vector<kv::RangeSummary>> AdministerRanges(const FaultSite& site, const kv::RangeAdminRequest& request) {
   ASSIGN_OR_RETURN(const std::string bytes,
-                   site.cluster.Call(site.nodes[0], kv::kRangeAdminMethod, wire::Encode(request), 60s));
+                   site.cluster.Call(site.nodes[0], runtime::Method::kRangeAdmin, wire::Encode(request), 60s));
   kv::RangeAdminResponse response;
   RETURN_IF_ERROR(wire::Decode(bytes, response));
   return std::move(response.ranges);

@@ -125,7 +125,7 @@ class GameDay {
       RETURN_IF_ERROR(Pause(context_, 1s));
       RETURN_IF_ERROR(ObeyCommands(subject));
       Progress();
-      const auto report = cluster_.Call(1, server::kHealthReportMethod, "");
+      const auto report = cluster_.Call(1, runtime::Method::kHealthReport, "");
       if (!report.ok()) continue;
       const auto alerts = nlohmann::json::parse(*report)["alerts"];
       const bool is_raised = std::ranges::any_of(alerts, [&](const nlohmann::json& alert) {

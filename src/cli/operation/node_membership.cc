@@ -79,7 +79,7 @@ class MembershipCommand {
   Status Change(bool only_checks) const {
     server::MembershipRequest request{{}, options_.recommissions, options_.is_forced, only_checks};
     for (const uint64_t node : options_.nodes) request.nodes.emplace_back(node);
-    return AskBytes(settings_, server::kMembershipMethod, wire::Encode(request)).status();
+    return AskBytes(settings_, runtime::Method::kMembership, wire::Encode(request)).status();
   }
 
   Status CheckForOlderNode() const {
@@ -99,7 +99,7 @@ class MembershipCommand {
   // Also reports the progress.
   StatusOr<server::RetireNodeResponse> Retire(uint64_t node) const {
     server::RetireNodeResponse response;
-    RETURN_IF_ERROR(Ask(settings_, server::kRetireNodeMethod, server::RetireNodeRequest{NodeId(node)}, response));
+    RETURN_IF_ERROR(Ask(settings_, runtime::Method::kRetireNode, server::RetireNodeRequest{NodeId(node)}, response));
     return response;
   }
 

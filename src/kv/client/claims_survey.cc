@@ -25,7 +25,7 @@ StatusOr<ClaimsResponse> RequestClaims(const runtime::Context& context, const Pe
        timeout += KnobTime("client.claims_attempt_timeout")) {
     ClaimsResponse response;
     const Status status = runtime::CallMessage(context.runtime().transport(), context.WithTimeout(timeout), peer.node,
-                                               kClaimsMethod, request, response);
+                                               runtime::Method::kClaims, request, response);
     if (status.ok()) return response;
     const bool is_lost = status.code() == Code::kAmbiguous || status.code() == Code::kDeadlineExceeded;
     if ((!is_lost && ++refusals == kRefusalsMax) || peer.silence >= kGatewaySilenceMax) return status;

@@ -93,8 +93,8 @@ StatusOr<std::vector<ClockSurvey::Reading>> ClockSurvey::Exchange(const runtime:
   std::vector<Reading> readings(nodes.size());
   const Reading own{.now = deps_.clock.Now()};
   const auto ask = [&](const runtime::Context& task, size_t i) -> Status {
-    RETURN_IF_ERROR(
-        runtime::CallMessage(task.runtime().transport(), task, nodes[i], kClockSurveyMethod, own, readings[i]));
+    RETURN_IF_ERROR(runtime::CallMessage(task.runtime().transport(), task, nodes[i], runtime::Method::kClockSurvey, own,
+                                         readings[i]));
     return deps_.clock.Update(readings[i].now);
   };
   runtime::TaskGroup calls(context, "clock survey");

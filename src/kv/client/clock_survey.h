@@ -26,7 +26,7 @@ class ClockSurvey {
   // Takes one round trip, or the maximum clock offset if a node has just failed. Concurrent calls share a round. Fails
   // only if the context ends. Precondition: is_available().
   Status Advance(const runtime::Context& context);
-  // The handler of kClockSurveyMethod.
+  // The handler of runtime::Method::kClockSurvey.
   StatusOr<std::string> Serve(std::string_view request);
 
  private:

@@ -46,7 +46,7 @@ class KvClientImpl : public KvClient, public Database {
 
   StatusOr<std::string> Serve(const runtime::Context& context, runtime::Method method,
                               std::string_view bytes) override {
-    if (method == kClockSurveyMethod) return clocks_.Serve(bytes);
+    if (method == runtime::Method::kClockSurvey) return clocks_.Serve(bytes);
     ClaimsRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));
     // A lease may start further ahead of a slow clock than T2 allows, by up to its read promise.

@@ -59,7 +59,7 @@ StatusOr<RangeCheckResponse> CheckRange(const runtime::Context& context, Databas
     request.range = known.range;
     RangeCheckResponse response;
     const Status status = runtime::CallMessage(runtime.transport(), context.WithTimeout(timeout), node,
-                                               kRangeCheckMethod, request, response);
+                                               runtime::Method::kRangeCheck, request, response);
     if (status.ok() && !response.end.empty()) return response;
     if (status.code() == Code::kUnimplemented) return status;
     RETURN_IF_ERROR(context.Check());

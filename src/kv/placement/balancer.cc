@@ -56,8 +56,8 @@ class BalancerImpl final : public Balancer {
     if (leader && leader != deps_.membership.self() && !request.forwarded) {
       RangeAdminRequest forwarded = request;
       forwarded.forwarded = true;
-      const Status status =
-          runtime::CallMessage(context.runtime().transport(), context, leader, kRangeAdminMethod, forwarded, response);
+      const Status status = runtime::CallMessage(context.runtime().transport(), context, leader,
+                                                 runtime::Method::kRangeAdmin, forwarded, response);
       if (status.ok()) return response;
       if (status.code() != Code::kUnavailable) return status;
     }

@@ -22,8 +22,8 @@ StatusOr<RangeCommandResult> RangeMover::Call(const runtime::Context& context, N
                                               const RangeCommand& command) const {
   if (node == deps_.membership.self()) return deps_.local_store(context, command);
   RangeCommandResult result;
-  RETURN_IF_ERROR(
-      runtime::CallMessage(context.runtime().transport(), context, node, kRangeCommandMethod, command, result));
+  RETURN_IF_ERROR(runtime::CallMessage(context.runtime().transport(), context, node, runtime::Method::kRangeCommand,
+                                       command, result));
   return result;
 }
 

@@ -103,7 +103,7 @@ Status RangeChanger::ConfirmEverywhere(const runtime::Context& context, const Ra
     const Status status = replica.node == options().node
                               ? ConfirmMerge(limited, confirm)
                               : runtime::CallMessage(context.runtime().transport(), limited, replica.node,
-                                                     kRangeCommandMethod, confirm, result);
+                                                     runtime::Method::kRangeCommand, confirm, result);
     if (!status.ok()) return AbortedError("node " + ToString(replica.node) + " is not ready for the merge");
   }
   return OkStatus();

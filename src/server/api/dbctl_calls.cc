@@ -29,7 +29,7 @@ Status DbctlCalls::Serve(const runtime::Context& context, runtime::RpcCall& call
   const auto method = std::ranges::find(methods, std::string(call.method()), DbctlPathOf);
   if (method == methods.end())
     return {Code::kUnimplemented, "0A000", "there is no method " + std::string(call.method())};
-  const std::optional<uint64_t> own_job = *method == backup_jobs::kJobMethod ? JobOfTicket(call) : std::nullopt;
+  const std::optional<uint64_t> own_job = *method == runtime::Method::kJob ? JobOfTicket(call) : std::nullopt;
   if (!own_job) RETURN_IF_ERROR(login_.CheckSuperuser(context, CredentialsOf(call)));
 
   ASSIGN_OR_RETURN(const auto request, call.Read(context));
@@ -41,7 +41,7 @@ Status DbctlCalls::Serve(const runtime::Context& context, runtime::RpcCall& call
   }
   ASSIGN_OR_RETURN(const std::string answer, run_(context, *method, *request));
   RETURN_IF_ERROR(call.Write(context, answer));
-  if (*method != backup_jobs::kStartJobMethod) return OkStatus();
+  if (*method != runtime::Method::kStartJob) return OkStatus();
   backup_jobs::StartJobResponse started;
   RETURN_IF_ERROR(wire::Decode(answer, started));
   return call.Write(context, TicketFor(started.job));

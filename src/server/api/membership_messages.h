@@ -1,4 +1,4 @@
-// kMembershipMethod: dbctl node decommission and recommission (docs/formats/admin_messages.md). The response is empty.
+// runtime::Method::kMembership: dbctl node decommission and recommission (docs/formats/admin_messages.md). The response is empty.
 #pragma once
 
 #include <vector>

@@ -64,10 +64,10 @@ StatusOr<JoinToken> MakeJoinToken(runtime::FileSystem& files, const std::string&
 }
 
 void CertificateDesk::Serve(runtime::Transport& transport) {
-  transport.Serve(kAuthorityMethod, [this](const runtime::Context&, NodeId, std::string_view) {
+  transport.Serve(runtime::Method::kAuthority, [this](const runtime::Context&, NodeId, std::string_view) {
     return runtime_.file_system().ReadFile(folder_ + "/ca.crt");
   });
-  transport.Serve(kCertificateMethod,
+  transport.Serve(runtime::Method::kCertificate,
                   [this](const runtime::Context&, NodeId, std::string_view bytes) { return Issue(bytes); });
 }
 

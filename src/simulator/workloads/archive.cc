@@ -88,7 +88,7 @@ StatusOr<backup_jobs::ArchiveResponse> ArchiveWorkload::AskArchive(ClientEnv& en
   backup_jobs::ArchiveResponse response;
   const backup_jobs::ArchiveRequest request{.step = step, .url = kPlace, .passphrase_file = {}};
   RETURN_IF_ERROR(runtime::CallMessage(env.context.runtime().transport(), env.context.WithTimeout(10s), OtherNode(env),
-                                       backup_jobs::kArchiveMethod, request, response));
+                                       runtime::Method::kArchive, request, response));
   return response;
 }
 
@@ -97,11 +97,11 @@ StatusOr<backup_jobs::JobReport> ArchiveWorkload::RunJob(ClientEnv& env, const b
   const runtime::Context context = env.context.WithTimeout(kJobPatience);
   const NodeId node = OtherNode(env);
   backup_jobs::StartJobResponse started;
-  RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, backup_jobs::kStartJobMethod, request, started));
+  RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, runtime::Method::kStartJob, request, started));
   while (true) {
     backup_jobs::JobReport report;
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 100ms));
-    RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, backup_jobs::kJobMethod,
+    RETURN_IF_ERROR(runtime::CallMessage(transport, context, node, runtime::Method::kJob,
                                          backup_jobs::JobRequest{.job = started.job}, report));
     if (report.state == backup_jobs::JobState::kDone) return report;
     if (report.state != backup_jobs::JobState::kRunning) return backup_jobs::StatusOf(report.error);

@@ -90,11 +90,11 @@ class SpansWorkload final : public Workload {
     runtime::Transport& transport = context.runtime().transport();
     backup_jobs::StartJobResponse started;
     RETURN_IF_ERROR(
-        runtime::CallMessage(transport, context, env.life->identity, backup_jobs::kStartJobMethod, request, started));
+        runtime::CallMessage(transport, context, env.life->identity, runtime::Method::kStartJob, request, started));
     while (true) {
       RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 200ms));
       backup_jobs::JobReport job;
-      RETURN_IF_ERROR(runtime::CallMessage(transport, context, env.life->identity, backup_jobs::kJobMethod,
+      RETURN_IF_ERROR(runtime::CallMessage(transport, context, env.life->identity, runtime::Method::kJob,
                                            backup_jobs::JobRequest{.job = started.job}, job));
       if (job.state != backup_jobs::JobState::kRunning) return backup_jobs::StatusOf(job.error);
     }

@@ -98,7 +98,7 @@ class SpanCluster {
     workers.SetHandler("keys",
                        [&](const Context& c, auto, SpanAttempt& attempt) { return WriteKeys(c, node, attempt); });
     runtime::Transport& transport = context.runtime().transport();
-    transport.Serve(kSpanWorkMethod, std::bind_front(&SpanWorkers::Serve, &workers));
+    transport.Serve(runtime::Method::kSpanWork, std::bind_front(&SpanWorkers::Serve, &workers));
     for (int i = 0; i < kNodes; ++i) transport.SetAddress(NodeAt(i), Simulator::RpcAddress(NodeAt(i)));
     EXPECT_TRUE(transport.Start(context, Simulator::RpcAddress(node)).ok());
     if (node == NodeId(1) && Sleep(context, 100ms).ok()) {

@@ -57,7 +57,8 @@ void ServeStore(runtime::Transport& transport, Store& store) {
                         [&](const Context& c, NodeId from, auto bytes) { store.HandleRaftMessages(c, from, bytes); });
   transport.Serve(Method::kRaftSnapshot,
                   [&](const Context& c, NodeId from, auto part) { return store.HandleSnapshotChunk(c, from, part); });
-  transport.Serve(kRangeCommandMethod, [&](auto& c, NodeId, auto bytes) { return store.HandleCommand(c, bytes); });
+  transport.Serve(runtime::Method::kRangeCommand,
+                  [&](auto& c, NodeId, auto bytes) { return store.HandleCommand(c, bytes); });
   transport.Serve(Method::kKvBatch, [&](const Context& c, NodeId, std::string_view bytes) -> StatusOr<std::string> {
     BatchRequest request;
     RETURN_IF_ERROR(wire::Decode(bytes, request));

@@ -21,7 +21,8 @@ RangeId RangeOf(Cluster& cluster, NodeId node, const std::string& key) {
 
 Status RunCommand(const Context& context, const RangeCommand& command) {
   RangeCommandResult result;
-  return runtime::CallMessage(context.runtime().transport(), context, kLeader, kRangeCommandMethod, command, result);
+  return runtime::CallMessage(context.runtime().transport(), context, kLeader, runtime::Method::kRangeCommand, command,
+                              result);
 }
 
 Status PrepareTwoRanges(const Context& context, Cluster& cluster) {

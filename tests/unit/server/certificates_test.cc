@@ -23,7 +23,7 @@ class NodeCertificates : public ::testing::Test {
   StatusOr<std::string> Ask(const JoinToken& token) {
     const CertificateRequest request{
         .token = token.name, .secret = token.secret, .public_key = public_key_, .hosts = {"db4", "10.0.0.4"}};
-    return runtime_->transport().Call(root_, NodeId(1), kCertificateMethod, wire::Encode(request));
+    return runtime_->transport().Call(root_, NodeId(1), runtime::Method::kCertificate, wire::Encode(request));
   }
 
   const runtime::TestAuthority authority_;

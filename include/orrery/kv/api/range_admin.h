@@ -13,9 +13,6 @@
 
 namespace orrery::kv {
 
-// RangeAdminRequest → RangeAdminResponse.
-inline constexpr auto kRangeAdminMethod = runtime::Method(60);
-
 struct RangeSummary {
   RangeDescriptor descriptor;
   NodeId leaseholder;  // zero: unknown, as are the next two

@@ -11,8 +11,6 @@
 
 namespace orrery::kv {
 
-inline constexpr auto kRangeCheckMethod = runtime::Method(110);  // RangeCheckRequest → RangeCheckResponse
-
 struct RangeCheckRequest {
   enum class Kind : uint8_t {
     kCounts = 0,    // the leaseholder counts its versions, unless `spans` have only a small share of them

@@ -12,9 +12,6 @@
 
 namespace orrery::kv {
 
-// RangeCommand → RangeCommandResult. Nodes serve it if they understand Feature::kRangeMerges.
-inline constexpr auto kRangeCommandMethod = runtime::Method(59);
-
 // One batch that a leaseholder received. Long keys are truncated.
 struct RequestSample {
   std::string key;    // of a random request of the batch

@@ -18,10 +18,6 @@ namespace orrery::kv {
 
 class ColdRows;
 
-// Calls between the clients of different nodes, served by KvClient::Serve.
-inline constexpr auto kClaimsMethod = runtime::Method(70);       // ClaimsRequest → ClaimsResponse
-inline constexpr auto kClockSurveyMethod = runtime::Method(71);  // kv/client/clock_survey.h
-
 using PeerList = std::function<std::vector<PeerSilence>()>;  // by node id
 
 // What becomes of Database::Split, which says where a new table begins.

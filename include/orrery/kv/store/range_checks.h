@@ -9,7 +9,7 @@
 
 namespace orrery::kv {
 
-// The handler of kRangeCheckMethod, for a store that Store::Create has returned.
+// The handler of runtime::Method::kRangeCheck, for a store that Store::Create has returned.
 StatusOr<std::string> ServeRangeCheck(Store& store, const runtime::Context& context, std::string_view request);
 
 }  // namespace orrery::kv

@@ -228,7 +228,7 @@ class Store : public Sender {
   virtual StatusOr<std::string> HandleSnapshotChunk(const runtime::Context& context, NodeId from,
                                                     std::string_view request) = 0;
 
-  // Executes a command of the allocator or an operator. The second form is the handler of kRangeCommandMethod.
+  // Executes a command of the allocator or an operator. The second form is the handler of runtime::Method::kRangeCommand.
   virtual StatusOr<RangeCommandResult> RunCommand(const runtime::Context& context, const RangeCommand& command) = 0;
   StatusOr<std::string> HandleCommand(const runtime::Context& context, std::string_view request);
 

@@ -252,7 +252,7 @@ void CallLanes::Watch(const Context& context) {
 Status CallLanes::AwaitSilence(const Context& context, const std::string& address) {
   ASSIGN_OR_RETURN(auto stream, ConnectLane(context, kCallLanePreface, self_, peer_, address));
   Lane lane(std::move(stream), address);
-  const std::string question = EncodeLaneBatch({FrameKind::kCall, kSignOfLifeMethod, 0, 0}, "");
+  const std::string question = EncodeLaneBatch({FrameKind::kCall, Method::kSignOfLife, 0, 0}, "");
   while (true) {
     const Context soon = context.WithTimeout(kSignTimeout);
     RETURN_IF_ERROR(lane.stream->Write(soon, question));

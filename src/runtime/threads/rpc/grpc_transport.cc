@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
-#include "orrery/runtime/lane_methods.h"
+#include "orrery/runtime/method.h"
 #include "runtime/cancel_scope.h"
 #include "runtime/status_wire.h"
 #include "runtime/threads/rpc/call_lane.h"
@@ -66,9 +66,11 @@ class GrpcTransport final : public Transport,
                                     std::string_view request) override;
   void Send(NodeId to, Method method, std::string message) override;
   void Serve(Method method, CallHandler handler) override {
+    ORRERY_ASSERT(!call_handlers_[Index(method)], "a method has one handler");
     call_handlers_[Index(method)] = std::move(handler);
   }
   void ServeOneWay(Method method, MessageHandler handler) override {
+    ORRERY_ASSERT(!message_handlers_[Index(method)], "a method has one handler");
     message_handlers_[Index(method)] = std::move(handler);
   }
 
@@ -559,7 +561,7 @@ void GrpcTransport::OnCall(std::shared_ptr<ServerStream> stream, const FrameHead
 
 StatusOr<std::string> GrpcTransport::RunCall(const Context& context, const Context& transport_context, NodeId from,
                                              Method method, std::string_view request) {
-  if (method == kSignOfLifeMethod) return std::string();
+  if (method == Method::kSignOfLife) return std::string();
   const CallHandler* handler = size_t(method) < kMethodMax ? &call_handlers_[size_t(method)] : nullptr;
   StatusOr<std::string> result = Status(Code::kUnimplemented, "method not served");
   if (handler && *handler) result = (*handler)(context, from, request);

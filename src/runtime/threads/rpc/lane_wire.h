@@ -22,9 +22,6 @@ inline constexpr std::string_view kCallLanePreface = "ORRERY CALL 1\r\n\r\n";
 inline constexpr char kGrpcFirstByte = 'P';
 inline constexpr char kTlsFirstByte = 0x16;  // of a record with a handshake (RFC 8446, 5.1)
 
-// A call that the transport answers itself, with nothing.
-inline constexpr auto kSignOfLifeMethod = Method(11);
-
 inline constexpr size_t kLaneLengthBytes = 4;       // big-endian, before each batch and hello
 inline constexpr size_t kFrameHeadBytesMax = 64;    // of one message: header and lengths
 

@@ -5,7 +5,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/cluster_version.h"
-#include "orrery/runtime/lane_methods.h"
+#include "orrery/runtime/method.h"
 #include "orrery/runtime/probe.h"
 
 namespace orrery::sql {
@@ -68,7 +68,7 @@ struct SequenceRouter::Route {
 };
 
 void SequenceRouter::Start() {
-  runtime_.transport().Serve(runtime::kSequenceMethod,
+  runtime_.transport().Serve(runtime::Method::kSequence,
                              [this](const runtime::Context& context, NodeId from, std::string_view bytes) {
                                return Serve(context, from, bytes);
                              });
@@ -224,7 +224,7 @@ StatusOr<SequenceRouter::Response> SequenceRouter::Call(const runtime::Context& 
                                                         const Request& request) {
   Response response;
   RETURN_IF_ERROR(runtime::CallMessage(runtime_.transport(), context.WithTimeout(kHolderTimeout), node,
-                                       runtime::kSequenceMethod, request, response));
+                                       runtime::Method::kSequence, request, response));
   return response;
 }
 
