@@ -89,7 +89,7 @@ StatusOr<sql::TablePtr> ColdTables::Find(const runtime::Context& context, Descri
 
 StatusOr<std::string> ColdTables::Administer(const runtime::Context& context, std::string_view command,
                                              std::string_view arguments) {
-  if (!sources_.version.IsActive(kv::Feature::kPartitions)) return sql::AwaitsUpgrade("cold storage");
+  if (!sources_.version.IsActive(kv::Feature::kColdStorage)) return sql::AwaitsUpgrade("cold storage");
   const auto json = nlohmann::json::parse(arguments, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return InvalidArgumentError("the arguments are not valid text");
   for (const auto& argument : json.items()) {

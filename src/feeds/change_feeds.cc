@@ -82,7 +82,7 @@ StatusOr<std::string> ChangeFeeds::Describe(const Context& context, const FeedSp
 }
 
 StatusOr<std::string> ChangeFeeds::Create(const Context& context, std::string_view arguments) {
-  if (!version_.IsActive(kv::Feature::kMonitoring))
+  if (!version_.IsActive(kv::Feature::kChangeFeeds))
     return UnsupportedError("a change feed before the upgrade is finalized");
   const auto json = nlohmann::json::parse(arguments, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return InvalidArgumentError("the arguments are not valid text");

@@ -52,7 +52,7 @@ StatusOr<bool> Slots::Protect(const runtime::Context& context, const Slot& slot)
 
 StatusOr<Slot> Slots::Create(const runtime::Context& context, Slot slot, std::string_view plugin) const {
   kv::Database& database = sources_.database;
-  if (!sources_.version.IsActive(kv::Feature::kPartitions)) return sql::AwaitsUpgrade("a replication slot");
+  if (!sources_.version.IsActive(kv::Feature::kReplicationSlots)) return sql::AwaitsUpgrade("a replication slot");
   RETURN_IF_ERROR(sql::CheckSlotName(slot.name));
   if (plugin != "pgoutput")
     return UnsupportedError("the output plugin \"" + std::string(plugin) + "\"").WithHint("Use pgoutput.");

@@ -88,7 +88,7 @@ Status SessionNotifications::BeginListening(const runtime::Context& context) {
 Status SessionNotifications::WriteMessages(const runtime::Context& context, kv::Txn& txn) {
   if (messages_.empty()) return OkStatus();
   const kv::ClusterVersion* const version = state_.shared.services.version;
-  if (version != nullptr && !version->IsActive(kv::Feature::kNames)) {
+  if (version != nullptr && !version->IsActive(kv::Feature::kNotifications)) {
     return {Code::kFailedPrecondition, "55000", "notifications have to wait until every node runs this release"};
   }
   const DescriptorId database = names_.database();

@@ -22,6 +22,7 @@ enum class Feature : uint32_t {
   kAccess = 5,           // roles other than the first, owners and privileges (sql/catalog/access.h)
   kExports = 6,          // ExportRequest
   kNames = 6,            // databases, schemas, views and types that users make; comments (sql/catalog/access.h)
+  kNotifications = 6,    // NOTIFY
   kParallelCommits = 7,  // STAGING records, QueryIntent, RecoverTxn
   kJointEntries = 8,     // transactions over ranges of several voters commit in one phase (Command::siblings)
   kPreparedTransactions = 9,  // records that need no heartbeat (kv/api/prepared.h)
@@ -42,6 +43,10 @@ enum class Feature : uint32_t {
   kZones = 19,                // placement rules, closed timestamps and node roles
   kPartitions = 19,           // partitioned tables, and the types and indexes that were added with them
   kMonitoring = 19,           // nodes exchange statistics and traces
+  kLargeObjects = 19,         // lo_create() and the like
+  kChangeFeeds = 19,          // docs/design/change_feeds.md
+  kReplicationSlots = 19,     // docs/design/logical_replication.md
+  kColdStorage = 19,          // kv/api/cold_keys.h
   kBodyIds = 20,              // standard SQL bodies are bound by id (sql/catalog/stored_statements.h)
   kRedisStreams = 20,         // streams, and orrery.redis(), which needs all writers of elements to lock their key
   kLockRecovery = 21,         // new leaseholders recover locks from gateways, and commits can be withdrawn (T40, T41)

@@ -84,7 +84,7 @@ bool LargeObjectStore::HasTables() const { return bool(sql_.parts().catalog.Get(
 
 Status LargeObjectStore::CreateTables() {
   const kv::ClusterVersion* const version = sql_.parts().state.shared.services.version;
-  if (version != nullptr && !version->IsActive(kv::Feature::kPartitions)) return AwaitsUpgrade("a large object");
+  if (version != nullptr && !version->IsActive(kv::Feature::kLargeObjects)) return AwaitsUpgrade("a large object");
   RETURN_IF_ERROR(Run(kCreateLargeObjectTables, {}).status());
   return sql_.parts().names.Refresh();
 }
