@@ -90,7 +90,6 @@ inline constexpr Row kTable[] = {
     // ---- MVCC. An iterator takes a limited number of steps (0.15 µs each) before it seeks (3 µs).
     {"mvcc.deleted_walk_steps_max", 8, 1, 1000},
     {"mvcc.export_steps_max", 8, 1, 1000},
-    {"mvcc.insert_steps_max", 8, 0, 1000},
     {"mvcc.live_row_steps_max", 8, 1, 1000},
     {"mvcc.resolved_together_min", 1024, 2, kNever},
     {"mvcc.scan_steps_max", 8, 1, 1000},

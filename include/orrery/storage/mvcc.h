@@ -163,8 +163,8 @@ struct MvccInsertManyResult {
   Timestamp written_ts;
   bool all_new = false;  // each key got its first version, in key order; and its intent, if that is not committed
 };
-// As MvccConditionalPut of each row, expecting no value; rows by ascending key, or InvalidArgument. Where the span has no
-// locks, keys that were never there take one walk over it instead of a look at each.
+// As MvccConditionalPut of each row, expecting no value; rows by ascending key, or InvalidArgument. Keys without a lock
+// or a value take one walk over the span instead of a look at each.
 // `failed_key`: whose ConditionFailedError or other error it is; the batch is of no use then.
 StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock& rows, Timestamp read_ts,
                                               const MvccWriteOptions& options, std::string& failed_key);

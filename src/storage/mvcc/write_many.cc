@@ -82,8 +82,10 @@ class VersionWalk {
 
 class ManyWriter {
  public:
-  ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, size_t key_count, const MvccWriteOptions& options)
-      : write_ts_(options.txn->write_ts),
+  ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, size_t key_count, Timestamp write_ts,
+             const MvccWriteOptions& options)
+      : write_ts_(write_ts),
+        leaves_intents_(options.txn != nullptr && options.mode != WriteMode::kOnePhase),
         stats_(options.stats),
         writer_(batch, write_ts_, options),
         versions_(batch, bounds, key_count),
@@ -91,8 +93,9 @@ class ManyWriter {
     locks_->SeekToFirst();
   }
 
-  // False: the write needs a look of its own, and nothing was done.
-  StatusOr<bool> Write(const MvccManyWrite& write) {
+  // Returns false, and does nothing, if the write must be evaluated singly: its key has a lock or a newer version, or a
+  // value although `inserts`.
+  StatusOr<bool> Write(const MvccManyWrite& write, bool inserts) {
     const std::string_view prefix = writer_.Select(write.key);
     if (has_locks_ahead_) {
       MoveAhead(*locks_, prefix);
@@ -103,13 +106,16 @@ class ManyWriter {
     NewestVersion before;
     ASSIGN_OR_RETURN(const Timestamp newest, ReadNewest(prefix, before));
     if (before.exists && (newest > write.read_ts || newest >= write_ts_)) return false;
+    if (before.exists && inserts && !before.tombstone) return false;
+    has_met_versions_ = has_met_versions_ || before.exists;
     const int64_t version_bytes = writer_.PutVersion(write.value);
     stats_.AddVersion(version_bytes);
     stats_.NewestChanged(write.key.size(), before, {true, !write.value, version_bytes});
-    stats_.AddLock(LockStrength::kIntent, writer_.PutIntent(write.strength));
+    if (leaves_intents_) stats_.AddLock(LockStrength::kIntent, writer_.PutIntent(write.strength));
     return true;
   }
   void Finish() { stats_.Commit(); }
+  bool has_met_versions() const { return has_met_versions_; }
 
  private:
   StatusOr<Timestamp> ReadNewest(std::string_view prefix, NewestVersion& newest) {
@@ -130,12 +136,27 @@ class ManyWriter {
   }
 
   const Timestamp write_ts_;
+  const bool leaves_intents_;
   StatsDelta stats_;
   internal::VersionWriter writer_;
   VersionWalk versions_;
   const std::unique_ptr<Iterator> locks_;
   bool has_locks_ahead_ = true;
+  bool has_met_versions_ = false;
 };
+
+StatusOr<EngineBounds> BoundsOfAscending(const KvBlock& rows) {
+  std::string_view first;
+  std::string_view last;
+  uint64_t count = 0;
+  auto row = rows.Begin();
+  for (; row.Next(); last = row.key(), ++count) {
+    if (count == 0) first = row.key();
+    else if (row.key() <= last) return InvalidArgumentError("rows to insert are not in the order of their keys");
+  }
+  if (row.malformed() || count != rows.count()) return InvalidArgumentError("malformed rows to insert");
+  return EngineBounds{BoundsOf(first, "").lower, BoundsOf(last, "").upper};
+}
 
 }  // namespace
 
@@ -144,14 +165,39 @@ StatusOr<size_t> MvccWriteMany(OverlayBatch& batch, std::span<const MvccManyWrit
   if (writes.empty()) return size_t{0};
   if (options.txn->id.size() != kTxnIdBytes) return InvalidArgumentError("a transaction id has 16 bytes");
   const EngineBounds bounds{BoundsOf(writes.front().key, "").lower, BoundsOf(writes.back().key, "").upper};
-  ManyWriter writer(batch, bounds, writes.size(), options);
+  ManyWriter writer(batch, bounds, writes.size(), options.txn->write_ts, options);
   size_t done = 0;
   for (; done < writes.size(); ++done) {
-    ASSIGN_OR_RETURN(const bool written, writer.Write(writes[done]));
+    ASSIGN_OR_RETURN(const bool written, writer.Write(writes[done], /*inserts=*/false));
     if (!written) break;
   }
   writer.Finish();
   return done;
+}
+
+StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock& rows, Timestamp read_ts,
+                                              const MvccWriteOptions& options, std::string& failed_key) {
+  MvccInsertManyResult result{.written_ts = options.txn != nullptr ? options.txn->write_ts : read_ts};
+  if (rows.empty()) return result;
+  ASSIGN_OR_RETURN(const EngineBounds bounds, BoundsOfAscending(rows));
+  if (options.txn != nullptr && options.txn->id.size() != kTxnIdBytes)
+    return InvalidArgumentError("a transaction id has 16 bytes");
+  ManyWriter writer(batch, bounds, rows.count(), result.written_ts, options);
+  bool has_singles = false;
+  for (auto row = rows.Begin(); row.Next();) {
+    ASSIGN_OR_RETURN(const bool is_written, writer.Write({row.key(), row.value(), read_ts}, /*inserts=*/true));
+    if (is_written) continue;
+    has_singles = true;
+    auto written = MvccConditionalPut(batch, row.key(), read_ts, row.value(), std::nullopt, IfMissing::kFail, options);
+    if (!written.ok()) {
+      failed_key = row.key();
+      return written.status();
+    }
+    result.written_ts.Forward(written->written_ts);
+  }
+  writer.Finish();
+  result.all_new = !has_singles && !writer.has_met_versions();
+  return result;
 }
 
 }  // namespace orrery::storage
