@@ -37,10 +37,11 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "changes": "the lag and the cost of a feed and a subscriber on 2,000 ranges",
          "repair": "how fast a replaced node catches up, and what clients notice",
          "instructions": "instructions and allocations of five operations, compared with their budgets",
+         "shortcuts": "the gain of each cache and shortcut of kv and storage, against its switch",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
 UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak",
-              "overload", "teams", "repair", "changes", "instructions")
+              "overload", "teams", "repair", "changes", "instructions", "shortcuts")
 
 
 def usage(program):

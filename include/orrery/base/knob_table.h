@@ -42,6 +42,7 @@ inline constexpr Row kTable[] = {
     {"client.buffered_batch_keys_max", 512, 4, 4096},
     // More writes are sent as intents before the commit.
     {"client.staged_writes_max", 256, 2, 4096},
+    {"client.caches_lent_rows", 1, 0, 1},
     {"client.unindexed_writes_max", 32, 1, 1024},
 
     // ---- Latches, locks and evaluation.
@@ -58,6 +59,7 @@ inline constexpr Row kTable[] = {
     {"locks.widened_resolution_keys_min", 8, 2, kNever},
     // Fewer keys are looked up singly, with the help of filters and the version cache.
     {"eval.written_together_min", 256, 2, kNever},
+    {"eval.prefetched_rows_min", 3, 1, kNever},
     {"eval.scan_series_min", 32, 2, kNever},
     {"eval.sorted_reader_keys_min", 128, 2, kNever},
     // Locking reads wait for an export's latch, so it is limited to some milliseconds.
@@ -73,6 +75,7 @@ inline constexpr Row kTable[] = {
     {"raft.acknowledged_early_bytes_max", 64 << 10, 0, kNever},
     // Each ingestion creates files.
     {"raft.ingested_changes_min", 1024, 4, kNever},
+    {"raft.delays_spare_appends", 1, 0, 1},
     {"raft.log_cache_bytes_max", 4 << 20, 0, 64 << 20},
     // The rows of a load are adjacent, and cheap to scan instead.
     {"store.recent_write_operations_max", 2000, 4, kNever},
@@ -110,6 +113,11 @@ inline constexpr Row kTable[] = {
     // ---- The engine and its caches.
     // With 0, the results of the caches are compared with the stored data, and a difference fails an assertion.
     {"engine.trusts_caches", 1, 0, 1},
+    {"engine.caches_versions", 1, 0, 1},
+    {"engine.caches_scans", 1, 0, 1},
+    {"engine.caches_gaps", 1, 0, 1},
+    // With 1, a load into keys that the version cache has never held is marked as one span.
+    {"engine.marks_loads_by_span", 1, 0, 1},
     {"engine.bulk_seek_steps_max", 1024, 1, kNever},
     {"engine.tracked_erasures_max", 256, 2, 4096},
     // Beyond this, a shard of the version cache sweeps all its entries. The shards vary it up to twice as many.

@@ -9,6 +9,7 @@
 #include "kv/client/routing.h"
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 #include "orrery/runtime/activity.h"
 
@@ -45,7 +46,8 @@ DistSender::DistSender(DistSenderOptions options, HybridClock& clock, NodeSender
       silence_(std::move(silence)),
       version_(version),
       quorum_silence_(std::move(quorum_silence)),
-      rows_(std::make_unique<LentRows>(options.lent_rows_bytes_max, options.planted)),
+      rows_(std::make_unique<LentRows>(Knob<bool>("client.caches_lent_rows") ? options.lent_rows_bytes_max : 0,
+                                       options.planted)),
       calls_(std::make_unique<RemoteCalls>()) {}
 
 DistSender::~DistSender() = default;

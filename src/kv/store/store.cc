@@ -6,6 +6,7 @@
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"
 
@@ -79,7 +80,7 @@ class StoreImpl::Agent final : public DrivenRange {
 StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
     : options_(options),
       deps_(std::move(deps)),
-      spare_appends_(options.spare_wait,
+      spare_appends_(Knob<bool>("raft.delays_spare_appends") ? options.spare_wait : Duration(0),
                      [this](NodeId to, RaftMessageBatch batch) { Transmit(to, std::move(batch)); }) {
   limits_.election_timeout = options.election_timeout;
   limits_.heartbeat_interval = options.heartbeat_interval;

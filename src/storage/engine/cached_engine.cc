@@ -398,11 +398,15 @@ class CachedEngine::LoadByShard {
 };
 
 CachedEngine::CachedEngine(Engine& base, uint64_t bytes_max, uint64_t scan_bytes_max)
-    : base_(base), shards_(new Shard[kShards]), scans_(std::make_unique<ScanCache>(scan_bytes_max)),
-      absent_(std::make_unique<AbsentKeys>()), deleted_(std::make_unique<DeletedRuns>()), groups_(std::make_unique<KeyGroups>()) {
+    : base_(base),
+      shards_(new Shard[kShards]),
+      scans_(std::make_unique<ScanCache>(Knob<bool>("engine.caches_scans") ? scan_bytes_max : 0)),
+      absent_(std::make_unique<AbsentKeys>()),
+      deleted_(std::make_unique<DeletedRuns>()),
+      groups_(std::make_unique<KeyGroups>()) {
   if (!Knob<bool>("engine.trusts_caches")) check_ = std::make_unique<CacheCheck>(base);
   for (size_t i = 0; i < kShards; ++i) {
-    shards_[i].bytes_max = bytes_max / kShards;
+    shards_[i].bytes_max = Knob<bool>("engine.caches_versions") ? bytes_max / kShards : 0;
     shards_[i].groups = groups_.get();
     shards_[i].deleted_max = Knob("engine.deleted_intervals_max") + i % Knob("engine.deleted_intervals_max");
   }
@@ -466,7 +470,7 @@ StatusOr<bool> CachedEngine::SeekVersion(std::string_view target, size_t prefix_
       shard.Set(probe, shard.Find(probe), found ? std::string_view(key) : none, found ? std::string_view(value) : none);
     }
   }
-  if (!found) LearnGap(prefix);
+  if (!found && Knob<bool>("engine.caches_gaps")) LearnGap(prefix);
   if (!found || target <= key) return found;
   return base_.SeekInPrefix(cf, target, prefix_bytes, key, value);  // an older version
 }
@@ -510,7 +514,8 @@ class CachedEngine::LoadMarks {
   LoadMarks(const CachedEngine& engine, const MvccOps& ops, std::string_view first, std::string_view last)
       : engine_(engine), ops_(ops), first_(PrefixOf(first)), last_(PrefixOf(last)), kin_(KinOf(first, last)) {
     const bool promised = ops.batch().has_newest_versions();
-    if (promised || first_.empty() || last_.empty() || engine.groups_->MayHold(first_, last_)) {
+    if (promised || !Knob<bool>("engine.marks_loads_by_span") || first_.empty() || last_.empty() ||
+        engine.groups_->MayHold(first_, last_)) {
       by_key_.emplace(ops);
       by_key_->ForEach([&](size_t i, std::span<const MvccOp> of_shard) {
         Shard& shard = engine_.shards_[i];

@@ -117,9 +117,9 @@ std::string_view RowOf(const Request& request) {
 }  // namespace
 
 void ExpectRows(const storage::Reader& reader, const BatchRequest& batch) {
-  constexpr size_t kRowsMin = 3;
+  const size_t rows_min = Knob("eval.prefetched_rows_min");
   constexpr size_t kRowsMax = 64;  // of more, the first would be pushed out again
-  if (batch.requests.size() < kRowsMin || RowOf(batch.requests[kRowsMin - 1]).empty()) return;
+  if (batch.requests.size() < rows_min || RowOf(batch.requests[rows_min - 1]).empty()) return;
   const auto* known = dynamic_cast<const storage::NewestEntries*>(&reader);
   if (known == nullptr) return;
   absl::InlinedVector<uint64_t, kRowsMax> hashes;
