@@ -136,17 +136,25 @@ Status TxnCoordinator::StrengthenLock(const runtime::Context& context, const Bat
   return Send(context, lock);
 }
 
-// A read of one key that this transaction has written, or has locked and read at this timestamp: nobody else needs to
-// be asked.
+// Reads of keys that this transaction has written, or has locked and read at this timestamp: nobody else needs to be
+// asked.
 bool TxnCoordinator::AnswerFromBuffer(Batch& batch) const {
-  const auto* get = batch.requests.size() == 1 ? std::get_if<GetRequest>(&batch.requests[0]) : nullptr;
-  if (!get || (get->lock != LockStrength::kNone && get->durability == LockDurability::kReplicated)) return false;
-  if (!get->row.ts.IsZero()) return false;  // only the range knows whether this is still that row
-  const std::optional<std::string>* own = buffer_.Unsent(get->key);
-  if (!own && MayBuffer()) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
-  if (!own || (get->lock != LockStrength::kNone && !buffer_.Holds(get->key, get->lock))) return false;
-  batch.responses.emplace_back(GetResponse{.value = *own});
-  return true;
+  const auto known_value = [&](const Request& request) -> const std::optional<std::string>* {
+    const auto* get = std::get_if<GetRequest>(&request);
+    if (!get || TakesReplicatedLocks(request)) return nullptr;
+    if (!get->row.ts.IsZero()) return nullptr;  // only the range knows whether this is still that row
+    const std::optional<std::string>* own = buffer_.Unsent(get->key);
+    if (!own && MayBuffer()) own = buffer_.HeldAt(get->key, txn().read_ts);  // intents are not noted in the buffer
+    return own && (get->lock == LockStrength::kNone || buffer_.Holds(get->key, get->lock)) ? own : nullptr;
+  };
+  if (batch.requests.size() > 1 && (batch.max_keys != 0 || batch.max_bytes != 0)) return false;
+  for (const Request& request : batch.requests) {
+    const std::optional<std::string>* value = known_value(request);
+    if (value == nullptr) break;
+    batch.responses.emplace_back(GetResponse{.value = *value});
+  }
+  if (batch.responses.size() < batch.requests.size()) batch.responses.clear();
+  return !batch.responses.empty();
 }
 
 // The condition of a conditional put is judged now, under a lock that holds until the commit.
