@@ -5,6 +5,7 @@
 #include "cache/commands/command_functions.h"
 #include "cache/key_place.h"
 #include "cache/namespace_maker.h"
+#include "cache/pipelined_writes.h"
 #include "cache/point_reads.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/sql/pgwire/plain_login.h"
@@ -91,7 +92,8 @@ Connection::Connection(ServerState& state, std::unique_ptr<sql::pgwire::Visit> v
       memory_(state, entry_),
       reply_(output_, &memory_.account()),
       directory_(state.services.catalog),
-      reads_(std::make_unique<PointReads>(*this)) {
+      reads_(std::make_unique<PointReads>(*this)),
+      writes_(std::make_unique<PipelinedWrites>(*this)) {
   reader_.SetKnown(false);
 }
 
@@ -411,10 +413,24 @@ void Connection::Handle(const runtime::Context& context, std::span<const std::st
   if (command.ok() && channels_.count() > 0) {
     if (Status allowed = channels_.CheckAllowed(**command); !allowed.ok()) command = std::move(allowed);
   }
+  if (command.ok() && PipelinedWrites::IsBrief(**command, words)) {
+    reads_->Answer(context);
+    if (!is_finished_ && writes_->Add(context, **command, words)) return tracking_.ForgetChoice();
+  }
+  writes_->Answer(context);
   if (command.ok() && !transaction_.is_open) tracking_.NoteKeys(context, **command, words);
   if (command.ok() && reads_->Add(context, **command, words)) return tracking_.ForgetChoice();
   reads_->Answer(context);
-  if (is_finished_) return;
+  if (!is_finished_) AnswerRequest(context, words, command);
+}
+
+void Connection::AnswerWaiting(const runtime::Context& context) {
+  reads_->Answer(context);
+  writes_->Answer(context);
+}
+
+void Connection::AnswerRequest(const runtime::Context& context, std::span<const std::string_view> words,
+                               const StatusOr<const Command*>& command) {
   runtime::Clock& clock = state_.services.runtime.clock();
   const MonoTime begun = clock.MonoNow();
   entry_->last_ns = begun.ns;
@@ -456,7 +472,7 @@ Status Connection::Consume(const runtime::Context& context, std::string_view byt
   while (!is_finished_ && !wait_.is_on()) {
     const auto words = reader_.Next();
     if (!words.ok()) {
-      reads_->Answer(context);
+      AnswerWaiting(context);
       reply_.Error(ErrorText(Refusal("ERR " + std::string(words.status().message()))));
       state_.errors.Add();
       Finish();
@@ -466,7 +482,7 @@ Status Connection::Consume(const runtime::Context& context, std::string_view byt
     Handle(context, **words);
     FlushIfLarge(context);
   }
-  reads_->Answer(context);
+  AnswerWaiting(context);
   if (const Status charged = ChargeInput(); !charged.ok()) {
     reply_.Error(ErrorText(charged));
     state_.errors.Add();

@@ -37,6 +37,7 @@ struct Target {
   std::vector<Parameter> Key() const;  // for the statements of `table`; views `parts`
 };
 
+class PipelinedWrites;
 class PointReads;
 
 class Connection {
@@ -140,6 +141,9 @@ class Connection {
     size_t watched_bytes = 0;
   };
   Transaction& transaction() { return transaction_; }
+  // Executes a request of the client by itself, and appends its reply or its error.
+  void AnswerRequest(const runtime::Context& context, std::span<const std::string_view> words,
+                     const StatusOr<const Command*>& command);
   // A request of the queue, again with its command.
   Status RunQueued(const runtime::Context& context, const std::vector<std::string>& request);
   // Any request, answered through `reply`, whoever has sent it.
@@ -174,6 +178,7 @@ class Connection {
   void NoteHotKey(const Command& command, std::span<const std::string_view> words);
 
   StatusOr<const Command*> CommandOf(std::span<const std::string_view> words);
+  void AnswerWaiting(const runtime::Context& context);
   void Handle(const runtime::Context& context, std::span<const std::string_view> words);
   Status Execute(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
   Status Run(const runtime::Context& context, std::span<const std::string_view> words, const Command& command);
@@ -204,7 +209,8 @@ class Connection {
   const bool claims_keys_ = false;
   SqlLink* only_link_ = nullptr;  // during a transaction
   Transaction transaction_;
-  const std::unique_ptr<PointReads> reads_;
+  const std::unique_ptr<PointReads> reads_;  // at most one of these two has waiting requests
+  const std::unique_ptr<PipelinedWrites> writes_;
   std::shared_ptr<runtime::StreamWaker> waker_;
   ClientTracking tracking_{*this};
   ClientChannels channels_{*this};

@@ -13,17 +13,16 @@
 
 namespace orrery::cache {
 
-namespace {
-
-bool MayLockAnyRow(const sql::Access& access, sql::RoleId id, const sql::Table& table) {
-  const sql::RoleDescriptor* const role = access.Find(id);
-  return role != nullptr && (sql::TablePrivileges(access, role->id, table).held & sql::privilege::kUpdate) != 0 &&
-         !sql::IsUnderRowSecurity(access, role->id, table.descriptor);
+bool MayLockKeys(const Connection& connection, const TableShape& shape) {
+  if (shape.kind != TableShape::Kind::kStrings || shape.is_absent || !shape.takes_writes) return false;
+  const sql::Access& access = connection.access();
+  const sql::RoleDescriptor* const role = access.Find(connection.role());
+  return role != nullptr &&
+         (sql::TablePrivileges(access, role->id, *shape.table).held & sql::privilege::kUpdate) != 0 &&
+         !sql::IsUnderRowSecurity(access, role->id, shape.table->descriptor);
 }
 
-}  // namespace
-
-StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_view> keys) {
+StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_view> keys, Duration lock_timeout) {
   constexpr size_t kLockedKeysMax = 1000;
   constexpr size_t kKeyBytesMax = 1024;
   Connection& connection = call.connection;
@@ -31,9 +30,8 @@ StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_v
   TableShapePtr allowed;
   for (const std::string_view key : keys.first(std::min(keys.size(), kLockedKeysMax))) {
     const StatusOr<Target> target = connection.Find(call.context, key);
-    if (!target.ok() || !target->is_string() || target->table->is_absent || !target->table->takes_writes) continue;
+    if (!target.ok() || (target->table != allowed && !MayLockKeys(connection, *target->table))) continue;
     const sql::Table& table = *target->table->table;
-    if (target->table != allowed && !MayLockAnyRow(connection.access(), connection.role(), table)) continue;
     allowed = target->table;
     if (auto row = RowKeyOf(table, target->parts); row && row->size() <= kKeyBytesMax) rows.insert(std::move(*row));
   }
@@ -43,6 +41,7 @@ StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_v
     txn.ExpectManyWrites();
     for (auto row = rows.begin(); row != rows.end();) {
       kv::Batch batch;
+      batch.lock_timeout = lock_timeout;
       while (row != rows.end() && batch.requests.size() < kBatchKeysMax)
         batch.Get(*row++, kv::LockStrength::kExclusive);
       RETURN_IF_ERROR(txn.Run(call.context, batch));

@@ -10,8 +10,11 @@
 
 namespace orrery::cache {
 
-// Within a transaction of the link. Skips rows of tables, and keys that the role may not be allowed to update. Returns
-// whether it has locked any.
-StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_view> keys);
+// Whether the table is a namespace in which the role may update any key. Precondition: Find has returned it.
+bool MayLockKeys(const Connection& connection, const TableShape& shape);
+
+// Within a transaction of the link. Skips the keys of other tables, and returns whether it has locked any. 55P03 after
+// `lock_timeout`, unless that is zero.
+StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_view> keys, Duration lock_timeout);
 
 }  // namespace orrery::cache

@@ -7,36 +7,53 @@
 #include "cache/commands/script_commands.h"
 #include "cache/connection.h"
 #include "cache/values/strings.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::cache {
 namespace {
 
 constexpr size_t kBytesMax = size_t{16} << 10;  // of a request that others may write
-constexpr size_t kTogetherMax = 64;
+constexpr size_t kWritesOfKeyMax = 64;
+// These limit how long the writes of other keys can delay a client.
+constexpr Duration kLeaderWaitMax = 10ms;  // then a second transaction runs concurrently
+constexpr Duration kLockWaitMax = 20ms;
+constexpr Duration kWorkTimeMax = 250ms;  // without the commit
+constexpr Duration kPauseAfterTimeout = 2s;
 
-Status RunTogether(const runtime::Context& context, Connection& connection, const RequestKeys& keys,
-                   const std::function<Status()>& run_all) {
-  ASSIGN_OR_RETURN(SqlLink* const link, connection.LinkOfKeys(context, keys));
-  Call call{.context = context, .connection = connection, .reply = connection.reply(), .words = {}};
-  return connection.InTransaction(context, *link, SqlLink::Mode::kWrite,
-                                  [&] { return KeepInHand(call, *link, keys, run_all); });
+std::string QueueName(const Connection& connection, char kind, std::string_view subject) {
+  return std::to_string(connection.role()) + kind + char(connection.selected()) + std::string(subject);
+}
+
+Status RunAll(const runtime::Context& context, Connection& connection, std::span<SharedWrite> writes,
+              Protocol protocol) {
+  sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, connection.memory().account());
+  for (SharedWrite& write : writes) {
+    write.reply.clear();
+    ReplyWriter reply(write.reply, &memory);
+    reply.SetProtocol(protocol);
+    const std::vector<std::string_view> words = write.views();
+    Call call{.context = context, .connection = connection, .reply = reply, .words = words};
+    write.status = RunNested(call, *write.command);
+    if (!write.status.ok() && !IsRefusal(write.status)) return write.status;
+  }
+  return OkStatus();
 }
 
 }  // namespace
 
-struct SharedWrites::Request {
+// The writes of one client. They belong to the leader that has taken the ticket, until that changes its turn.
+struct SharedWrites::Ticket {
   enum class Turn : uint8_t {
     kWaits,
-    kLeads,  // it writes, for itself and those behind it
-    kDone,   // another has written it
-    kAlone,  // together it was not possible
+    kTaken,
+    kLeads,
+    kDone,
+    kAlone,  // its client has to execute it
   };
-  const Command* command = nullptr;
-  std::vector<std::string> words;
+  std::vector<SharedWrite> writes;
   Protocol protocol = Protocol::kResp2;
-  Turn turn = Turn::kWaits;  // under the mutex, like the rest once it waits
-  std::string reply;
-  Status status;
+  bool is_brief = false;
+  Turn turn = Turn::kWaits;  // guarded by the mutex
   runtime::CondVar wakes;
 };
 
@@ -50,116 +67,141 @@ bool SharedWrites::Takes(const Command& command, std::span<const std::string_vie
   return bytes <= kBytesMax;
 }
 
-void SharedWrites::PassOnLocked(const std::string& key) {
-  const auto found = written_.find(key);
-  if (found->second.empty()) {
-    written_.erase(found);
-    return;
-  }
-  Request& next = *found->second.front();
-  next.turn = Request::Turn::kLeads;
+void SharedWrites::PassOnLocked(const std::string& name, const Ticket& ticket) {
+  const auto found = queues_.find(name);
+  if (found == queues_.end() || found->second.leader != &ticket) return;
+  Queue& queue = found->second;
+  if (queue.waiting.empty()) return queues_.erase(found);
+  Ticket& next = *queue.waiting.front();
+  queue.leader = &next;
+  next.turn = Ticket::Turn::kLeads;
   next.wakes.NotifyOne();
+  queue.waiting.erase(queue.waiting.begin());
 }
 
-void SharedWrites::PassOn(const std::string& key) {
-  runtime::MutexLock lock(mutex_);
-  PassOnLocked(key);
+void SharedWrites::PassOn(const std::string& name, const Ticket& ticket) {
+  const runtime::MutexLock lock(mutex_);
+  PassOnLocked(name, ticket);
 }
 
-Status SharedWrites::Await(const runtime::Context& context, const std::string& key, Request& request) {
-  runtime::MutexLock lock(mutex_);
-  while (request.turn == Request::Turn::kWaits) {
-    const Status waited = request.wakes.Wait(context, mutex_);
-    if (waited.ok()) continue;
-    if (request.turn == Request::Turn::kDone) break;
-    const bool leads = request.turn == Request::Turn::kLeads;
-    const auto found = written_.find(key);
-    if (found != written_.end()) std::erase_if(found->second, [&](const RequestPtr& r) { return r.get() == &request; });
-    if (leads) PassOnLocked(key);
-    return waited;
+Status SharedWrites::Await(const runtime::Context& context, const std::string& name, const TicketPtr& ticket) {
+  using enum Ticket::Turn;
+  const runtime::MutexLock lock(mutex_);
+  Queue& queue = queues_[name];
+  queue.waiting.push_back(ticket);
+  if (queue.leader == nullptr) {
+    queue.leader = ticket.get();
+    PassOnLocked(name, *ticket);
+  }
+  while (ticket->turn == kWaits || ticket->turn == kTaken) {
+    const bool may_take_over = ticket->is_brief && ticket->turn == kWaits;
+    if (ticket->wakes.Wait(may_take_over ? context.WithTimeout(kLeaderWaitMax) : context, mutex_).ok()) continue;
+    if (ticket->turn == kDone) break;
+    const auto found = queues_.find(name);
+    if (Status stopped = context.Check(); !stopped.ok()) {
+      if (found != queues_.end()) std::erase(found->second.waiting, ticket);
+      PassOnLocked(name, *ticket);
+      return stopped;
+    }
+    if (ticket->turn == kWaits && found->second.waiting.front() == ticket) PassOnLocked(name, *found->second.leader);
   }
   return OkStatus();
 }
 
-// A refusal comes before its command has written anything; after any other error nothing of it has happened, and each
-// goes its own way. Only a commit of which nobody knows how it ended is an answer to all.
-void SharedWrites::Lead(const runtime::Context& context, Connection& connection, const std::string& key,
-                        Request& request) {
-  Queue together;
-  {
-    runtime::MutexLock lock(mutex_);
-    Queue& queue = written_.find(key)->second;
-    const auto end = queue.begin() + std::ptrdiff_t(std::min(queue.size(), kTogetherMax));
-    together.assign(std::make_move_iterator(queue.begin()), std::make_move_iterator(end));
-    queue.erase(queue.begin(), end);
+std::vector<SharedWrites::TicketPtr> SharedWrites::TakeGroup(const std::string& name, const TicketPtr& leader) {
+  const size_t writes_max = leader->is_brief ? Knob("redis.shared_writes_max") : kWritesOfKeyMax;
+  std::vector<TicketPtr> group = {leader};
+  const runtime::MutexLock lock(mutex_);
+  const auto found = queues_.find(name);
+  if (found == queues_.end()) return group;  // another ticket has taken over, and has finished
+  std::vector<TicketPtr>& waiting = found->second.waiting;
+  auto end = waiting.begin();
+  for (size_t count = leader->writes.size(); end != waiting.end() && count < writes_max; ++end) {
+    count += (*end)->writes.size();
+    (*end)->turn = Ticket::Turn::kTaken;
+    group.push_back(std::move(*end));
   }
-  std::vector<std::string> replies(together.size());
-  std::vector<Status> statuses(together.size());
+  waiting.erase(waiting.begin(), end);
+  return group;
+}
+
+void SharedWrites::Lead(const runtime::Context& context, Connection& connection, const std::string& name,
+                        const TicketPtr& leader) {
+  const std::vector<TicketPtr> group = TakeGroup(name, leader);
+  if (group.size() == 1 && leader->writes.size() == 1) return;
   RequestKeys keys;
-  for (const RequestPtr& one : together) {
-    const RequestKeys own = KeysOf(*one->command, std::vector<std::string_view>(one->words.begin(), one->words.end()));
-    keys.insert(keys.end(), own.begin(), own.end());
-  }
-  const auto run_all = [&]() -> Status {
-    sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, connection.memory().account());
-    for (size_t i = 0; i < together.size(); ++i) {
-      replies[i].clear();
-      ReplyWriter reply(replies[i], &memory);
-      reply.SetProtocol(together[i]->protocol);
-      const std::vector<std::string_view> words(together[i]->words.begin(), together[i]->words.end());
-      Call call{.context = context, .connection = connection, .reply = reply, .words = words};
-      statuses[i] = RunNested(call, *together[i]->command);
-      if (!statuses[i].ok() && !IsRefusal(statuses[i])) return statuses[i];
+  for (const TicketPtr& ticket : group) {
+    for (const SharedWrite& write : ticket->writes) {
+      const RequestKeys own = KeysOf(*write.command, write.views());
+      keys.insert(keys.end(), own.begin(), own.end());
     }
+  }
+  const runtime::Context limited = leader->is_brief ? context.WithTimeout(kWorkTimeMax) : context;
+  Call call{.context = limited, .connection = connection, .reply = connection.reply(), .words = {}};
+  const auto run_all = [&]() -> Status {
+    if (leader->is_brief) RETURN_IF_ERROR(ReadIntoHand(call, keys));
+    for (const TicketPtr& one : group) RETURN_IF_ERROR(RunAll(limited, connection, one->writes, one->protocol));
     return OkStatus();
   };
-  Status status;
-  if (together.size() > 1) {
-    status = RunTogether(context, connection, keys, run_all);
-  }
+  const StatusOr<SqlLink*> link = connection.LinkOfKeys(context, keys);
+  const Status status =
+      !link.ok() ? link.status() : connection.InTransaction(context, **link, SqlLink::Mode::kWrite, [&] {
+        return KeepInHand(call, **link, keys, run_all, leader->is_brief ? kLockWaitMax : Duration(0));
+      });
+  if (!status.ok() && leader->is_brief && !limited.Check().ok() && context.Check().ok())
+    paused_until_ns_ = (context.runtime().clock().MonoNow() + kPauseAfterTimeout).ns;
   const bool is_unknown = status.sqlstate() == "40003";
-  const bool is_done = together.size() > 1 && (status.ok() || is_unknown);
-  runtime::MutexLock lock(mutex_);
-  for (size_t i = 0; i < together.size(); ++i) {
-    Request& written = *together[i];
-    const bool was_stopped = written.command->is_script() && statuses[i].sqlstate() == "57014";
-    written.turn = is_done || was_stopped ? Request::Turn::kDone : Request::Turn::kAlone;
-    written.status = is_unknown ? status : statuses[i];
-    written.reply = std::move(replies[i]);
-    if (&written != &request) written.wakes.NotifyOne();
+  const runtime::MutexLock lock(mutex_);
+  for (const TicketPtr& ticket : group) {
+    const SharedWrite& first = ticket->writes.front();
+    const bool was_stopped = first.command->is_script() && first.status.sqlstate() == "57014";
+    ticket->turn = status.ok() || is_unknown || was_stopped ? Ticket::Turn::kDone : Ticket::Turn::kAlone;
+    for (SharedWrite& write : ticket->writes) {
+      if (is_unknown) write.status = status;
+    }
+    if (ticket != leader) ticket->wakes.NotifyOne();
   }
-  if (request.turn == Request::Turn::kDone) PassOnLocked(key);
+  // The next writes of the same key would only wait for the leader's lock.
+  if (leader->turn == Ticket::Turn::kDone || leader->is_brief) PassOnLocked(name, *leader);
 }
 
 Status SharedWrites::Run(const runtime::Context& context, Connection& connection, const Command& command,
                          std::span<const std::string_view> words) {
-  const std::string key =
-      std::to_string(connection.role()) + '\0' + char(connection.selected()) + std::string(KeysOf(command, words)[0]);
-  RequestPtr request;
-  {
-    runtime::MutexLock lock(mutex_);
-    const auto [queue, is_first] = written_.try_emplace(key);
-    if (!is_first) {
-      request = std::make_shared<Request>();
-      request->command = &command;
-      request->words.assign(words.begin(), words.end());
-      request->protocol = connection.reply().protocol();
-      queue->second.push_back(request);
-    }
+  const std::string name = QueueName(connection, 'k', KeysOf(command, words)[0]);
+  const auto ticket = std::make_shared<Ticket>();
+  ticket->writes.push_back({&command, {words.begin(), words.end()}});
+  ticket->protocol = connection.reply().protocol();
+  RETURN_IF_ERROR(Await(context, name, ticket));
+  if (ticket->turn == Ticket::Turn::kLeads) Lead(context, connection, name, ticket);
+  if (ticket->turn == Ticket::Turn::kDone) {
+    connection.reply().Append(ticket->writes[0].reply);
+    return ticket->writes[0].status;
   }
-  bool leads = !request;
-  if (request) {
-    RETURN_IF_ERROR(Await(context, key, *request));
-    leads = request->turn == Request::Turn::kLeads;
-    if (leads) Lead(context, connection, key, *request);
-    if (request->turn == Request::Turn::kDone) {
-      connection.reply().Append(request->reply);
-      return request->status;
-    }
-  }
-  const Status status = connection.RunCommand(context, words, command, connection.reply());
-  if (leads) PassOn(key);
+  Status status = connection.RunCommand(context, words, command, connection.reply());
+  PassOn(name, *ticket);
   return status;
+}
+
+std::vector<SharedWrite> SharedWrites::RunBrief(const runtime::Context& context, Connection& connection,
+                                                DescriptorId table, std::vector<SharedWrite> writes,
+                                                absl::FunctionRef<void(std::span<const SharedWrite>)> run_alone) {
+  const std::string name = QueueName(connection, 't', ToString(table));
+  const auto ticket = std::make_shared<Ticket>();
+  ticket->writes = std::move(writes);
+  ticket->protocol = connection.reply().protocol();
+  ticket->is_brief = true;
+  if (context.runtime().clock().MonoNow().ns >= paused_until_ns_.load(std::memory_order_relaxed)) {
+    if (const Status waited = Await(context, name, ticket); !waited.ok()) {
+      std::vector<SharedWrite> failed;  // a leader may still be executing the ticket
+      for (const SharedWrite& write : ticket->writes) failed.push_back({write.command, write.words, "", waited});
+      return failed;
+    }
+    if (ticket->turn == Ticket::Turn::kLeads) Lead(context, connection, name, ticket);
+    if (ticket->turn == Ticket::Turn::kDone) return std::move(ticket->writes);
+  }
+  run_alone(ticket->writes);
+  PassOn(name, *ticket);
+  return {};
 }
 
 }  // namespace orrery::cache

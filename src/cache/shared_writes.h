@@ -1,8 +1,16 @@
-// SharedWrites: many clients of a node that write the same key at the same time (a counter, a queue) share
-// transactions. Who comes first writes at once; those that come meanwhile would wait for its commit one after the
-// other, so the next of them writes for all. Each has its own answer, in the order in which they came. Thread-safe.
+// SharedWrites lets the clients of a node share transactions, and thus commits. Writes wait in a queue while the one
+// before them runs, and the first that has waited then executes all of them on its own connection.
+//
+// Invariants:
+// * Each write takes effect once, between its request and its reply, and those of a client in their order.
+// * A write that is refused changes nothing and affects no other. After any other error the transaction has had no
+//   effect, and each client executes its writes itself. Only an unknown outcome is reported to all.
+// * A queue for different keys takes only brief writes, and gives up instead of waiting long for any of them.
+//
+// Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <span>
 #include <string>
@@ -10,35 +18,56 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "cache/commands.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ids.h"
 #include "orrery/runtime/sync.h"
 
 namespace orrery::cache {
+
+struct SharedWrite {
+  const Command* command = nullptr;
+  std::vector<std::string> words;
+  std::string reply = {};  // unless `status` is an error
+  Status status = {};
+  std::vector<std::string_view> views() const { return {words.begin(), words.end()}; }
+};
 
 class SharedWrites {
  public:
   // Whether the request is one for Run: it is short, and writes a single key or is a script, which counts by its first.
   static bool Takes(const Command& command, std::span<const std::string_view> words);
-  // Outside of a transaction. Answers through connection.reply().
+  // Queues behind the writes of the same key, outside a transaction. Replies through connection.reply().
   Status Run(const runtime::Context& context, Connection& connection, const Command& command,
              std::span<const std::string_view> words);
+  // Queues behind the brief writes of any key in the namespace. Returns them with their results, or else calls
+  // `run_alone` with them and returns none.
+  std::vector<SharedWrite> RunBrief(const runtime::Context& context, Connection& connection, DescriptorId table,
+                                    std::vector<SharedWrite> writes,
+                                    absl::FunctionRef<void(std::span<const SharedWrite>)> run_alone);
 
  private:
-  struct Request;
-  using RequestPtr = std::shared_ptr<Request>;
-  using Queue = std::vector<RequestPtr>;
+  struct Ticket;
+  using TicketPtr = std::shared_ptr<Ticket>;
+  struct Queue {
+    const Ticket* leader = nullptr;
+    std::vector<TicketPtr> waiting;
+  };
 
-  // What the request is to do once the writer before it is ready.
-  Status Await(const runtime::Context& context, const std::string& key, Request& request);
-  void Lead(const runtime::Context& context, Connection& connection, const std::string& key, Request& request);
-  // The key's next writer is whoever has waited longest.
-  void PassOn(const std::string& key);
-  void PassOnLocked(const std::string& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Returns when the ticket leads, or when a leader has dealt with it.
+  Status Await(const runtime::Context& context, const std::string& name, const TicketPtr& ticket);
+  std::vector<TicketPtr> TakeGroup(const std::string& name, const TicketPtr& leader);
+  // Executes the writes of the waiting tickets with the leader's. A single write is left to its client.
+  void Lead(const runtime::Context& context, Connection& connection, const std::string& name, const TicketPtr& leader);
+  // If the ticket still leads, the one that has waited longest takes its place.
+  void PassOn(const std::string& name, const Ticket& ticket);
+  void PassOnLocked(const std::string& name, const Ticket& ticket) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   runtime::Mutex mutex_{"resp shared writes"};
-  // By role and key: those that wait for whoever writes it.
-  absl::flat_hash_map<std::string, Queue, StringHash, StringEq> written_ ABSL_GUARDED_BY(mutex_);
+  // By role, numbered database, and key or namespace. Each has a leader.
+  absl::flat_hash_map<std::string, Queue, StringHash, StringEq> queues_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<int64_t> paused_until_ns_{0};  // writes of different keys are not combined before this MonoTime
 };
 
 }  // namespace orrery::cache

@@ -45,6 +45,9 @@ inline constexpr Row kTable[] = {
     {"client.caches_lent_rows", 1, 0, 1},
     {"client.unindexed_writes_max", 32, 1, 1024},
 
+    // Redis writes of different keys that share a transaction (cache/shared_writes.h).
+    {"redis.shared_writes_max", 256, 0, 512},
+
     // ---- Latches, locks and evaluation.
     {"locks.gap_check_keys_min", 1024, 1, kNever},
     {"locks.fence_lifetime", 10s, 1s, 1min},

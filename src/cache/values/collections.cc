@@ -1,16 +1,10 @@
 #include "cache/values/collections.h"
 
 #include "cache/namespace_maker.h"
-#include "orrery/sql/types/oid.h"
+#include "cache/values/binary_array.h"
 
 namespace orrery::cache {
-namespace {
-
-void AppendInt32(std::string& out, uint32_t value) {
-  for (int shift = 24; shift >= 0; shift -= 8) out += char(value >> shift);
-}
-
-}  // namespace
+namespace {}  // namespace
 
 StatusOr<std::optional<Entry>> ReadCollection(Call& call, const Target& target, std::string_view type, EntryLock lock) {
   ASSIGN_OR_RETURN(std::optional<Entry> entry, ReadEntry(call, target, lock));
@@ -103,18 +97,9 @@ StatusOr<int64_t> RemoveMembers(Call& call, const Target& target, std::span<cons
 }
 
 std::string ArrayOfValues(const Target& target, std::span<const std::string_view> values) {
-  std::string out;
-  AppendInt32(out, values.empty() ? 0 : 1);  // dimensions
-  AppendInt32(out, 0);                       // no NULL
-  AppendInt32(out, uint32_t(target.table->value_type == "text" ? sql::oid::kText : sql::oid::kBytea));
-  if (values.empty()) return out;
-  AppendInt32(out, uint32_t(values.size()));
-  AppendInt32(out, 1);  // counted from
-  for (const std::string_view value : values) {
-    AppendInt32(out, uint32_t(value.size()));
-    out += value;
-  }
-  return out;
+  BinaryArray array(target.table->value_type == "text" ? sql::oid::kText : sql::oid::kBytea);
+  for (const std::string_view value : values) array.Add(value);
+  return std::string(array.Finish());
 }
 
 Status AnswerRemoved(Call& call, std::string_view type) {

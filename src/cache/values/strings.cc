@@ -5,11 +5,21 @@
 
 #include "cache/key_locks.h"
 #include "cache/namespace_maker.h"
+#include "cache/values/binary_array.h"
+#include "cache/values/row_changes.h"
 
 namespace orrery::cache {
 namespace {
 
 constexpr int64_t kMaxUnixMs = 9'224'318'015'999'999;  // the end of the year 294276: timestamptz goes no further
+
+FoundEntry EntryIn(const Rows& rows, size_t row, int64_t now_us) {
+  FoundEntry found{.entry = {}, .type = std::string(TypeIn(rows, row))};
+  if (!IsAlive(rows, row, 1, now_us)) return found;
+  found.entry = Entry{.value = std::string(rows.at(row, 0).value_or("")), .expires_us = {}, .type = found.type};
+  if (const auto expires = rows.at(row, 1)) found.entry->expires_us = ParseInteger(*expires);
+  return found;
+}
 
 // A row that is about to be written is locked by a change that changes nothing. FOR UPDATE would have its lock
 // replicated first, which costs as much as the commit.
@@ -27,13 +37,7 @@ StatusOr<FoundEntry> ReadRowOf(Call& call, const Target& target, EntryLock lock)
   } else {
     ASSIGN_OR_RETURN(rows, target.link->ReadRow(call.context, table.read_all, target.Key(), Rows::Form::kRaw));
   }
-  FoundEntry found;
-  if (rows->count() == 0) return found;
-  found.type = TypeIn(*rows, 0);
-  if (!IsAlive(*rows, 0, 1, call.connection.ExpiryNowUs())) return found;
-  found.entry = Entry{.value = std::string(rows->at(0, 0).value_or("")), .expires_us = {}, .type = found.type};
-  if (const auto expires = rows->at(0, 1)) found.entry->expires_us = ParseInteger(*expires);
-  return found;
+  return rows->count() == 0 ? FoundEntry() : EntryIn(*rows, 0, call.connection.ExpiryNowUs());
 }
 
 Status RemoveItems(Call& call, const Target& target) {
@@ -66,12 +70,19 @@ Status WriteRow(Call& call, const Target& target, const std::optional<Entry>& en
   return entry ? PutEntry(call, target, *entry) : RemoveRow(call, target);
 }
 
+// Small rows of one table share a statement, and others have their own.
 Status WriteRowsInHand(Call& call, EntriesInHand& hand) {
   hand.bytes = 0;
-  for (const auto& [name, row] : std::exchange(hand.rows, {})) {
-    if (row.is_changed) RETURN_IF_ERROR(WriteRow(call, {row.table, hand.link, {name.first}}, row.found.entry));
+  const auto rows = std::exchange(hand.rows, {});
+  const bool has_several = std::ranges::count_if(rows, [](const auto& row) { return row.second.is_changed; }) > 1;
+  std::optional<RowChanges> changes;
+  for (const auto& [name, row] : rows) {
+    if (!row.is_changed) continue;
+    if (has_several && !changes) changes.emplace(row.table);
+    if (changes && changes->TryAdd(row.table, name.first, row.found.entry)) continue;
+    RETURN_IF_ERROR(WriteRow(call, {row.table, hand.link, {name.first}}, row.found.entry));
   }
-  return OkStatus();
+  return changes ? changes->Write(call.context, *hand.link) : OkStatus();
 }
 
 Status EmptyHand(Call& call, EntriesInHand& hand) {
@@ -257,15 +268,49 @@ StatusOr<const Entry*> ReadInHand(Call& call, const Target& target) {
 }
 
 Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> keys,
-                  const std::function<Status()>& body) {
+                  const std::function<Status()>& body, Duration lock_timeout) {
   std::optional<EntriesInHand>& hand = call.connection.in_hand();
   if (hand) return body();
-  ASSIGN_OR_RETURN(const bool has_locks, LockKeys(call, link, keys));
+  ASSIGN_OR_RETURN(const bool has_locks, LockKeys(call, link, keys, lock_timeout));
   hand = EntriesInHand{.link = &link, .has_locks = has_locks};
   Status status = body();
   if (status.ok()) status = EmptyHand(call, *hand);
   hand.reset();
   return status;
+}
+
+Status ReadIntoHand(Call& call, std::span<const std::string_view> keys) {
+  EntriesInHand& hand = *call.connection.in_hand();
+  ASSIGN_OR_RETURN(const Target first, FindString(call, keys[0]));
+  if (!hand.has_locks || first.table->is_absent) return OkStatus();
+  std::vector<std::string> names;
+  for (const std::string_view key : keys) {
+    StatusOr<Target> target = call.connection.Find(call.context, key);
+    if (target.ok() && target->table == first.table) names.push_back(std::move(target->parts[0]));
+  }
+  std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
+  BinaryArray array(sql::oid::kText);
+  for (const std::string& name : names) array.Add(name);
+  const Parameter parameters[] = {{array.Finish(), true}};
+  const std::string text = "SELECT CASE WHEN octet_length(value) <= 512 THEN value END, expires_at, " +
+                           std::string(first.table->has_types ? "type" : "NULL::text") + ", key FROM " +
+                           first.table->from + " WHERE key = ANY ($1::text[])";
+  ASSIGN_OR_RETURN(const Rows* const rows, first.link->Run(call.context, text, parameters, Rows::Form::kRaw));
+  Target target{first.table, first.link, {""}};
+  std::vector<bool> has_row(names.size());
+  for (size_t row = 0; row < rows->count(); ++row) {
+    target.parts[0] = rows->at(row, 3).value_or("");
+    const auto name = std::ranges::lower_bound(names, target.parts[0]);
+    if (name == names.end() || *name != target.parts[0]) return InternalError("a key has several spellings");
+    has_row[size_t(name - names.begin())] = true;
+    if (rows->at(row, 0)) PutInHand(hand, target, EntryIn(*rows, row, call.connection.ExpiryNowUs()));
+  }
+  for (size_t i = 0; i < names.size(); ++i) {
+    target.parts[0] = std::move(names[i]);
+    if (!has_row[i]) PutInHand(hand, target, {});
+  }
+  return OkStatus();
 }
 
 Status WithNothingInHand(Call& call, const std::function<Status()>& body) {

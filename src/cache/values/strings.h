@@ -47,7 +47,10 @@ Status ChangeString(Call& call, const Target& target, const EntryChange& change)
 // Within a transaction of the link: locks `keys`, and runs the commands of `body` with the rows of all keys cached
 // (EntriesInHand). A nested call only runs `body`.
 Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> keys,
-                  const std::function<Status()>& body);
+                  const std::function<Status()>& body, Duration lock_timeout = Duration(0));
+// Within KeepInHand: reads the small values of these keys with one statement. Keys of other tables than the first's are
+// skipped.
+Status ReadIntoHand(Call& call, std::span<const std::string_view> keys);
 // Writes the cached rows, and runs `body` on the tables themselves.
 Status WithNothingInHand(Call& call, const std::function<Status()>& body);
 // ReadEntry without a copy, if IsInHand. Null: there is none. Valid until another key is used.
