@@ -35,7 +35,6 @@ StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_v
     allowed = target->table;
     if (auto row = RowKeyOf(table, target->parts); row && row->size() <= kKeyBytesMax) rows.insert(std::move(*row));
   }
-  if (rows.empty()) return false;
   RETURN_IF_ERROR(link.session().RunInBlock([&](kv::Txn& txn) {
     constexpr size_t kBatchKeysMax = 16;  // the responses carry the rows
     txn.ExpectManyWrites();
@@ -48,7 +47,7 @@ StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_v
     }
     return OkStatus();
   }));
-  return true;
+  return !rows.empty();
 }
 
 }  // namespace orrery::cache

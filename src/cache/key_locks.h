@@ -14,7 +14,7 @@ namespace orrery::cache {
 bool MayLockKeys(const Connection& connection, const TableShape& shape);
 
 // Within a transaction of the link. Skips the keys of other tables, and returns whether it has locked any. 55P03 after
-// `lock_timeout`, unless that is zero.
+// `lock_timeout`, unless that is zero. In any case the transaction is told to expect many writes.
 StatusOr<bool> LockKeys(Call& call, SqlLink& link, std::span<const std::string_view> keys, Duration lock_timeout);
 
 }  // namespace orrery::cache

@@ -50,6 +50,19 @@ def few_syncs(cluster, port):
         check(client("GET a") == b"2", "a write beside an invalid key is lost or repeated")
 
 
+def many_deletions(cluster, port):
+    names = [f"h{i}" for i in range(2000)]
+    script = "for i = 0, 1999 do redis.call('DEL', 'h' .. i) end return redis.call('HSET', 'h1999', 'new', 1)"
+    with resp.Client(port) as client, cluster.session(1) as session:
+        for request, reply, left in ((("DEL", *names, "h7"), 2000, []), (("EVAL", script, 0), 1, [b"new"])):
+            pipeline(client, [("HSET", name, "old", 1) for name in names])
+            before = syncs(cluster)
+            check(client.request(*request) == reply, f"the reply of {request[0]}")
+            check(syncs(cluster) - before < 500, f"{request[0]} takes {syncs(cluster) - before} syncs for 2,000 keys")
+            check(client("HKEYS h1999") == left, "old fields reappear, or new ones are lost")
+            check(int(session.value("SELECT count(*) FROM redis.keys_items")) == len(left), "elements remain")
+
+
 def in_order_and_complete(ports):
     rounds, writers = 20, 6
 
@@ -86,6 +99,7 @@ def test(run):
     ports = [node.port + 300 for node in cluster.nodes.values()]
     same_replies(run, ports[0], same_as_redis.start_redis(run))
     few_syncs(cluster, ports[0])
+    many_deletions(cluster, ports[0])
     in_order_and_complete(ports)
     locked_rows_delay_nobody(run, cluster, ports[0])
     cluster.down()

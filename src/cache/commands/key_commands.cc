@@ -38,7 +38,7 @@ StatusOr<bool> IsThere(Call& call, std::string_view key) {
 
 StatusOr<bool> Remove(Call& call, std::string_view key) {
   ASSIGN_OR_RETURN(const Target target, call.connection.Find(call.context, key));
-  if (target.is_string()) return RemoveEntry(call, target);
+  if (target.is_string()) return DropEntry(call, target);
   const std::string text = "DELETE FROM " + target.table->from + " AS t WHERE " + target.table->where;
   bool is_removed = false;
   const auto remove = [&]() -> Status {
@@ -131,7 +131,31 @@ Status MGet(Call& call) {
 }
 
 Status Exists(Call& call) { return CountKeys(call, SqlLink::Mode::kSnapshot, IsThere); }
-Status Del(Call& call) { return CountKeys(call, SqlLink::Mode::kWrite, Remove); }
+Status Del(Call& call) {
+  const auto keys = call.words.subspan(1);
+  const auto is_plain = [&](std::string_view key) { return FindString(call, key).ok(); };
+  if (keys.size() == 1 || !std::ranges::all_of(keys, is_plain)) return CountKeys(call, SqlLink::Mode::kWrite, Remove);
+  int64_t count = 0;
+  const auto remove_all = [&]() -> Status {
+    constexpr size_t kKeysOfRead = 256;
+    count = 0;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (i % kKeysOfRead == 0)
+        RETURN_IF_ERROR(ReadIntoHand(call, keys.subspan(i, std::min(kKeysOfRead, keys.size() - i))));
+      ASSIGN_OR_RETURN(const bool was_there, Remove(call, keys[i]));
+      count += was_there ? 1 : 0;
+    }
+    return OkStatus();
+  };
+  ASSIGN_OR_RETURN(SqlLink* const link, call.connection.LinkOfKeys(call.context, keys));
+  RETURN_IF_ERROR(call.connection.InTransaction(call.context, *link, SqlLink::Mode::kWrite, [&]() -> Status {
+    // A refusal, such as that of a second database, must precede the first change.
+    for (const std::string_view key : keys) RETURN_IF_ERROR(FindString(call, key).status());
+    return KeepInHand(call, *link, keys, remove_all);
+  }));
+  call.reply.Integer(count);
+  return OkStatus();
+}
 
 Status TypeOf(Call& call) {
   ASSIGN_OR_RETURN(const Target target, call.connection.Find(call.context, call.word(1)));

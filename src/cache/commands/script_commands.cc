@@ -8,6 +8,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "cache/command_keys.h"
+#include "cache/commands/command_functions.h"
 #include "cache/connection.h"
 #include "cache/values/strings.h"
 #include "orrery/base/stack_limit.h"
@@ -174,7 +175,10 @@ Status RunNested(Call& call, const Command& command) {
   if (command.is_script() || !(command.Has(Command::kReads) || command.Has(Command::kWrites))) return run();
   const RequestKeys keys = KeysOf(command, call.words);
   const auto is_row = [&](std::string_view key) { return ParseRowKey(key) && !FindString(call, key).ok(); };
-  return keys.empty() || std::ranges::any_of(keys, is_row) ? WithNothingInHand(call, run) : run();
+  const bool has_hidden_keys = keys.empty() || command.name == "sort";  // the key of its STORE is not listed
+  if (has_hidden_keys || std::ranges::any_of(keys, is_row)) return WithNothingInHand(call, run);
+  if (command.run != Del) RETURN_IF_ERROR(RemoveStaleItems(call, keys));
+  return run();
 }
 
 Status Eval(Call& call) {

@@ -4,7 +4,6 @@
 #include "cache/values/binary_array.h"
 
 namespace orrery::cache {
-namespace {}  // namespace
 
 StatusOr<std::optional<Entry>> ReadCollection(Call& call, const Target& target, std::string_view type, EntryLock lock) {
   ASSIGN_OR_RETURN(std::optional<Entry> entry, ReadEntry(call, target, lock));

@@ -32,11 +32,13 @@ struct EntriesInHand {
     TableShapePtr table;
     FoundEntry found;
     bool is_changed = false;
+    bool has_stale_items = false;  // the key has been deleted, but its elements not yet
   };
   SqlLink* link = nullptr;
   bool has_locks = false;                                        // LockKeys has locked those that were declared
   std::map<std::pair<std::string, std::string>, Row> rows = {};  // by key and TableShape::from
   size_t bytes = 0;                                              // at least those of the rows
+  bool has_stale_items = false;                                  // some row may have them
   bool only_removes = true;                                      // no command so far may have added data
 };
 

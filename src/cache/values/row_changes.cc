@@ -11,9 +11,11 @@ namespace orrery::cache {
 RowChanges::RowChanges(TableShapePtr table)
     : table_(std::move(table)), values_(table_->value_type == "text" ? sql::oid::kText : sql::oid::kBytea) {}
 
-bool RowChanges::TryAdd(const TableShapePtr& table, std::string_view key, const std::optional<Entry>& entry) {
+bool RowChanges::TryAdd(std::string_view key, const EntriesInHand::Row& row) {
+  const std::optional<Entry>& entry = row.found.entry;
   constexpr size_t kValueBytesMax = size_t{16} << 10;
-  if (table != table_ || (entry && entry->value.size() > kValueBytesMax)) return false;
+  if (row.table != table_ || (entry && entry->value.size() > kValueBytesMax)) return false;
+  if (row.has_stale_items) emptied_.Add(key);
   (entry ? keys_ : deleted_).Add(key);
   if (!entry) return true;
   values_.Add(entry->value);
@@ -25,9 +27,10 @@ bool RowChanges::TryAdd(const TableShapePtr& table, std::string_view key, const 
 
 Status RowChanges::Write(const runtime::Context& context, SqlLink& link) {
   const TableShape& table = *table_;
-  if (!deleted_.empty()) {
-    const Parameter keys[] = {{deleted_.Finish(), true}};
-    RETURN_IF_ERROR(link.Run(context, "DELETE FROM " + table.from + " WHERE key = ANY ($1::text[])", keys).status());
+  for (const auto& [from, array] : {std::pair(&table.items, &emptied_), std::pair(&table.from, &deleted_)}) {
+    if (array->empty()) continue;
+    const Parameter keys[] = {{array->Finish(), true}};
+    RETURN_IF_ERROR(link.Run(context, "DELETE FROM " + *from + " WHERE key = ANY ($1::text[])", keys).status());
   }
   if (keys_.empty()) return OkStatus();
   const Parameter columns[] = {

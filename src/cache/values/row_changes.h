@@ -1,4 +1,4 @@
-// RowChanges writes and deletes the rows of several keys of a namespace with two statements. Not thread-safe.
+// RowChanges writes and deletes the rows of several keys of a namespace with a few statements. Not thread-safe.
 #pragma once
 
 #include <optional>
@@ -14,14 +14,15 @@ class RowChanges {
  public:
   explicit RowChanges(TableShapePtr table);
 
-  // No entry: the row is deleted. Returns false for another table, and for a value too large to be worth copying.
+  // A row without an entry is deleted. Returns false for another table, and for a value too large to be worth copying.
   // Precondition: each key is added once, and the table has a column for the entry's type.
-  bool TryAdd(const TableShapePtr& table, std::string_view key, const std::optional<Entry>& entry);
+  bool TryAdd(std::string_view key, const EntriesInHand::Row& row);
   // Call it once.
   Status Write(const runtime::Context& context, SqlLink& link);
 
  private:
   const TableShapePtr table_;
+  BinaryArray emptied_{sql::oid::kText};  // these keys lose their elements
   BinaryArray deleted_{sql::oid::kText};
   BinaryArray keys_{sql::oid::kText};
   BinaryArray values_;

@@ -12,6 +12,7 @@ namespace orrery::cache {
 namespace {
 
 constexpr int64_t kMaxUnixMs = 9'224'318'015'999'999;  // the end of the year 294276: timestamptz goes no further
+constexpr size_t kHandBytesMax = size_t{512} << 10;
 
 FoundEntry EntryIn(const Rows& rows, size_t row, int64_t now_us) {
   FoundEntry found{.entry = {}, .type = std::string(TypeIn(rows, row))};
@@ -79,8 +80,10 @@ Status WriteRowsInHand(Call& call, EntriesInHand& hand) {
   for (const auto& [name, row] : rows) {
     if (!row.is_changed) continue;
     if (has_several && !changes) changes.emplace(row.table);
-    if (changes && changes->TryAdd(row.table, name.first, row.found.entry)) continue;
-    RETURN_IF_ERROR(WriteRow(call, {row.table, hand.link, {name.first}}, row.found.entry));
+    if (changes && changes->TryAdd(name.first, row)) continue;
+    const Target target{row.table, hand.link, {name.first}};
+    if (row.has_stale_items) RETURN_IF_ERROR(RemoveItems(call, target));
+    RETURN_IF_ERROR(WriteRow(call, target, row.found.entry));
   }
   return changes ? changes->Write(call.context, *hand.link) : OkStatus();
 }
@@ -101,7 +104,6 @@ EntriesInHand::Row& PutInHand(EntriesInHand& hand, const Target& target, FoundEn
 }
 
 StatusOr<FoundEntry*> FindInHand(Call& call, const Target& target, EntryLock lock) {
-  constexpr size_t kHandBytesMax = size_t{256} << 10;
   EntriesInHand& hand = *call.connection.in_hand();
   if (hand.bytes > kHandBytesMax && hand.rows.size() > 1) RETURN_IF_ERROR(EmptyHand(call, hand));
   if (const auto known = hand.rows.find({target.parts[0], target.table->from}); known != hand.rows.end()) {
@@ -217,6 +219,32 @@ StatusOr<bool> RemoveEntry(Call& call, const Target& target) {
   return is_removed;
 }
 
+StatusOr<bool> DropEntry(Call& call, const Target& target) {
+  if (!IsInHand(call, target)) return RemoveEntry(call, target);
+  ASSIGN_OR_RETURN(const FoundEntry* const found, FindInHand(call, target, EntryLock::kForUpdate));
+  const bool is_there = found->entry.has_value();
+  const bool has_items = !found->type.empty();
+  if (!is_there && !has_items) return false;
+  EntriesInHand::Row& row = PutInHand(*call.connection.in_hand(), target, {});
+  row.is_changed = true;
+  row.has_stale_items = has_items;
+  call.connection.in_hand()->has_stale_items |= has_items;
+  return is_there;
+}
+
+Status RemoveStaleItems(Call& call, std::span<const std::string_view> keys) {
+  std::optional<EntriesInHand>& hand = call.connection.in_hand();
+  if (!hand || !hand->has_stale_items) return OkStatus();
+  for (const std::string_view key : keys) {
+    const StatusOr<Target> target = FindString(call, key);
+    if (!target.ok()) continue;  // the command reports that
+    const auto known = hand->rows.find({target->parts[0], target->table->from});
+    if (known != hand->rows.end() && std::exchange(known->second.has_stale_items, false))
+      RETURN_IF_ERROR(RemoveItems(call, *target));
+  }
+  return OkStatus();
+}
+
 Status ChangeEntry(Call& call, const Target& target, EntryLock lock, const EntryChange& change) {
   return call.connection.InTransaction(call.context, *target.link, SqlLink::Mode::kWrite, [&]() -> Status {
     ASSIGN_OR_RETURN(FoundEntry found, ReadFound(call, target, lock));
@@ -271,7 +299,8 @@ Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> k
                   const std::function<Status()>& body, Duration lock_timeout) {
   std::optional<EntriesInHand>& hand = call.connection.in_hand();
   if (hand) return body();
-  ASSIGN_OR_RETURN(const bool has_locks, LockKeys(call, link, keys, lock_timeout));
+  ASSIGN_OR_RETURN(const bool has_locks,
+                   call.connection.is_in_sql() ? false : LockKeys(call, link, keys, lock_timeout));
   hand = EntriesInHand{.link = &link, .has_locks = has_locks};
   Status status = body();
   if (status.ok()) status = EmptyHand(call, *hand);
@@ -281,12 +310,14 @@ Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> k
 
 Status ReadIntoHand(Call& call, std::span<const std::string_view> keys) {
   EntriesInHand& hand = *call.connection.in_hand();
+  if (hand.bytes > kHandBytesMax / 2) RETURN_IF_ERROR(EmptyHand(call, hand));
   ASSIGN_OR_RETURN(const Target first, FindString(call, keys[0]));
   if (!hand.has_locks || first.table->is_absent) return OkStatus();
   std::vector<std::string> names;
   for (const std::string_view key : keys) {
     StatusOr<Target> target = call.connection.Find(call.context, key);
-    if (target.ok() && target->table == first.table) names.push_back(std::move(target->parts[0]));
+    if (!target.ok() || target->table != first.table) continue;
+    if (!hand.rows.contains({target->parts[0], first.table->from})) names.push_back(std::move(target->parts[0]));
   }
   std::ranges::sort(names);
   names.erase(std::ranges::unique(names).begin(), names.end());

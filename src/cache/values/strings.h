@@ -31,6 +31,10 @@ StatusOr<std::optional<std::string>> ReadStringAt(Call& call, std::string_view k
 Status SetString(Call& call, const Target& target, std::string_view value, std::optional<int64_t> expires_us);
 // Whether there was something, of any type.
 StatusOr<bool> RemoveEntry(Call& call, const Target& target);
+// The same for DEL. Within KeepInHand the elements stay until RemoveStaleItems, so that many keys share a statement.
+StatusOr<bool> DropEntry(Call& call, const Target& target);
+// Must precede any other command on these keys.
+Status RemoveStaleItems(Call& call, std::span<const std::string_view> keys);
 
 // Reads what is there and writes what `change` makes of it, in one transaction; nothing stands for a key that is not
 // there. `change` may be called again, when others were quicker.
@@ -49,7 +53,7 @@ Status ChangeString(Call& call, const Target& target, const EntryChange& change)
 Status KeepInHand(Call& call, SqlLink& link, std::span<const std::string_view> keys,
                   const std::function<Status()>& body, Duration lock_timeout = Duration(0));
 // Within KeepInHand: reads the small values of these keys with one statement. Keys of other tables than the first's are
-// skipped.
+// skipped, as are those that are cached.
 Status ReadIntoHand(Call& call, std::span<const std::string_view> keys);
 // Writes the cached rows, and runs `body` on the tables themselves.
 Status WithNothingInHand(Call& call, const std::function<Status()>& body);
