@@ -30,6 +30,11 @@ VIEW = ("CREATE MATERIALIZED VIEW m AS SELECT id, k, v FROM t", "CREATE UNIQUE I
 DOCUMENTS = ("UPDATE t SET note = (SELECT string_agg(md5(g::text), '') FROM generate_series(1, 32768) g) "
              "WHERE id <= 50",)
 
+UNIQUE = ("CREATE UNIQUE INDEX ON t (note)",)
+QUEUE = ("INSERT INTO t SELECT m + g, g, 0, 'job' FROM generate_series(1, 200) g, (SELECT max(id) AS m FROM t) last; "
+         "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY id LIMIT 200 FOR UPDATE SKIP LOCKED)")
+INDEXES = "CREATE INDEX ON t (v); CREATE UNIQUE INDEX ON t (note); CREATE INDEX ON t (k, id)"
+
 
 class Case(NamedTuple):
     statement: str
@@ -46,7 +51,13 @@ CASES = {
     "UPDATE twice in a transaction": Case("BEGIN; UPDATE t SET v = v + 1; UPDATE t SET v = v + 1; COMMIT"),
     "UPDATE, ROLLBACK, count": Case("BEGIN; UPDATE t SET v = v + 1; ROLLBACK; SELECT sum(v) FROM t"),
     "DELETE": Case("DELETE FROM t WHERE id > 10", vacuums=True),
-    "DELETE with a unique index": Case("DELETE FROM t WHERE id > 10", ("CREATE UNIQUE INDEX ON t (note)",), True),
+    "DELETE with a unique index": Case("DELETE FROM t WHERE id > 10", UNIQUE, True),
+    "DELETE with RETURNING": Case("DELETE FROM t WHERE id > 10 RETURNING id", UNIQUE, True),
+    "INSERT of deleted keys": Case(TABLE[1], (*UNIQUE, "DELETE FROM t")),
+    "queue of 200 jobs at a time": Case(QUEUE, repeats=100),
+    "ADD FOREIGN KEY": Case(CHILD[-1], CHILD[:-1], result="SELECT count(*) FROM c"),
+    "ALTER COLUMN TYPE": Case("ALTER TABLE t ALTER v TYPE numeric"),
+    "three indexes": Case(INDEXES),
     "DELETE with a cascade": Case("DELETE FROM t WHERE id > 10", CHILD, result="SELECT count(*) FROM c"),
     "upsert": Case(f"INSERT INTO t SELECT id, k, 0 FROM ({SOURCE}) s ON CONFLICT (id) DO UPDATE SET v = t.v + 1"),
     "MERGE": Case(f"MERGE INTO t USING ({SOURCE}) s ON s.id = t.id WHEN MATCHED THEN UPDATE SET v = v + 1 "

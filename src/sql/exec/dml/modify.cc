@@ -11,6 +11,7 @@
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/family_writer.h"
+#include "sql/exec/dml/left_locks.h"
 #include "sql/exec/dml/pending_writes.h"
 
 namespace orrery::sql {
@@ -129,7 +130,9 @@ class ModifyOperator : public RowOperator {
 
   Status Next(ExecState& state, RowBatch& out) override {
     const uint64_t many_rows = SeededLimit(state.env.workspace, SeededChoice::kWriteBlocks, kManyRows);
-    if (!returned_ && (holds_writes_ || (may_defer_ && streamed_count_ >= many_rows))) RETURN_IF_ERROR(RunToEnd(state));
+    const bool stores_rows = holds_writes_ || (may_defer_ && streamed_count_ >= many_rows) ||
+                             (is_root_ && streams_rows() && MayLeaveLocks(state));
+    if (!returned_ && stores_rows) RETURN_IF_ERROR(RunToEnd(state));
     if (!returned_) {
       const Status status = NextRows(state, out);
       RETURN_IF_ERROR(writes_.Await(*state.context, writer_.table()));

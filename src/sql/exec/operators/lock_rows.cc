@@ -10,6 +10,7 @@
 #include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
+#include "sql/exec/dml/left_locks.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/update_lock.h"
 #include "sql/exec/operator.h"
@@ -23,6 +24,8 @@ constexpr size_t kHeld = SIZE_MAX;  // in the place of a request: the row is loc
 constexpr size_t kLockedFirst = 1024;
 // Rows of which one request takes the first that nobody holds.
 constexpr size_t kAskedForOne = 64;
+// A worker of a queue has fallen behind the others when so many of its rows turn out to be done.
+constexpr size_t kOutdatedMax = 16;
 
 bool HasJoin(const PhysicalNode& node) {
   if (node.kind == PhysicalKind::kSetOperation) return false;  // partitions, or rows that are not locked
@@ -31,15 +34,9 @@ bool HasJoin(const PhysicalNode& node) {
          std::any_of(node.inputs.begin(), node.inputs.end(), [](const auto& input) { return HasJoin(*input); });
 }
 
-// Whether the statement does no more than to change the rows that this node gives out: nobody has seen anything of it
-// when it fails.
-bool FeedsChangeAlone(const PhysicalPlan& plan, const PhysicalLockRows& node) {
-  const PhysicalNode* at = plan.root.get();
-  const bool returns = at->kind == PhysicalKind::kUpdate   ? !at->As<PhysicalUpdate>().returning.empty()
-                       : at->kind == PhysicalKind::kDelete ? !at->As<PhysicalDelete>().returning.empty()
-                                                           : true;
-  if (returns) return false;
-  at = at->inputs[0].get();
+// Whether the root of the plan takes its rows from this node alone.
+bool FeedsRoot(const PhysicalPlan& plan, const PhysicalLockRows& node) {
+  const PhysicalNode* at = plan.root->inputs[0].get();
   while (at->kind == PhysicalKind::kProject || at->kind == PhysicalKind::kFilter) at = at->inputs[0].get();
   return at == &node;
 }
@@ -72,11 +69,12 @@ class LockRowsOperator final : public RowOperator {
     changed_.clear();
     for (auto& keys : held_) keys.clear();
     locked_count_ = 0;
+    outdated_ = 0;
     read_ahead_ = kAskedForOne;
     locked_first_ = SeededLimit(state.env.workspace, SeededChoice::kLockedFirst, kLockedFirst);
-    may_leave_locks_ = state.env.leaves_locks != nullptr && node_.purpose == LockPurpose::kWrite &&
-                       node_.targets.size() == 1 && node_.targets[0].lock.wait == RowWait::kBlock &&
-                       FeedsChangeAlone(state.plan, node_);
+    may_leave_locks_ = MayLeaveLocks(state) && node_.purpose == LockPurpose::kWrite && node_.targets.size() == 1 &&
+                       node_.targets[0].lock.wait == RowWait::kBlock && FeedsRoot(state.plan, node_);
+    outdated_max_ = SeededLimit(state.env.workspace, SeededChoice::kAdaptiveRows, kOutdatedMax);
     const bool writes = node_.purpose == LockPurpose::kWrite && node_.targets.size() == 1;
     if (const PhysicalUpdate* update = writes ? UpdateOf(*state.plan.root, node_) : nullptr) {
       update_lock_.emplace(*update->table, update->set);
@@ -93,14 +91,18 @@ class LockRowsOperator final : public RowOperator {
         next_ = 0;
         if (in_.empty()) return OkStatus();
       }
-      if (TakesFirstFree(state, out)) {
+      std::vector<size_t> rows;
+      if (HasFallenBehind(state, out)) {
+        RETURN_IF_ERROR(LookAhead(state, out.rows_wanted(), rows));
+      } else if (TakesFirstFree(state, out)) {
         RETURN_IF_ERROR(TakeFirstFree(state, out));
-        continue;
+      } else {
+        rows.resize(std::min(in_.count() - next_, out.rows_wanted()));
+        for (size_t& row : rows) row = next_++;
       }
-      std::vector<size_t> rows(std::min(in_.count() - next_, out.rows_wanted()));
-      for (size_t& row : rows) row = next_++;
       while (!rows.empty()) RETURN_IF_ERROR(LockNext(state, rows, out));
     }
+    if (out.count() >= out.rows_wanted()) outdated_ = 0;
     out.PinAllOf(in_);
     return OkStatus();
   }
@@ -178,7 +180,12 @@ class LockRowsOperator final : public RowOperator {
 
   // The row as it was read, or as it is made of what has changed since; none if it is not of the result any more.
   Status GiveOut(ExecState& state, const Candidate& candidate, const std::vector<kv::Batch>& versions, RowBatch& out) {
-    if (candidate.changed) return MakeAgain(state, candidate, versions, out);
+    if (candidate.changed) {
+      const size_t before = out.count();
+      RETURN_IF_ERROR(MakeAgain(state, candidate, versions, out));
+      if (out.count() == before) ++outdated_;
+      return OkStatus();
+    }
     const std::span<const Datum> from = in_.row(candidate.row);
     const std::span<Datum> to = out.AddRow();
     for (size_t i = 0; i < to.size(); ++i) to[i] = from[node_.kept[i]];
@@ -195,10 +202,48 @@ class LockRowsOperator final : public RowOperator {
     return rows;
   }
 
+  // Whether the rows are those of a queue, and more are at hand than are wanted.
+  bool ChoosesJobs(const ExecState& state, const RowBatch& out) const {
+    return in_.count() - next_ > out.rows_wanted() && node_.targets.size() == 1 && !repeats_ && !state.changed_rows &&
+           node_.targets[0].lock.wait == RowWait::kSkipLocked;
+  }
+
+  // LookAhead evaluates conditions twice, and takes a row for held if FOR SHARE could not lock it.
+  bool HasFallenBehind(const ExecState& state, const RowBatch& out) const {
+    return outdated_ >= outdated_max_ && ChoosesJobs(state, out) && !state.plan.calls_volatile &&
+           KvStrength(node_.targets[0].lock.strength) != kv::LockStrength::kKeyShared;
+  }
+
+  // A worker that locks only as many rows as it wants passes the jobs that others have done more slowly than they do
+  // new ones. So it first reads the newest versions without locks, and puts into `rows` those that are done and the
+  // `wanted` ones behind them. Invariant: this only sizes the request. A row is left out here only if it is locked.
+  Status LookAhead(ExecState& state, size_t wanted, std::vector<size_t>& rows) {
+    std::vector<kv::Batch> versions(1);
+    kv::Batch& batch = versions[0];
+    batch.wait = kv::WaitPolicy::kSkip;
+    const size_t first = next_;
+    for (size_t row = first; row < std::min(in_.count(), first + wanted + 4 * outdated_); ++row) {
+      kv::GetRequest look{.lock = kv::LockStrength::kShared, .mode = kv::GetMode::kLockIfAbsent};
+      RETURN_IF_ERROR(AppendKey(node_.targets[0], row, look.key));
+      batch.requests.emplace_back(std::move(look));
+    }
+    RETURN_IF_ERROR(state.RunKv(batch, node_.targets[0].table.get()));
+    RowBatch hopeful;
+    hopeful.Reset(node_.kept.size());
+    for (size_t i = 0; i < batch.responses.size() && hopeful.count() < wanted; ++i) {
+      const Candidate seen{.row = next_++, .changed = true, .key = {}, .requests = {i}};
+      const auto& get = std::get<kv::GetResponse>(batch.responses[i]);
+      if (!get.value && get.newer.IsZero()) continue;
+      rows.push_back(seen.row);
+      if (get.newer.IsZero()) hopeful.AddRow();
+      else if (get.value) RETURN_IF_ERROR(MakeAgain(state, seen, versions, hopeful));
+    }
+    return OkStatus();
+  }
+
   // Of a queue's rows one is wanted, and the first are likely to be others'.
   bool TakesFirstFree(const ExecState& state, const RowBatch& out) const {
-    return out.rows_wanted() == 1 && in_.count() - next_ > 1 && node_.targets.size() == 1 && !repeats_ &&
-           !state.changed_rows && node_.targets[0].lock.wait == RowWait::kSkipLocked;
+    return out.rows_wanted() == 1 && ChoosesJobs(state, out);
   }
 
   // Those that others have finished since the scan are free, and have to be looked at one by one: with locks in memory.
@@ -288,6 +333,7 @@ class LockRowsOperator final : public RowOperator {
     std::erase_if(candidates, [&](Candidate& candidate) {
       if (candidate.requests.back() == kHeld) return false;
       const auto* get = std::get_if<kv::GetResponse>(&batch.responses[candidate.requests.back()]);
+      if (get != nullptr && !get->value && !get->newer.IsZero()) ++outdated_;
       if (get == nullptr || !get->value) return true;
       // DropChanged knew a row that has moved by its old key.
       const std::string& key = std::get<kv::GetRequest>(batch.requests[candidate.requests.back()]).key;
@@ -386,6 +432,8 @@ class LockRowsOperator final : public RowOperator {
   bool may_leave_locks_ = false;
   size_t locked_first_ = kLockedFirst;
   size_t locked_count_ = 0;
+  size_t outdated_ = 0;  // rows that had gone or did not qualify any more, since all that were wanted were last found
+  size_t outdated_max_ = kOutdatedMax;
   std::vector<Datum> key_values_;
   absl::flat_hash_set<std::string> changed_;  // keys of rows given out to be written; looked up only
 };
