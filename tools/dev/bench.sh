@@ -21,7 +21,8 @@ case ${1:-} in
   instructions) extra+=(valgrind) ;;
   zones) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
-  bulk | queries | large | soak | overload | teams | repair | shortcuts) ;;
+  large) targets+=(slow_disk) ;;
+  bulk | queries | soak | overload | teams | repair | shortcuts) ;;
   schemas)
     if [ ! -d "$ROOT/build/pgvector" ] && command -v micromamba >/dev/null; then
       micromamba create -q -y -p "$ROOT/build/pgvector" -c conda-forge pgvector postgresql >&2

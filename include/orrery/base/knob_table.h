@@ -63,6 +63,8 @@ inline constexpr Row kTable[] = {
     // Fewer keys are looked up singly, with the help of filters and the version cache.
     {"eval.written_together_min", 256, 2, kNever},
     {"eval.prefetched_rows_min", 3, 1, kNever},
+    // After so many reads from the disk, the remaining keys of a batch are read concurrently.
+    {"eval.serial_disk_waits_max", 2, 0, kNever},
     {"eval.scan_series_min", 32, 2, kNever},
     {"eval.sorted_reader_keys_min", 128, 2, kNever},
     // Locking reads wait for an export's latch, so it is limited to some milliseconds.

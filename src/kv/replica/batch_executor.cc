@@ -5,6 +5,7 @@
 #include "kv/replica/command_effects.h"
 #include "kv/replica/eval/batch_traits.h"
 #include "kv/replica/eval/late_requests.h"
+#include "kv/replica/eval/overlapped_reads.h"
 #include "kv/replica/eval/written_keys.h"
 #include "kv/replica/local_keys.h"
 #include "kv/replica/prepared_load.h"
@@ -99,7 +100,7 @@ BatchResponse BatchExecutor::Send(const runtime::Context& context, const BatchRe
   const ActiveRequest active(activity_, batch);
   if (const Status passed = answer_gate_.Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
-  if (ReadAtOnce(batch, response)) return response;
+  if (ReadAtOnce(context, batch, response)) return response;
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
   Status status = Execute(context, batch, response);
   if (status.code() == Code::kDataLoss) status = care_.FailOver(context, status);
@@ -388,6 +389,8 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
     e.push_outranks = attempt.push_outranks;
     e.seen_pending = &request->seen_pending;
     e.pushed = request->pushed();
+    eval::OverlappedReads overlapped_reads(context, host_.engine(), batch);
+    if (!attempt.part) e.overlapped_reads = &overlapped_reads;
     const bool has_looked = attempt.has_looked || (request->to_look_at == nullptr && WantsSeenRow(batch));
     e.local_limit = has_looked ? Timestamp() : attempt.local_limit;
     // T11: where the timestamp was chosen here, what is committed above it here is not uncertain, except for intents

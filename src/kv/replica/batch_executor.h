@@ -60,7 +60,7 @@ class BatchExecutor {
   struct Attempt;  // one evaluation of a batch
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
   bool MayServeAt(Timestamp ts);
-  bool ReadAtOnce(const BatchRequest& batch, BatchResponse& response);
+  bool ReadAtOnce(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response);
   static bool WantsSomeOf(const BatchRequest& batch);
   BatchResponse TakeFirstFree(const runtime::Context& context, const BatchRequest& batch);
   bool AreInMemoryHere(const std::vector<std::string_view>& locked) const;

@@ -12,7 +12,7 @@ namespace orrery::kv {
 // the key has at this timestamp does not change while it is looked up. Intents that were there before make MvccGet
 // fail, even if they are resolved meanwhile to above the timestamp (T11), and the request goes the whole way. False:
 // no answer, and nothing but the note of the read has happened.
-bool BatchExecutor::ReadAtOnce(const BatchRequest& batch, BatchResponse& response) {
+bool BatchExecutor::ReadAtOnce(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response) {
   const BatchHeader& header = batch.header;
   if (!IsPlainRead(batch)) return false;
   if (!gate_.lease().IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
@@ -34,7 +34,8 @@ bool BatchExecutor::ReadAtOnce(const BatchRequest& batch, BatchResponse& respons
     for (const Request& request : batch.requests)
       sequencer_.reads(lock).AddRead(SpanRef(std::get<GetRequest>(request).key), ts, {});
   }
-  if (!GetAll(host_, batch, ts, ts, response)) return false;
+  eval::OverlappedReads overlapped_reads(context, host_.engine(), batch);
+  if (!GetAll(host_, batch, ts, ts, response, &overlapped_reads)) return false;
   const MonoTime now = host_.mono_clock().MonoNow();
   bool stands = gate_.lease().IsValidAt(now);  // T27
   {

@@ -83,6 +83,8 @@ struct RangeView {
   std::function<bool(std::string_view key, LockStrength strength, Timestamp locked_at)> was_lost_to_another;
 };
 
+class OverlappedReads;
+
 // One evaluation of a batch; results are added to it by the commands.
 struct Evaluation {
   const RangeView& view;
@@ -117,6 +119,7 @@ struct Evaluation {
   Timestamp local_limit = Timestamp::Max();                // the same
   size_t new_rows = 0;            // put into the overlay as new versions, in key order
   std::optional<storage::ScanSeries> scans;  // if the batch consists of many
+  OverlappedReads* overlapped_reads = nullptr;
   bool one_phase_failed = false;  // to be evaluated again with intents
   // SKIP LOCKED: locks on keys that were left out, whose holders may have finished: to be evaluated again when they
   // were asked. Who was found at work is in `seen_pending`.

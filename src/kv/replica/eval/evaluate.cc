@@ -3,6 +3,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "kv/replica/eval/commands.h"
+#include "kv/replica/eval/overlapped_reads.h"
 #include "kv/replica/local_keys.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
@@ -147,6 +148,7 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   uint64_t got_bytes = 0;
   for (size_t i = done; i < batch.requests.size(); ++i) {
     failed_index = i;
+    if (e.overlapped_reads != nullptr) RETURN_IF_ERROR(e.overlapped_reads->Before(i));
     // T19: each request is a step of its own, so that a replay finds its own traces.
     auto response = std::visit(
         [&]<class Command>(const Command& request) -> StatusOr<Response> {

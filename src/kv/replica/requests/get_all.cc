@@ -8,8 +8,8 @@
 
 namespace orrery::kv {
 
-bool GetAll(ReplicaHost& host, const BatchRequest& batch, Timestamp ts, Timestamp local_limit,
-            BatchResponse& response) {
+bool GetAll(ReplicaHost& host, const BatchRequest& batch, Timestamp ts, Timestamp local_limit, BatchResponse& response,
+            eval::OverlappedReads* overlapped_reads) {
   response.responses.reserve(batch.requests.size());
   storage::MvccReadOptions options;
   options.uncertainty_limit = host.clock().UncertaintyLimit(ts);
@@ -17,9 +17,10 @@ bool GetAll(ReplicaHost& host, const BatchRequest& batch, Timestamp ts, Timestam
   eval::ExpectRows(host.engine(), batch);
   uint64_t bytes = 0;
   for (const Request& request : batch.requests) {
+    const Status fetched = overlapped_reads != nullptr ? overlapped_reads->Before(response.responses.size()) : Status();
     auto value = storage::MvccGet(host.engine(), std::get<GetRequest>(request).key, ts, options);
     if (value.ok() && *value) bytes += (*value)->value.size();
-    if (!value.ok() || ExceedsGetLimit(batch, bytes)) {
+    if (!fetched.ok() || !value.ok() || ExceedsGetLimit(batch, bytes)) {
       response.responses.clear();
       return false;
     }
