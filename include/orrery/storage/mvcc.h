@@ -169,16 +169,6 @@ struct MvccInsertManyResult {
 StatusOr<MvccInsertManyResult> MvccInsertMany(OverlayBatch& batch, const KvBlock& rows, Timestamp read_ts,
                                               const MvccWriteOptions& options, std::string& failed_key);
 
-struct MvccDeleteRangeResult {
-  std::vector<std::string> keys;  // deleted ones, in order
-  Timestamp written_ts_max;
-  std::optional<std::pair<std::string, std::string>> resume;
-};
-// Deletes every live key of the span, one by one, up to `rows_max` (0: all).
-StatusOr<MvccDeleteRangeResult> MvccDeleteRange(OverlayBatch& batch, std::string_view start,
-                                                std::string_view end, Timestamp read_ts, uint64_t rows_max,
-                                                const MvccWriteOptions& options);
-
 // ---- Locks --------------------------------------------------------------------------------------------------
 
 // Acquires a replicated lock for `txn` (T23), of any strength but an intent's; nothing if it holds one as strong.

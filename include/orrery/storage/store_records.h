@@ -43,15 +43,12 @@ struct StoreIdentity {
   }
 };
 
-// nullopt: a new store. DataLoss if the record is damaged.
+// nullopt: a new store. DataLoss if the record is damaged, FailedPrecondition if the store has another format.
 StatusOr<std::optional<StoreIdentity>> ReadStoreIdentity(const Reader& reader);
 // FailedPrecondition if the store has an identity already, or holds anything else (it is not new).
 Status InitializeStoreIdentity(Engine& engine, const StoreIdentity& identity);
 // For a store that leaves its cluster behind (kv/store/recovery.h): another id, synced. Precondition: it has an identity.
 Status ChangeClusterId(Engine& engine, std::string_view cluster_id);
-// FailedPrecondition, naming both, unless the store is of `cluster_id` and of a format we read. A zero `node`
-// accepts any node.
-Status CheckStoreIdentity(const StoreIdentity& identity, std::string_view cluster_id, NodeId node);
 
 // The cluster's version as of when the store last learnt of it (kv/api/cluster_version.h); 0: never.
 StatusOr<uint32_t> ReadClusterVersion(const Reader& reader);

@@ -45,10 +45,6 @@ class Digests {
     runtime::MutexLock lock(mutex_);
     return heard_;
   }
-  bool is_awaiting() const {
-    runtime::MutexLock lock(mutex_);
-    return awaited_ != 0;
-  }
 
   // Its own, to be told until then.
   void SetOwn(const DigestReport& report, MonoTime until) {

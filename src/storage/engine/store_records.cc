@@ -51,7 +51,12 @@ std::string StoreLocalKey(std::string_view name) {
 }
 
 StatusOr<std::optional<StoreIdentity>> ReadStoreIdentity(const Reader& reader) {
-  return ReadRecord<StoreIdentity>(reader, kStoreIdentityName);
+  ASSIGN_OR_RETURN(auto identity, ReadRecord<StoreIdentity>(reader, kStoreIdentityName));
+  if (identity && identity->format_version != kStoreFormatVersion) {
+    return FailedPreconditionError("store has format version " + std::to_string(identity->format_version) +
+                                   ", this release reads version " + std::to_string(kStoreFormatVersion));
+  }
+  return identity;
 }
 
 Status InitializeStoreIdentity(Engine& engine, const StoreIdentity& identity) {
@@ -75,22 +80,6 @@ Status ChangeClusterId(Engine& engine, std::string_view cluster_id) {
   const std::string key = StoreLocalKey(kStoreIdentityName);
   batch.Put(ColumnFamily::kState, key, EncodeRecord(key, *identity));
   return engine.Write(batch, SyncMode::kSync);
-}
-
-Status CheckStoreIdentity(const StoreIdentity& identity, std::string_view cluster_id, NodeId node) {
-  if (identity.format_version != kStoreFormatVersion) {
-    return FailedPreconditionError("store has format version " + std::to_string(identity.format_version) +
-                                   ", this release reads version " + std::to_string(kStoreFormatVersion));
-  }
-  if (identity.cluster_id != cluster_id) {
-    return FailedPreconditionError("store belongs to cluster " + identity.cluster_id + ", not to cluster " +
-                                   std::string(cluster_id));
-  }
-  if (node && identity.node != node) {
-    return FailedPreconditionError("store belongs to node " + ToString(identity.node) + ", not to node " +
-                                   ToString(node));
-  }
-  return OkStatus();
 }
 
 namespace {

@@ -279,31 +279,6 @@ StatusOr<MvccWriteResult> MvccConditionalPut(OverlayBatch& batch, std::string_vi
   return writer.Write(value);
 }
 
-StatusOr<MvccDeleteRangeResult> MvccDeleteRange(OverlayBatch& batch, std::string_view start,
-                                                std::string_view end, Timestamp read_ts, uint64_t rows_max,
-                                                const MvccWriteOptions& options) {
-  // A replay must find what the first try found, so its own sequence is not looked at (T19).
-  TxnMeta before;
-  MvccScanOptions scan;
-  if (options.txn != nullptr) {
-    before = *options.txn;
-    if (before.sequence > 0) --before.sequence;
-    scan.txn = &before;
-  }
-  scan.ignored = options.ignored;
-  scan.strength = LockStrength::kExclusive;
-  scan.rows_max = rows_max;
-  ASSIGN_OR_RETURN(MvccScanResult found, MvccScan(batch, start, end, read_ts, scan));
-  MvccDeleteRangeResult result;
-  for (auto row = found.rows.Begin(); row.Next();) {
-    ASSIGN_OR_RETURN(const MvccWriteResult deleted, MvccDelete(batch, row.key(), read_ts, options));
-    result.written_ts_max.Forward(deleted.written_ts);
-    result.keys.emplace_back(row.key());
-  }
-  result.resume = std::move(found.resume);
-  return result;
-}
-
 Status MvccAcquireLock(OverlayBatch& batch, std::string_view key, LockStrength strength, const TxnMeta& txn,
                        MvccStats* stats) {
   if (strength == LockStrength::kNone || IsIntent(strength)) {

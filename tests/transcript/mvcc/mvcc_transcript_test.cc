@@ -5,7 +5,7 @@
 //   ignore t=A seqs=(first-last,…)                       roll back sequences
 //   put k=K v=V [t=A] [ts=T] [forward] [1pc]             del, cput (expect=V | expect-none, allow-missing)
 //   get k=K [ts=T] [t=A] [limit=T] [skip-locked] [inconsistent] [strength=shared|exclusive]
-//   scan from=K to=K … [max=N] [bytes=N] [reverse]       delrange from=K to=K [max=N]
+//   scan from=K to=K … [max=N] [bytes=N] [reverse]
 //   lock k=K t=A strength=S      check k=K [t=A] strength=S      locks from=K to=K
 //   resolve k=K [to=K] t=A status=committed|aborted|pending [ts=T] [max=N]      query k=K t=A
 //   refresh from=K [to=K] since=T until=T [t=A]
@@ -84,7 +84,6 @@ class History {
     if (c.name == "ignore") return Ignore(c);
     if (c.name == "put" || c.name == "del" || c.name == "cput") return Write(c, batch);
     if (c.name == "get" || c.name == "scan") return Read(c);
-    if (c.name == "delrange") return DeleteRange(c, batch);
     if (c.name == "lock" || c.name == "check" || c.name == "locks" || c.name == "query") return Lock(c, batch);
     if (c.name == "resolve") return Resolve(c, batch);
     if (c.name == "refresh") {
@@ -222,16 +221,6 @@ class History {
       out += "resume [" + Printable(result->resume->first) + ", " + Printable(result->resume->second) + ")\n";
     }
     return out.empty() ? "<none>\n" : out;
-  }
-
-  std::string DeleteRange(const Command& c, OverlayBatch& batch) {
-    const auto result = MvccDeleteRange(batch, c.Get("from"), c.Get("to"), ReadTs(c), c.GetUint("max"),
-                                        WriteOptions(c));
-    if (!result.ok()) return Show(result.status());
-    std::string out = "deleted";
-    for (const std::string& key : result->keys) out += " " + key;
-    if (result->resume) out += ", resume at " + result->resume->first;
-    return out + "\n";
   }
 
   std::string Lock(const Command& c, OverlayBatch& batch) {

@@ -20,15 +20,14 @@ TEST(StoreIdentityTest, IsWrittenOnceAndChecked) {
   const auto read = ReadStoreIdentity(reopened);
   ASSERT_TRUE(read.ok() && read->has_value());
   EXPECT_EQ(**read, identity);
-  EXPECT_TRUE(CheckStoreIdentity(**read, "cluster-a", NodeId(3)).ok());
-  EXPECT_TRUE(CheckStoreIdentity(**read, "cluster-a", NodeId()).ok());
-  EXPECT_EQ(CheckStoreIdentity(**read, "cluster-b", NodeId(3)).message(),
-            "store belongs to cluster cluster-a, not to cluster cluster-b");
-  EXPECT_EQ(CheckStoreIdentity(**read, "cluster-a", NodeId(5)).message(),
-            "store belongs to node 3, not to node 5");
-  StoreIdentity later = identity;
+}
+
+TEST(StoreIdentityTest, ALaterFormatIsRefused) {
+  MemEngine engine;
+  StoreIdentity later{"cluster-a", NodeId(3), StoreId(4)};
   later.format_version = 99;
-  EXPECT_EQ(CheckStoreIdentity(later, "cluster-a", NodeId(3)).code(), Code::kFailedPrecondition);
+  ASSERT_TRUE(InitializeStoreIdentity(engine, later).ok());
+  EXPECT_EQ(ReadStoreIdentity(engine).status().code(), Code::kFailedPrecondition);
 }
 
 TEST(StoreIdentityTest, DamageIsFound) {
