@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/parser/statement_traits.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/ddl/bind_publication.h"
 #include "sql/binder/ddl/bind_statistics.h"
@@ -48,30 +49,9 @@ const std::vector<ResultColumn>& BoundStatement::result() const {
   return NoColumns();
 }
 
-bool IsUtility(const ParsedNode& node) {
-  if (RoutineActionOf<CallProcedure>(node) != nullptr) return false;
-  return !(std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
-           std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
-           std::holds_alternative<ParsedCopy>(node) || std::holds_alternative<ParsedExplain>(node) ||
-           std::holds_alternative<MergeStatementPtr>(node) || std::holds_alternative<ParsedUnsupported>(node) ||
-           IsSchemaChange(node));
-}
+bool IsUtility(const ParsedNode& node) { return TraitsOf(node).statement_class == StatementClass::kUtility; }
 
-bool IsSchemaChange(const ParsedNode& node) {
-  if (std::holds_alternative<RoutineStatementPtr>(node))
-    return !RoutineActionOf<DoBlock>(node) && !RoutineActionOf<CallProcedure>(node) &&
-           !RoutineActionOf<AlterLargeObjects>(node);
-  return std::holds_alternative<ParsedCreateTable>(node) || std::holds_alternative<ParsedDropTable>(node) ||
-         std::holds_alternative<ParsedTruncate>(node) || std::holds_alternative<ParsedAlterTable>(node) ||
-         std::holds_alternative<ParsedRename>(node) || std::holds_alternative<ParsedCreateIndex>(node) ||
-         std::holds_alternative<ParsedDropIndex>(node) || std::holds_alternative<ParsedAlterIndex>(node) ||
-         std::holds_alternative<ParsedReindex>(node) || std::holds_alternative<ParsedCreateSequence>(node) ||
-         std::holds_alternative<ParsedAlterSequence>(node) || std::holds_alternative<ParsedDropSequence>(node) ||
-         std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
-         std::holds_alternative<NameStatementPtr>(node) || std::holds_alternative<ViewStatementPtr>(node) ||
-         std::holds_alternative<TypeStatementPtr>(node) || std::holds_alternative<StatisticsStatementPtr>(node) ||
-         std::holds_alternative<ReplicationStatementPtr>(node);
-}
+bool IsSchemaChange(const ParsedNode& node) { return TraitsOf(node).statement_class == StatementClass::kSchemaChange; }
 
 StatementBinder::StatementBinder(const BinderOptions& options, const runtime::Context& context, std::string_view query,
                                  std::span<const Oid> parameter_types, int parameter_count)

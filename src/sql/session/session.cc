@@ -342,7 +342,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
       sink.Describe(compiled->result, formats);
       sink.StartRows(compiled->result, formats, state_.eval.format);
     }
-    return Timed(KindOfCommand(compiled->command),
+    return Timed(TraitsOf(parsed->node).kind,
                  dispatcher_.RunCompiled(compiled, queue_literals_, formats,
                                          single ? Commit::kWithStatement : Commit::kLater, sink));
   };
@@ -530,7 +530,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
     return Progress::kDone;
   }
   statement_begun_ = state_.runtime.clock().MonoNow();
-  const StatementKind kind = KindOfCommand(compiled.command);
+  const StatementKind kind = TraitsOf(compiled.parsed->node).kind;
   Status allowed = transaction_.CheckNotFailed(compiled.parsed->node);
   if (!allowed.ok()) return scope.Finish(allowed);
   if (state_.settings.hot().logging.is_on) statement_log_.Begin(*compiled.parsed, compiled.text, &portal);

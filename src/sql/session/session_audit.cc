@@ -12,6 +12,7 @@
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/statement_traits.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/session_info_source.h"
@@ -39,18 +40,13 @@ std::string MarkedTables(const std::vector<TableUse>& uses) {
   return names;
 }
 
-bool IsAboutExtensions(const ParsedNode& node) {
-  const auto* const statement = std::get_if<SessionStatementPtr>(&node);
-  return statement != nullptr && (*statement)->command.ends_with(" EXTENSION");
-}
-
 std::optional<AuditClass> ClassOf(const ParsedNode& node) {
-  if (std::holds_alternative<ParsedSet>(node)) return AuditClass::kSetting;
-  if (std::holds_alternative<RoleStatementPtr>(node) || std::holds_alternative<GrantStatementPtr>(node) ||
-      RoutineActionOf<AlterLargeObjects>(node) != nullptr) {
-    return AuditClass::kRole;
+  switch (TraitsOf(node).audited_as) {
+    case AuditedAs::kSetting: return AuditClass::kSetting;
+    case AuditedAs::kRole: return AuditClass::kRole;
+    case AuditedAs::kSchema: return AuditClass::kSchema;
+    case AuditedAs::kByTables: break;
   }
-  if (IsSchemaChange(node) || IsAboutExtensions(node)) return AuditClass::kSchema;
   return std::nullopt;
 }
 

@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/parser/statement_traits.h"
 #include "orrery/sql/types/array.h"
 #include "sql/session/routines/routine_host.h"
 
@@ -129,8 +130,7 @@ Status DdlTriggers::Fire(const EventTriggerCall& call) {
 Status DdlTriggers::RunStatement(const CompiledStatement& statement, StatementHooks::Step change) {
   const std::string_view tag = statement.command;
   ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
-  const bool is_exempt = tag.ends_with("ROLE") || tag.ends_with("DATABASE") || tag.ends_with("EVENT TRIGGER") ||
-                         tag.starts_with("TRUNCATE") || tag == "REINDEX" || tag == "REASSIGN OWNED";
+  const bool is_exempt = !TraitsOf(statement.parsed->node).fires_event_triggers;
   if (is_exempt || std::ranges::count(RoutinesOf(*access), RoutineKind::kEventTrigger, &RoutineDescriptor::kind) == 0)
     return change();
   RETURN_IF_ERROR(Fire({"ddl_command_start", tag}));

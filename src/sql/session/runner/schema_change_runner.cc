@@ -41,6 +41,7 @@
 #include "orrery/sql/parser/parsed_types.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
+#include "orrery/sql/parser/statement_traits.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/session/index_work.h"
 #include "orrery/sql/session/no_answer.h"
@@ -200,11 +201,10 @@ StatusOr<bool> IsAboutTemporaryTables(const runtime::Context& context, SessionCa
   return !names.empty();
 }
 
-// Databases and roles belong to the cluster.
-Status CheckFenceFor(const CurrentTransaction& transaction, std::string_view command) {
+Status CheckFenceFor(const CurrentTransaction& transaction, ChangeScope scope) {
   using enum CurrentTransaction::Change;
-  if (command.ends_with("DATABASE") || command.ends_with("ROLE")) return OkStatus();
-  return transaction.CheckFence(command.starts_with("TRUNCATE") ? kData : kDefinition);
+  if (scope == ChangeScope::kCluster) return OkStatus();
+  return transaction.CheckFence(scope == ChangeScope::kRows ? kData : kDefinition);
 }
 
 }  // namespace
@@ -220,7 +220,7 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
     return Status(Code::kFailedPrecondition, "25006",
                   "cannot execute " + std::string(compiled.command) + " in a read-only transaction");
   }
-  if (Status fenced = CheckFenceFor(transaction_, compiled.command); !fenced.ok()) {
+  if (Status fenced = CheckFenceFor(transaction_, TraitsOf(compiled.parsed->node).scope); !fenced.ok()) {
     ASSIGN_OR_RETURN(const bool is_temporary, IsAboutTemporaryTables(state_.context, catalog_, compiled.parsed->node));
     if (!is_temporary) return fenced;
   }

@@ -12,6 +12,7 @@
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_statement.h"
+#include "orrery/sql/parser/statement_traits.h"
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/portals/portal.h"
@@ -50,15 +51,8 @@ Settings::LoggedStatements StatementLog::LevelOf(const ParsedNode& node) const {
     const bool may_recur = is_known && std::holds_alternative<ParsedExplain>(inner->parsed->node);
     return is_known && !may_recur ? LevelOf(inner->parsed->node) : Level::kAll;
   }
-  if (const auto* copy = std::get_if<ParsedCopy>(&node)) return copy->from ? Level::kMod : Level::kAll;
-  const std::string_view command = CommandName(node);
-  if (command == "INSERT" || command == "UPDATE" || command == "DELETE" || command == "MERGE" ||
-      std::holds_alternative<ParsedTruncate>(node)) {
-    return Level::kMod;
-  }
-  const bool is_ddl = IsSchemaChange(node) || command.ends_with(" EXTENSION") || command.starts_with("ALTER ") ||
-                      command.starts_with("DROP ");
-  return is_ddl && !std::holds_alternative<ParsedReindex>(node) ? Level::kDdl : Level::kAll;
+  const LoggedAt level = TraitsOf(node).logged_at;
+  return level == LoggedAt::kDdl ? Level::kDdl : level == LoggedAt::kMod ? Level::kMod : Level::kAll;
 }
 
 std::string StatementLog::ParametersOf(const Portal& portal) const {

@@ -45,27 +45,6 @@ observability::Counter& EndCounter(observability::Registry& registry, const char
 
 }  // namespace
 
-StatementKind KindOfCommand(std::string_view command) {
-  struct Named {
-    std::string_view name;
-    StatementKind kind;
-  };
-  constexpr Named kNamed[] = {
-      {"SELECT", StatementKind::kSelect},      {"INSERT", StatementKind::kInsert},
-      {"UPDATE", StatementKind::kUpdate},      {"DELETE", StatementKind::kDelete},
-      {"BEGIN", StatementKind::kTransaction},  {"START TRANSACTION", StatementKind::kTransaction},
-      {"COMMIT", StatementKind::kTransaction}, {"ROLLBACK", StatementKind::kTransaction},
-      {"COPY", StatementKind::kCopy},          {"SAVEPOINT", StatementKind::kTransaction},
-      {"RELEASE", StatementKind::kTransaction}};
-  for (const Named& named : kNamed) {
-    if (command == named.name) return named.kind;
-  }
-  for (const std::string_view schema_change : {"CREATE ", "ALTER ", "DROP ", "TRUNCATE"}) {
-    if (command.starts_with(schema_change)) return StatementKind::kSchema;
-  }
-  return StatementKind::kOther;
-}
-
 StatementMetrics::StatementMetrics(observability::Registry& registry)
     : committed_(EndCounter(registry, "committed")),
       rolled_back_(EndCounter(registry, "rolled_back")),

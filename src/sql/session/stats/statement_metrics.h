@@ -11,13 +11,9 @@
 #include "orrery/base/status.h"
 #include "orrery/base/time.h"
 #include "orrery/observability/metrics.h"
+#include "orrery/sql/parser/statement_traits.h"
 
 namespace orrery::sql {
-
-enum class StatementKind : uint8_t { kSelect, kInsert, kUpdate, kDelete, kCopy, kSchema, kTransaction, kOther };
-inline constexpr size_t kStatementKindCount = 8;
-// Of a command's name: SELECT, CREATE TABLE.
-StatementKind KindOfCommand(std::string_view command);
 
 enum class ReplayOutcome : uint8_t { kContinued, kFailed };
 
