@@ -16,6 +16,7 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "scale": "projected capacity of 3, 6 and 9 nodes",
          "cores": "the cores that a node could use, projected from its serial work",
          "zones": "reads in distant regions, and the capacity that SQL nodes add",
+         "regions": "a shop in three distant regions: latency and round trips of each transaction",
          "apps": "an ORM's INSERT, jsonb by its index, a job queue, on one node beside PostgreSQL",
          "databases": "copying a database, and schema changes and logins among 500, beside PostgreSQL",
          "catalog": "what psql, an ORM and pg_dump ask about 10,000 tables, beside PostgreSQL",
@@ -40,8 +41,8 @@ NAMES = {"oltp": "pgbench's scripts on one node beside PostgreSQL", "sysbench": 
          "shortcuts": "the gain of each cache and shortcut of kv and storage, against its switch",
          "idle": "CPU and memory of many ranges and of many connections without work"}
 
-UNPROFILED = ("scale", "cores", "zones", "bulk", "schemas", "failover", "queries", "reports", "large", "soak",
-              "overload", "teams", "repair", "changes", "instructions", "shortcuts")
+UNPROFILED = ("scale", "cores", "zones", "regions", "bulk", "schemas", "failover", "queries", "reports", "large",
+              "soak", "overload", "teams", "repair", "changes", "instructions", "shortcuts")
 
 
 def usage(program):

@@ -19,7 +19,7 @@ case ${1:-} in
   sysbench) extra+=(sysbench) ;;
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   instructions) extra+=(valgrind) ;;
-  zones) targets+=(bench_relay) ;;
+  zones | regions) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
   large) targets+=(slow_disk) ;;
   bulk | queries | soak | overload | teams | repair | shortcuts) ;;
