@@ -54,6 +54,7 @@ static bool IsFunctionOfVersion26(const Function& function) {
   const bool is_at_local = function.name == "timezone" && function.arguments.size() == 1;
   const bool is_of_pgp = function.name.starts_with("pgp_") || function.name.ends_with("armor");
   if (is_at_local || is_of_pgp || function.name == "pg_control_system") return true;
+  if (function.name == "xmlagg" || function.name == "xmlcomment" || function.name == "xmlconcat2") return true;
   if (function.name == "pg_last_xact_replay_timestamp") return true;
   return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
          FindCallSyntax(function.name) != nullptr;

@@ -24,6 +24,13 @@ std::string LowerCase(std::string_view text) {
   return out;
 }
 
+std::optional<ExplainOptions::Serialize> SerializationOf(const ParsedOption& option) {
+  if (!option.has_value || option.value == "text") return ExplainOptions::Serialize::kText;
+  if (option.value == "binary") return ExplainOptions::Serialize::kBinary;
+  if (option.value == "off" || option.value == "none") return ExplainOptions::Serialize::kNone;
+  return std::nullopt;
+}
+
 }  // namespace
 
 // PostgreSQL checks combinations after it has read all options.
@@ -49,11 +56,21 @@ StatusOr<ExplainOptions> StatementBinder::ExplainOptionsOf(const std::vector<Par
       out.format = found->second;
       continue;
     }
+    if (option.name == "serialize") {
+      const std::optional<ExplainOptions::Serialize> serialize = SerializationOf(option);
+      if (!serialize) {
+        return context_.Error("22023", "unrecognized value for EXPLAIN option \"serialize\": \"" + option.value + "\"",
+                              option.position);
+      }
+      out.serialize = *serialize;
+      continue;
+    }
     constexpr std::pair<std::string_view, bool ExplainOptions::*> kFlags[] = {
         {"analyze", &ExplainOptions::analyze},   {"verbose", &ExplainOptions::verbose},
         {"costs", &ExplainOptions::costs},       {"timing", &ExplainOptions::timing},
         {"summary", &ExplainOptions::summary},   {"buffers", &ExplainOptions::buffers},
-        {"settings", &ExplainOptions::settings}, {"wal", &ExplainOptions::wal}};
+        {"settings", &ExplainOptions::settings}, {"wal", &ExplainOptions::wal},
+        {"memory", &ExplainOptions::memory},     {"generic_plan", &ExplainOptions::generic_plan}};
     const auto* const found =
         std::ranges::find(kFlags, option.name, &std::pair<std::string_view, bool ExplainOptions::*>::first);
     if (found == std::end(kFlags))
@@ -65,6 +82,10 @@ StatusOr<ExplainOptions> StatementBinder::ExplainOptionsOf(const std::vector<Par
   }
   if (out.wal && !out.analyze) return context_.Error("22023", "EXPLAIN option WAL requires ANALYZE");
   if (timing.value_or(false) && !out.analyze) return context_.Error("22023", "EXPLAIN option TIMING requires ANALYZE");
+  if (out.serialize != ExplainOptions::Serialize::kNone && !out.analyze)
+    return context_.Error("22023", "EXPLAIN option SERIALIZE requires ANALYZE");
+  if (out.generic_plan && out.analyze)
+    return context_.Error("22023", "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together");
   out.summary = summary.value_or(out.analyze);
   return out;
 }

@@ -46,6 +46,7 @@ const std::vector<ResultColumn>& BoundStatement::result() const {
   if (const auto* insert = std::get_if<BoundInsert>(&node)) return insert->result;
   if (const auto* update = std::get_if<BoundUpdate>(&node)) return update->result;
   if (const auto* deletion = std::get_if<BoundDelete>(&node)) return deletion->result;
+  if (const auto* merge = std::get_if<BoundMerge>(&node)) return merge->result;
   return NoColumns();
 }
 

@@ -7,10 +7,12 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/name_byte.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/keyword_calls.h"
+#include "sql/binder/stored_types.h"
 
 namespace orrery::sql {
 
@@ -76,7 +78,36 @@ std::string KeywordCallSql(const Expr& expr) {
   return out;
 }
 
+class BoundFormText final : public FormOutput {
+ public:
+  BoundFormText(const Expr& call, std::string_view type)
+      : call_(call), type_(type), form_(SpecialForm::Decode(call.args.back()->value.as_bytes())) {}
+
+  std::string Write() && {
+    WriteForm(form_, *this);
+    return std::move(out_);
+  }
+
+ private:
+  void Text(std::string_view text) override { out_ += text; }
+  void Name(std::string_view identifier) override { out_ += QuoteIdentifier(identifier); }
+  void ResultType() override { out_ += type_; }
+  bool ReturnsString() const override { return IsStringType(call_.type.oid); }
+  void Argument(size_t index) override {
+    const Expr& arg = *call_.args[index];
+    const bool is_bare = arg.type.oid == oid::kUnknown || form_.arguments[index].role == FormRole::kPath;
+    if (!is_bare || !IsConstant(arg)) out_ += ExprToSql(arg);
+    else out_ += arg.value.is_null() ? "NULL" : QuoteLiteral(arg.value.as_bytes());
+  }
+
+  const Expr& call_;
+  const std::string_view type_;
+  const SpecialForm form_;
+  std::string out_;
+};
+
 std::string FunctionSql(const Expr& expr) {
+  if (IsFormFunction(expr.function)) return FormSql(expr, FormatType(expr.type));
   if (expr.name == kKeywordCall && !KeywordFormOf(expr).empty()) return KeywordCallSql(expr);
   if (expr.name == "AT TIME ZONE" && expr.args.size() == 1) return "(" + ExprToSql(*expr.args[0]) + " AT LOCAL)";
   if (expr.name == "AT TIME ZONE")
@@ -156,6 +187,8 @@ std::string TestSql(const Expr& expr) {
 }
 
 }  // namespace
+
+std::string FormSql(const Expr& call, std::string_view type) { return BoundFormText(call, type).Write(); }
 
 std::string ExprToSql(const Expr& expr) {
   using Kind = Expr::Kind;

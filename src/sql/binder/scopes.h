@@ -94,6 +94,7 @@ struct Scope {
   uint8_t allowed = 0;
   bool in_aggregate = false;
   bool in_window = false;
+  ColumnId merge_action = 0;  // in RETURNING of MERGE: the column that merge_action() reads
 
   void Enter(std::string_view new_clause, uint8_t now_allowed = 0) {
     clause = new_clause;

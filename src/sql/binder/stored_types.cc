@@ -7,6 +7,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/stored_names.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
@@ -115,6 +116,7 @@ ExprPtr WithStoredType(const ExprPtr& expr) {
   const UserType* const type = FindUserType(expr->type.oid);
   if (type == nullptr && !NamesUserType(*expr)) return expr;
   if (IsConstant(*expr)) return AsText(*expr, StoredConstant(*expr));
+  if (IsFormFunction(expr->function)) return AsText(*expr, FormSql(*expr, StoredTypeName(expr->type)));
   if (expr->function == &RecordConstructor()) {
     std::string fields;
     for (size_t i = 0; i < expr->args.size(); ++i)

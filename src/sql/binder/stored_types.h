@@ -34,5 +34,7 @@ std::string MarkOfCast(const Expr& expr);
 bool IsUserDefinedCast(const Expr& expr);
 // A constant, row, attribute or cast of such a type in that form; other expressions as they are.
 ExprPtr WithStoredType(const ExprPtr& expr);
+// The text of a special form, with this name for the type of its result (expr_sql.cc).
+std::string FormSql(const Expr& call, std::string_view type);
 
 }  // namespace orrery::sql

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/types/special_form.h"
 
 namespace orrery::sql {
 
@@ -25,6 +26,7 @@ std::string_view HindranceTo(const ParsedSelect& query, const FunctionCatalog& f
                        [&](const ParsedTarget& target) { return HasCall(*target.expr, wanted); });
   };
   const auto is_aggregate = [&](const ParsedExpr& call) {
+    if (!call.text.empty()) return !call.over && SpecialForm::Decode(call.text).is_aggregate();
     const auto overloads = functions.Overloads(call.names.back());
     return !call.over && std::any_of(overloads.begin(), overloads.end(),
                                      [](const Function* f) { return f->kind == FunctionKind::kAggregate; });

@@ -67,7 +67,8 @@ IndexDescriptor PrimaryIndex(const TableDescriptor& d) {
   out.constraint = IndexConstraint::kPrimaryKey;
   out.marks = d.primary_key_marks;
   out.included = d.primary_key_included;
-  if (d.primary_key_buckets > 0) out.options = {"buckets=" + std::to_string(d.primary_key_buckets)};
+  out.options = d.primary_key_options;
+  if (d.primary_key_buckets > 0) out.options.push_back("buckets=" + std::to_string(d.primary_key_buckets));
   for (const KeyColumn& part : d.primary_key) {
     out.parts.push_back({.column_id = part.column_id, .expression_sql = {}, .direction = part.direction});
   }

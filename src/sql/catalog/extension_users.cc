@@ -14,7 +14,9 @@ uint32_t ExtensionBitsOf(const Access& access, DescriptorId database) {
   uint32_t bits = 0;
   for (const ExtensionDescriptor& extension : access.descriptor().extensions) {
     const BuiltinExtension* const builtin = FindBuiltinExtension(extension.name);
-    if (builtin != nullptr && extension.database == database) bits |= builtin->bit;
+    if (builtin == nullptr || extension.database != database) continue;
+    bits |= builtin->bit;
+    for (const uint32_t function : extension.immutable_functions) bits |= ImmutableBitOf(function);
   }
   return bits;
 }

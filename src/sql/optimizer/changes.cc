@@ -108,7 +108,8 @@ StatusOr<PhysicalNodePtr> BuildDelete(Builder& builder, const BoundDelete& del, 
 // Rows are locked when it is known that they are to be changed, so not below.
 StatusOr<PhysicalNodePtr> BuildMerge(Builder& builder, const BoundMerge& merge, const RelationPtr& input) {
   builder.Need(merge.old_row);
-  NeedAll(builder, {merge.on});
+  NeedAll(builder, {merge.on, merge.target_condition, merge.source_presence, merge.target_presence});
+  NeedAll(builder, merge.returning);
   for (const BoundMergeAction& action : merge.actions) {
     NeedAll(builder, {action.condition});
     for (const BoundAssignment& a : action.set) NeedAll(builder, {a.expr});
@@ -123,11 +124,19 @@ StatusOr<PhysicalNodePtr> BuildMerge(Builder& builder, const BoundMerge& merge, 
   ASSIGN_OR_RETURN(node->deleted, TranslateRules(builder, merge.deleted, merge.new_row));
   for (const BoundMergeAction& action : merge.actions) {
     PhysicalMergeAction& out = node->actions.emplace_back();
-    out.matched = action.matched;
+    out.match = action.match;
     out.kind = action.kind;
     ASSIGN_OR_RETURN(out.condition, builder.Translate(action.condition, built.slots));
     ASSIGN_OR_RETURN(out.set, TranslateAssignments(builder, action.set, built.slots));
   }
+  ASSIGN_OR_RETURN(node->target_condition, builder.Translate(merge.target_condition, built.slots));
+  ASSIGN_OR_RETURN(node->source_presence, builder.Translate(merge.source_presence, built.slots));
+  ASSIGN_OR_RETURN(node->target_presence, builder.Translate(merge.target_presence, built.slots));
+  std::vector<ColumnId> returned = merge.new_row;
+  returned.insert(returned.end(), built.slots.begin() + ptrdiff_t(merge.old_row.size()), built.slots.end());
+  returned.push_back(merge.action_name);
+  ASSIGN_OR_RETURN(node->returning, builder.TranslateAll(merge.returning, returned));
+  SetResult(*node, merge.result);
   const double rows = built.node->estimate.rows;
   node->inputs.push_back(std::move(built.node));
   SetEstimate(*node, rows);
@@ -152,6 +161,10 @@ StatusOr<Built> Builder::BuildChange(const Relation& r) {
     if (const auto* del = std::get_if<BoundDelete>(&change)) {
       ASSIGN_OR_RETURN(const RelationPtr input, Prepare(*this, del->input));
       return BuildDelete(*this, *del, input);
+    }
+    if (const auto* merge = std::get_if<BoundMerge>(&change)) {
+      ASSIGN_OR_RETURN(const RelationPtr input, Prepare(*this, merge->input));
+      return BuildMerge(*this, *merge, input);
     }
     return InternalError("optimizer: no data change inside WITH");
   };

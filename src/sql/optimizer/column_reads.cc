@@ -123,13 +123,15 @@ class ColumnReads {
 
   void AddMerge(const BoundMerge& merge) {
     pending_.push_back(merge.input.get());
-    Read(merge.on);
+    for (const ExprPtr& expr : {merge.on, merge.target_condition, merge.source_presence, merge.target_presence})
+      Read(expr);
+    Read(merge.returning);
     for (const BoundRowRules* const rules : {&merge.inserted, &merge.updated, &merge.deleted})
       AddWrite(*merge.table, *rules, merge.new_row);
     for (const BoundMergeAction& action : merge.actions) {
       Read(action.condition);
       for (const BoundAssignment& assignment : action.set) Read(assignment.expr);
-      if (action.matched) AddAssignments(*merge.table, action.set);
+      if (action.match != BoundMergeAction::Match::kSourceOnly) AddAssignments(*merge.table, action.set);
     }
   }
 

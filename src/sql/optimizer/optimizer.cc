@@ -77,6 +77,7 @@ Status PlanDelete(const BoundDelete& del, Builder& builder, PhysicalPlan& plan) 
 }
 
 Status PlanMerge(const BoundMerge& merge, Builder& builder, PhysicalPlan& plan) {
+  plan.result = merge.result;
   plan.read_only = false;
   plan.hides_own_writes = true;
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, merge.input));

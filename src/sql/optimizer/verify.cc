@@ -775,7 +775,7 @@ Status Verifier::Update(const PhysicalUpdate& update) {
 }
 
 Status Verifier::Merge(const PhysicalMerge& merge) {
-  const Row row = RowOf(*merge.inputs[0]);
+  Row row = RowOf(*merge.inputs[0]);
   RETURN_IF_ERROR(HasFullRow(merge.table.get(), row));
   RETURN_IF_ERROR(Value(merge.on, row, oid::kBool));
   for (const PhysicalRowRules* const rules : {&merge.inserted, &merge.updated, &merge.deleted})
@@ -784,7 +784,10 @@ Status Verifier::Merge(const PhysicalMerge& merge) {
     RETURN_IF_ERROR(Optional(action.condition, row, oid::kBool));
     RETURN_IF_ERROR(Assignments(*merge.table, action.set, row));
   }
-  return OkStatus();
+  for (const ExprPtr& test : {merge.target_condition, merge.source_presence, merge.target_presence})
+    RETURN_IF_ERROR(Optional(test, row, oid::kBool));
+  row.push_back({oid::kText});
+  return Results(merge, merge.returning, row);
 }
 
 }  // namespace

@@ -69,7 +69,9 @@ class LaterSyntaxFinder {
   bool StartsClause(std::string_view word) const {
     if (word == "value") return previous_.ends_operand;
     if (word == "json") return previous_.text == "format";
-    return IsAmong(word, {":", "columns", "on", "passing", "quotes", "returning", "select", "with", "without"});
+    return IsAmong(word,
+                   {":", "columns", "on", "passing", "quotes", "returning", "select", "table", "with", "without"}) ||
+           (word == "values" && previous_.text == "(");
   }
 
   bool IsInCall() const { return !calls_.empty() && calls_.back().depth == depth_; }

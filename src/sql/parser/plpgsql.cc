@@ -136,6 +136,12 @@ class PlParser {
     if (in_.Take("%")) {
       variable.typing = in_.At({"rowtype"}) ? PlVariable::Typing::kOfRelation : PlVariable::Typing::kOfColumn;
       if (!in_.Take("rowtype")) in_.Expect("type");
+      if (in_.Take("array")) variable.type.array_dimensions = 1;
+      while (in_.Take("[")) {
+        if (!in_.At({"]"})) in_.TakeText({"]"});  // the size, which no array type has
+        in_.Expect("]");
+        variable.type.array_dimensions = 1;
+      }
       return;
     }
     in_.Seek(start);
@@ -303,7 +309,10 @@ class PlParser {
     out.targets = {Target(&name)};
     const std::string steps = in_.At({"[", "."}) ? in_.TakeText({":=", "="}) : "";
     if (!in_.Take(":=")) in_.Expect("=");
-    const std::string value = in_.TakeText({";"});
+    std::string value = in_.TakeText({";"});
+    // As in any assignment, the value may have the clauses of a query.
+    if (!steps.empty() && !ParseExpression(value).ok() && Parse("SELECT " + value).ok())
+      value = "(SELECT " + value + "\n)";
     out.query = steps.empty() ? in_.AddExpression(value) : in_.AddQuery(value, "UPDATE t SET v" + steps + " = ");
     in_.program().queries[out.query].is_expression = true;
     if (!steps.empty()) in_.program().queries[out.query].assigned = std::move(name);

@@ -3,6 +3,8 @@
 
 #include "orrery/sql/parser/cursor_words.h"
 #include "orrery/sql/parser/type_modifiers.h"
+#include "orrery/sql/types/special_form.h"
+#include "sql/parser/postgres_forms.h"
 #include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
@@ -89,7 +91,7 @@ ParsedExprPtr PostgresQueryTree::ExpressionOfKind(const ::Node* node) {
       return out;
     }
     case T_MultiAssignRef: return state_.Unsupported("multiple-column assignment from a subquery");
-    default: return LaterExpression(node);
+    default: return PostgresForms(state_, *this).Json(node);
   }
 }
 
@@ -171,24 +173,20 @@ ParsedExprPtr PostgresQueryTree::Xml(const ::XmlExpr* node) {
   switch (node->op) {
     case IS_DOCUMENT: break;
     case IS_XMLPARSE: name = node->xmloption == XMLOPTION_DOCUMENT ? "xmlparse_document" : "xmlparse_content"; break;
-    case IS_XMLCONCAT: return state_.Unsupported("XMLCONCAT", node->location);
-    case IS_XMLELEMENT: return state_.Unsupported("XMLELEMENT", node->location);
-    case IS_XMLFOREST: return state_.Unsupported("XMLFOREST", node->location);
-    case IS_XMLPI: return state_.Unsupported("XMLPI", node->location);
-    default: return state_.Unsupported("XMLROOT", node->location);
+    default: return PostgresForms(state_, *this).Xml(node);
   }
   return BuiltInCall(name, Expression(static_cast<const ::Node*>(list_nth(node->args, 0))), node->location);
 }
 
 ParsedExprPtr PostgresQueryTree::Xml(const ::XmlSerialize* node) {
-  if (node->indent) return state_.Unsupported("XMLSERIALIZE … INDENT", node->location);
+  const std::string type = node->typeName->arrayBounds != nullptr ? "" : Strings(node->typeName->names).back();
+  if (node->indent || (type != "text" && type != "varchar" && type != "bpchar"))
+    return PostgresForms(state_, *this).XmlSerialize(node);
   const char* const name = node->xmloption == XMLOPTION_DOCUMENT ? "xmlserialize_document" : "xmlserialize_content";
   ParsedExprPtr text = BuiltInCall(name, Expression(node->expr), node->location);
   auto out = std::make_unique<P>(P::Kind::kCast, node->location);
   out->type = TypeName(node->typeName);
-  const std::string type = out->type.empty() || out->type.array_dimensions > 0 ? "" : out->type.names.back();
   if (type == "text") return text;
-  if (type != "varchar" && type != "bpchar") return state_.Unsupported("XMLSERIALIZE to this type", node->location);
   if (!out->type.modifiers.empty()) {  // a value that is too long is an error, whereas the cast would truncate it
     text = BuiltInCall(type + "in", BuiltInCall("textout", std::move(text), -1), node->location);
     text->args.push_back(std::make_unique<P>(P::Kind::kInteger));
@@ -304,6 +302,10 @@ ParsedExprPtr PostgresQueryTree::Function(const ::FuncCall* node) {
   out->order_by = SortItems(node->agg_order);
   out->filter = Expression(node->agg_filter);
   if (node->over) out->over = std::make_unique<ParsedWindow>(Window(node->over));
+  if (state_.limits().is_stored && out->names.size() == 1) {  // there, the name cannot mean a user's function
+    if (const std::optional<SpecialForm> form = FormOfPlainCall(out->names[0], out->args.size()))
+      out->text = form->Encode();
+  }
   return out;
 }
 

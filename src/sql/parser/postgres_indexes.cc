@@ -101,6 +101,10 @@ ParsedNode PostgresTree::AlterIndex(const ::AlterTableStmt* node) {
       out.attached = queries_.TableName(As<::PartitionCmd>(command->def)->name);
       continue;
     }
+    if (command->subtype == AT_SetTableSpace && KeepsPlacement(command)) {
+      out.changes.emplace_back();
+      continue;
+    }
     if (command->subtype == AT_SetStatistics) {
       out.changes.push_back(
           {.column = Text(command->name), .column_number = command->num, .statistics = StatisticsTarget(command->def)});

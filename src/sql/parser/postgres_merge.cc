@@ -7,8 +7,8 @@ namespace orrery::sql {
 ParsedMergeAction PostgresQueryTree::MergeAction(const ::MergeWhenClause* node) {
   using Kind = ParsedMergeAction::Kind;
   ParsedMergeAction out;
-  if (node->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE) state_.Unsupported("WHEN NOT MATCHED BY SOURCE");
-  out.matched = node->matchKind == MERGE_WHEN_MATCHED;
+  if (node->matchKind == MERGE_WHEN_MATCHED) out.match = ParsedMergeAction::Match::kBoth;
+  if (node->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE) out.match = ParsedMergeAction::Match::kTargetOnly;
   out.kind = node->commandType == CMD_INSERT   ? Kind::kInsert
              : node->commandType == CMD_UPDATE ? Kind::kUpdate
              : node->commandType == CMD_DELETE ? Kind::kDelete
@@ -28,7 +28,6 @@ ParsedNode PostgresQueryTree::Merge(const ::MergeStmt* node) {
   out->command = "MERGE";
   if (node->withClause && node->withClause->recursive)
     state_.SyntaxError("WITH RECURSIVE is not supported for MERGE statement", node->withClause->location);
-  if (node->returningList != nullptr) state_.Unsupported("MERGE … RETURNING");
   out->ctes = With(node->withClause);
   out->table = TableName(node->relation);
   out->alias = AliasOf(node->relation->alias).name;
@@ -36,6 +35,7 @@ ParsedNode PostgresQueryTree::Merge(const ::MergeStmt* node) {
   out->on = Expression(node->joinCondition);
   for (int i = 0; i < list_length(node->mergeWhenClauses) && state_.status().ok(); ++i)
     out->actions.push_back(MergeAction(Element<::MergeWhenClause>(node->mergeWhenClauses, i)));
+  out->returning = Targets(node->returningList);
   return MergeStatementPtr(std::move(out));
 }
 

@@ -75,6 +75,7 @@ std::optional<CommentTarget> TargetOfComment(::ObjectType type) {
     case OBJECT_DOMAIN: return CommentTarget::kDomain;
     case OBJECT_DOMCONSTRAINT: return CommentTarget::kDomainConstraint;
     case OBJECT_EXTENSION: return CommentTarget::kExtension;
+    case OBJECT_COLLATION: return CommentTarget::kCollation;
     default: return std::nullopt;
   }
 }

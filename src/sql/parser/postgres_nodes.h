@@ -22,6 +22,7 @@ extern "C" {
 #undef vsprintf
 #undef vfprintf
 #undef strerror
+#undef Max
 
 namespace orrery::sql {
 

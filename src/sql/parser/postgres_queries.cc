@@ -1,4 +1,5 @@
 // SELECT, INSERT, UPDATE and DELETE of PostgreSQL's raw parse tree.
+#include "sql/parser/postgres_forms.h"
 #include "sql/parser/postgres_query_tree.h"
 
 namespace orrery::sql {
@@ -101,9 +102,6 @@ std::vector<ParsedCte> PostgresQueryTree::With(const ::WithClause* node) {
     SearchAndCycle(cte, item);
     if (IsA(cte->ctequery, SelectStmt)) {
       item.query = Select(cte->ctequery);
-    } else if (IsA(cte->ctequery, MergeStmt)) {
-      state_.Fail(Status(Code::kUnimplemented, "0A000", "MERGE not supported in WITH query")
-                      .WithPosition(CharacterPosition(state_.query(), cte->location)));
     } else {
       item.change = ChangeInWith(cte->ctequery);
     }
@@ -119,6 +117,7 @@ std::shared_ptr<const ParsedStatement> PostgresQueryTree::ChangeInWith(const ::N
     case T_InsertStmt: out->node = Insert(As<::InsertStmt>(node)); break;
     case T_UpdateStmt: out->node = Update(As<::UpdateStmt>(node)); break;
     case T_DeleteStmt: out->node = Delete(As<::DeleteStmt>(node)); break;
+    case T_MergeStmt: out->node = Merge(As<::MergeStmt>(node)); break;
     default: state_.Unsupported("this statement in WITH");
   }
   out->parameter_count = parameter_count_;
@@ -177,7 +176,14 @@ ParsedFromPtr PostgresQueryTree::FromItem(const ::Node* node) {
       return FromFunction(As<::RangeFunction>(node));
     case T_JoinExpr: return Join(As<::JoinExpr>(node));
     case T_RangeTableSample: return Sample(As<::RangeTableSample>(node));
-    case T_JsonTable: return state_.Unsupported("JSON_TABLE", As<::JsonTable>(node)->location);
+    case T_JsonTable: {
+      const auto* const table = As<::JsonTable>(node);
+      return PostgresForms(state_, *this).JsonTable(table, AliasOf(table->alias));
+    }
+    case T_RangeTableFunc: {
+      const auto* const table = As<::RangeTableFunc>(node);
+      return PostgresForms(state_, *this).XmlTable(table, AliasOf(table->alias));
+    }
     default: return state_.Unsupported("this kind of table expression");
   }
 }
@@ -436,10 +442,21 @@ std::optional<ParsedOnConflict> PostgresQueryTree::OnConflict(const ::OnConflict
     out.constraint = Text(infer->conname);
     for (int i = 0; i < list_length(infer->indexElems); ++i) {
       const auto* element = Element<::IndexElem>(infer->indexElems, i);
-      if (element->collation || element->opclass)
-        state_.Unsupported("COLLATE or operator class in ON CONFLICT", out.position);
-      if (element->name) out.columns.push_back(element->name);
-      else out.expressions.push_back(Expression(element->expr));
+      if (element->name && !element->collation && !element->opclass) {
+        out.columns.push_back(element->name);
+        continue;
+      }
+      ParsedExprPtr part =
+          element->name ? std::make_unique<P>(P::Kind::kColumn, out.position) : Expression(element->expr);
+      if (element->name) part->names = {element->name};
+      if (element->collation) {
+        auto collated = std::make_unique<P>(P::Kind::kCollate, out.position);
+        collated->names = Strings(element->collation);
+        collated->args.push_back(std::move(part));
+        part = std::move(collated);
+      }
+      out.expressions.push_back(std::move(part));
+      out.operator_classes.push_back(element->opclass ? Strings(element->opclass).back() : "");
     }
     out.target_where = Expression(infer->whereClause);
   }

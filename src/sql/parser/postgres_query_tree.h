@@ -27,6 +27,8 @@ class PostgresQueryTree {
   ParsedExprPtr Expression(const ::Node* node);
   void Expressions(const ::List* list, std::vector<ParsedExprPtr>& out);
   ParsedTypeName TypeName(const ::TypeName* node);
+  std::vector<ParsedSortItem> SortItems(const ::List* list);
+  ParsedWindow Window(const ::WindowDef* node);
   ParsedSelectPtr Select(const ::Node* node);
   ParsedTableName TableName(const ::RangeVar* node);
   ParsedNode Insert(const ::InsertStmt* node);
@@ -47,7 +49,6 @@ class PostgresQueryTree {
   ParsedExprPtr Case(const ::CaseExpr* node);
   ParsedExprPtr Sublink(const ::SubLink* node);
   ParsedExprPtr Keyword(const ::SQLValueFunction* node);
-  ParsedWindow Window(const ::WindowDef* node);
   ParsedExprPtr Subscripts(const ::List* steps, int& next, ParsedExprPtr of);
   ParsedExprPtr Indirection(const ::A_Indirection* node);
   ParsedExprPtr Cast(const ::TypeCast* node);
@@ -57,11 +58,6 @@ class PostgresQueryTree {
   ParsedExprPtr Test(const ::BooleanTest* node);
   ParsedExprPtr Parameter(const ::ParamRef* node);
   ParsedExprPtr Make(P::Kind kind, int location, const ::List* args);
-  std::vector<ParsedSortItem> SortItems(const ::List* list);
-
-  // postgres_json.cc
-  ParsedExprPtr LaterExpression(const ::Node* node);  // of a kind that PostgreSQL 15 does not have
-  ParsedExprPtr IsJson(const ::JsonIsPredicate* node);
 
   // postgres_queries.cc
   ParsedSelectPtr SelectOfKind(const ::SelectStmt* node);

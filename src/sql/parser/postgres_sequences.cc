@@ -7,10 +7,10 @@ std::vector<ParsedSequenceOption> PostgresTree::SequenceOptions(const ::List* li
   std::vector<ParsedSequenceOption> out;
   for (int i = 0; i < list_length(list); ++i) {
     const auto* element = Element<::DefElem>(list, i);
+    if (Text(element->defname) == "logged") continue;  // as the sequence of a column is anyway
     ParsedSequenceOption& option = out.emplace_back();
     option.name = Text(element->defname);
-    if (option.name == "logged" || option.name == "unlogged")
-      state_.Unsupported("LOGGED or UNLOGGED as an option of a sequence", element->location);
+    if (option.name == "unlogged") state_.Unsupported("UNLOGGED as an option of a sequence", element->location);
     option.has_value = element->arg != nullptr;
     option.position = element->location;
     if (element->arg && IsA(element->arg, List)) {
@@ -54,6 +54,10 @@ ParsedNode PostgresTree::GiveSequence(const ::AlterTableStmt* node) {
   out.if_exists = node->missing_ok;
   for (int i = 0; i < list_length(node->cmds); ++i) {
     const auto* command = Element<::AlterTableCmd>(node->cmds, i);
+    if (command->subtype == AT_SetLogged || command->subtype == AT_SetUnLogged) {
+      out.unlogged = command->subtype == AT_SetUnLogged;
+      continue;
+    }
     if (command->subtype != AT_ChangeOwner)
       return ParsedUnsupported{UnsupportedError("ALTER SEQUENCE … " + std::string(AlterationName(command->subtype)))};
     out.gives = true;

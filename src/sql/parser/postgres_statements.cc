@@ -224,7 +224,7 @@ ParsedColumnDefinition PostgresTree::Column(const ::ColumnDef* node, std::string
     out.collation = Strings(node->collClause->collname);
     out.collation_position = node->collClause->location;
   }
-  if (node->storage_name) state_.Unsupported("STORAGE in a column definition", node->location);
+  out.storage = Text(node->storage_name);
   if (node->fdwoptions) state_.Unsupported("OPTIONS", node->location);
   out.not_null = node->is_not_null;
   for (int i = 0; i < list_length(node->constraints) && state_.status().ok(); ++i) {
@@ -342,11 +342,21 @@ static std::string_view RowSecurityWords(::AlterTableType type) {
   }
 }
 
+// Every relation is in the tablespace pg_default, and every table has the access method heap.
+bool PostgresTree::KeepsPlacement(const ::AlterTableCmd* node) {
+  const std::string name = Text(node->name);
+  if (node->subtype == AT_SetTableSpace && name != "pg_default")
+    state_.Unsupported("a tablespace other than pg_default");
+  if (node->subtype == AT_SetAccessMethod && !name.empty() && name != "heap")
+    state_.Unsupported("a table access method other than heap");
+  return node->subtype == AT_SetTableSpace || node->subtype == AT_SetAccessMethod;
+}
+
 ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node, std::string_view table) {
   using Kind = ParsedAlterTable::Kind;
   ParsedAlterTable::Command out{.name = Text(node->name), .if_exists = node->missing_ok};
   out.cascade = node->behavior == DROP_CASCADE;
-  if (node->subtype == AT_SetStorage && ValueText(node->def) == "default") state_.Unsupported("SET STORAGE DEFAULT");
+  if (KeepsPlacement(node)) return {.kind = Kind::kSetOptions};
   if (node->subtype == AT_AddOf) out.column.type = queries_.TypeName(As<::TypeName>(node->def));
   switch (node->subtype) {
     case AT_AddColumn:
@@ -393,14 +403,11 @@ ParsedAlterTable::Command PostgresTree::AlterCommand(const ::AlterTableCmd* node
       out.constraint.foreign_key.initially_deferred = constraint->initdeferred;
       break;
     }
-    case AT_DropExpression: out.kind = Kind::kDropExpression; break;
-    case AT_EnableRowSecurity:
-    case AT_DisableRowSecurity:
-    case AT_ForceRowSecurity:
-    case AT_NoForceRowSecurity:
-      out.kind = Kind::kRowSecurity;
-      out.name = RowSecurityWords(node->subtype);
+    case AT_SetExpression:
+      out.kind = Kind::kSetExpression;
+      out.expr = queries_.Expression(node->def);
       break;
+    case AT_DropExpression: out.kind = Kind::kDropExpression; break;
     case AT_AddIdentity:
     case AT_SetIdentity:
     case AT_DropIdentity: ChangeIdentity(node, out); break;
@@ -430,6 +437,13 @@ bool PostgresTree::TuningCommand(const ::AlterTableCmd* node, ParsedAlterTable::
     case AT_SetOptions:
     case AT_ResetOptions:
       out.kind = node->subtype == AT_SetOptions ? Kind::kSetColumnOptions : Kind::kResetColumnOptions;
+      return true;
+    case AT_EnableRowSecurity:
+    case AT_DisableRowSecurity:
+    case AT_ForceRowSecurity:
+    case AT_NoForceRowSecurity:
+      out.kind = Kind::kRowSecurity;
+      out.name = RowSecurityWords(node->subtype);
       return true;
     case AT_AddOf: out.kind = Kind::kOfType; return true;
     case AT_DropOf: out.kind = Kind::kNotOfType; return true;
@@ -491,12 +505,6 @@ ParsedNode PostgresTree::Copy(const ::CopyStmt* node) {
   else out.query = queries_.Select(node->query);
   out.from = node->is_from;
   out.options = Options(node->options);
-  for (int i = 0; i < list_length(node->options); ++i) {
-    const auto* const option = Element<::DefElem>(node->options, i);
-    const std::string name = Text(option->defname);
-    if (option->arg && IsA(option->arg, A_Star) && (name == "force_null" || name == "force_not_null"))
-      state_.Unsupported(name == "force_null" ? "FORCE_NULL *" : "FORCE_NOT_NULL *", option->location);
-  }
   out.where = queries_.Expression(node->whereClause);
   return out;
 }

@@ -21,7 +21,6 @@ StatisticsStatementPtr PostgresTree::Statistics(const ::Node* node) {
   if (IsA(node, CreateStatsStmt)) {
     const auto* const create = As<::CreateStatsStmt>(node);
     start("CREATE STATISTICS", Action::kCreate, create->defnames);
-    if (create->defnames == nullptr) state_.Unsupported("CREATE STATISTICS without a name");
     out->is_optional = create->if_not_exists;
     out->kinds = Strings(create->stat_types);
     if (list_length(create->relations) != 1 || !IsA(Element<::Node>(create->relations, 0), RangeVar)) {

@@ -46,6 +46,7 @@ class PostgresTree {
   ParsedNode Truncate(const ::TruncateStmt* node);
   ParsedNode AlterTable(const ::AlterTableStmt* node);
   ParsedAlterTable::Command AlterCommand(const ::AlterTableCmd* node, std::string_view table);
+  bool KeepsPlacement(const ::AlterTableCmd* node);
   static bool TuningCommand(const ::AlterTableCmd* node, ParsedAlterTable::Command& out);  // false: it is none
   std::string RoleName(const ::RoleSpec* node);
   ParsedNode Rename(const ::RenameStmt* node);

@@ -117,8 +117,10 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
     default: {
       out.kind = Kind::kAddCheck;
       const auto* constraint = As<::Constraint>(node->def);
-      if (constraint->contype != CONSTR_CHECK) {
-        state_.Unsupported("ALTER DOMAIN … ADD NOT NULL");
+      if (constraint->contype == CONSTR_NOTNULL && constraint->conname == nullptr) {
+        out.kind = Kind::kSetNotNull;
+      } else if (constraint->contype != CONSTR_CHECK) {
+        state_.Unsupported("this kind of constraint in ALTER DOMAIN … ADD");
       } else if (auto check = TableConstraint(constraint)) {
         out.check = std::move(*check);
       }

@@ -11,8 +11,9 @@ namespace orrery::sql {
 namespace {
 
 constexpr std::array<std::string_view, 2> kOfBoth = {"verbose", "skip_locked"};
-constexpr std::array<std::string_view, 7> kOfVacuum = {
-    "analyze", "freeze", "full", "disable_page_skipping", "index_cleanup", "process_toast", "truncate"};
+constexpr auto kOfVacuum = std::to_array<std::string_view>({"analyze", "freeze", "full", "disable_page_skipping",
+                                                            "index_cleanup", "process_main", "process_toast",
+                                                            "truncate", "skip_database_stats", "only_database_stats"});
 
 class VacuumOptions {
  public:
@@ -23,6 +24,7 @@ class VacuumOptions {
     const std::string& name = option.name;
     places = true;
     if (is_vacuum_ && name == "parallel") return ReadWorkers(option, places);
+    if (name == "buffer_usage_limit") return option.has_value ? "" : name + " requires a parameter";
     const bool is_known = std::find(kOfBoth.begin(), kOfBoth.end(), name) != kOfBoth.end() ||
                           (is_vacuum_ && std::find(kOfVacuum.begin(), kOfVacuum.end(), name) != kOfVacuum.end());
     if (!is_known) {
@@ -42,7 +44,11 @@ class VacuumOptions {
   bool analyzes() const { return on_.contains("analyze"); }
 
   // Why these options cannot stand together; empty: they can.
-  std::string_view Conflict(bool has_columns) const {
+  std::string_view Conflict(const ParsedVacuum& vacuum, bool has_columns) const {
+    if (on_.contains("only_database_stats") && !vacuum.tables.empty())
+      return "ONLY_DATABASE_STATS cannot be specified with a list of tables";
+    if (on_.contains("only_database_stats") && (analyzes() || on_.contains("full")))
+      return "ONLY_DATABASE_STATS cannot be specified with other VACUUM options";
     const bool is_full = on_.contains("full");
     if (is_full && on_.contains("parallel")) return "VACUUM FULL cannot be performed in parallel";
     if (has_columns && is_vacuum_ && !analyzes()) {
@@ -92,7 +98,7 @@ ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
     for (int k = 0; k < list_length(relation->va_cols); ++k)
       columns.push_back(Text(strVal(list_nth(relation->va_cols, k))));
   }
-  const std::string_view conflict = options.Conflict(has_columns);
+  const std::string_view conflict = options.Conflict(out, has_columns);
   if (!conflict.empty()) state_.Fail(Status(Code::kUnimplemented, "0A000", conflict));
   return out;
 }

@@ -53,6 +53,12 @@ Status NoPortal(std::string_view name) {
   return {Code::kNotFound, "34000", "portal \"" + std::string(name) + "\" does not exist"};
 }
 
+// EXPLAIN (GENERIC_PLAN) needs no values for its parameters.
+bool ExplainsGenericPlan(const CompiledStatement& compiled) {
+  const auto* const explain = compiled.bound ? std::get_if<BoundExplain>(&compiled.bound->node) : nullptr;
+  return explain != nullptr && explain->options.generic_plan;
+}
+
 // Says which of Bind's parameters is wrong.
 Status InParameter(const Status& status, std::string_view portal, size_t index, std::string_view shown) {
   ErrorFields fields = status.fields();
@@ -324,7 +330,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
                                                              : parsed->text();
       ASSIGN_OR_RETURN(compiled, compiler_.CompileParsed(parsed, key_text, {}));
     }
-    if (compiled->parameter_types.size() != queue_literals_.size()) {
+    if (compiled->parameter_types.size() != queue_literals_.size() && !ExplainsGenericPlan(*compiled)) {
       return Status(Code::kNotFound, "42P02", "there is no parameter $1");
     }
     if (!single && transaction_.state() == SessionTransaction::State::kNone &&
@@ -723,7 +729,7 @@ StatusOr<Progress> Session::CopyDone(const runtime::Context&, ResultSink& sink) 
   Scope scope(*this, &sink);
   state_.SendNotes(sink);  // of triggers
   if (!copy_.is_receiving()) return Progress::kDone;
-  const StatusOr<uint64_t> rows = copy_.FinishInput();
+  const StatusOr<uint64_t> rows = copy_.FinishInput(sink);
   if (!rows.ok()) return FailCopy(scope, rows.status());
   const std::string tag = "COPY " + std::to_string(*rows);
   if (state_.in_query && queue_.size() == 1 && transaction_.state() == SessionTransaction::State::kImplicit) {

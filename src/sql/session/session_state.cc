@@ -85,10 +85,19 @@ void SessionState::Warn(ResultSink& sink, Severity severity, std::string_view sq
   sink.SendNotice({severity, detail.empty() ? notice : notice.WithDetail(detail)});
 }
 
-void SessionState::NoteWarning(std::string_view sqlstate, std::string_view message) {
+static void QueueNote(SessionState& state, ClientNotice note) {
   constexpr size_t kNotesMax = 1000;  // per statement
-  if (Severity::kWarning < settings.hot().client_min_messages || frames.top().notes().size() >= kNotesMax) return;
-  frames.top().notes().push_back({Severity::kWarning, Status(Code::kInternal, sqlstate, message)});
+  if (note.severity < state.settings.hot().client_min_messages || state.frames.top().notes().size() >= kNotesMax)
+    return;
+  state.frames.top().notes().push_back(std::move(note));
+}
+
+void SessionState::NoteWarning(std::string_view sqlstate, std::string_view message) {
+  QueueNote(*this, {Severity::kWarning, Status(Code::kInternal, sqlstate, message)});
+}
+
+void SessionState::NoteNotice(std::string_view message) {
+  QueueNote(*this, {Severity::kNotice, Status(Code::kInternal, "00000", message)});
 }
 
 void SessionState::NoteIfIgnored(std::string_view name, std::string_view value) {

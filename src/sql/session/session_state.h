@@ -57,6 +57,7 @@ struct SessionState {
             std::string_view detail = {}) const;
   // Queues a warning until SendNotes, for callers that have no sink.
   void NoteWarning(std::string_view sqlstate, std::string_view message);
+  void NoteNotice(std::string_view message);
   // Queues a warning if the setting has no effect on this server.
   void NoteIfIgnored(std::string_view name, std::string_view value);
   void SendNotes(ResultSink& sink);

@@ -5,6 +5,7 @@
 #include "orrery/sql/types/interruptible_call.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/range_types.h"
+#include "orrery/sql/types/soft_errors.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/types/coerce.h"
@@ -248,7 +249,7 @@ static Status CheckDomainOfCast(EvalContext& context, const CastPath& path, cons
 }
 
 Status EvaluateCast(EvalContext& context, const CastPath& path, const Datum& value, Datum* out) {
-  if (value.is_null()) {
+  if (value.is_null() && path.method != CastPath::Method::kTest) {
     *out = Datum();
     return CheckDomainOfCast(context, path, *out);
   }
@@ -295,6 +296,11 @@ Status Convert(EvalContext& context, const CastPath& path, const Datum& value, D
       return path.element ? EvaluateCast(context, *path.element, Datum(*out), out) : OkStatus();
     }
     case CastPath::Method::kRecord: return CastFields(context, path, value, out);
+    case CastPath::Method::kTest: {
+      const Status status = EvaluateCast(context, *path.element, value, out);
+      *out = Datum::Bool(status.ok());
+      return IsSoftError(status) ? OkStatus() : status;
+    }
     case CastPath::Method::kText: {
       // Without the modifier, which says how to read plain numbers of interval literals alone.
       const Type type{path.target.oid, -1};

@@ -5,6 +5,7 @@
 #include <unordered_map>
 
 #include "orrery/sql/types/citext.h"
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/functions.h"
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/stored_types.h"
@@ -96,7 +97,10 @@ class FunctionCatalogBuilder {
     for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
     for (const ExtensionContents& of : contents) {
       of.add(table_);
-      for (const FunctionRow& row : of.functions) AddFunction(row);
+      for (FunctionRow row : of.functions) {
+        if ((extensions & ImmutableBitOf(row.oid)) != 0) row.volatility = 'i';
+        AddFunction(row);
+      }
       for (const SetFunctionRow& row : of.set_functions) AddSetFunction(row);
     }
     std::ranges::sort(rep().functions, {}, &Function::oid);

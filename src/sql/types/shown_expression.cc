@@ -92,6 +92,7 @@ class PhraseReader {
     if (++levels_ > kLevelsMax) good_ = false;
     while (good_) {
       SkipBlanks();
+      if (in_call_ && TakeIf(": ")) phrase.parts.push_back({PieceKind::kOperator, " :"});  // of JSON_OBJECT
       if (rest_.empty() || std::string_view("),]:").find(rest_[0]) != std::string::npos || IsOneOf(NextWord(), kEnds))
         break;
       if (std::string word = OperatorWord(); !word.empty()) phrase.parts.push_back({PieceKind::kOperator, word});
@@ -153,6 +154,7 @@ class PhraseReader {
     if (word.empty() || word == "SELECT" || word == "VALUES") good_ = false;  // a subquery has its lines already
     if (word == "CASE") return Case();
     if (word == "ARRAY" && TakeIf("[")) return Enclosed({PieceKind::kArray}, "]");
+    if (word == "RETURNING" && TakeIf(" ")) return {PieceKind::kOperator, "RETURNING " + TypeWords()};
     if (TakeIf("(")) return Enclosed({PieceKind::kCall, std::move(word)}, ")");
     return {PieceKind::kWord, std::move(word)};
   }
@@ -162,7 +164,9 @@ class PhraseReader {
   }
   Piece Enclosed(Piece piece, std::string_view end) {
     if (TakeIf(end)) return piece;
+    const bool was_in_call = std::exchange(in_call_, piece.kind == PieceKind::kCall);
     piece.parts = List();
+    in_call_ = was_in_call;
     good_ = good_ && TakeIf(end);
     return piece;
   }
@@ -201,6 +205,7 @@ class PhraseReader {
 
   std::string_view rest_;
   bool good_ = true;
+  bool in_call_ = false;
   int levels_ = 0;
 };
 
@@ -218,6 +223,7 @@ Form FormOf(const Piece& phrase) {
   for (const Piece& piece : phrase.parts) {
     if (piece.kind != PieceKind::kOperator) continue;
     if (piece.text == "FROM" || piece.text == "SIMILAR") return {FormKind::kTop};  // the arguments of a call
+    if (piece.text == " :" || piece.text.starts_with("RETURNING")) return {FormKind::kTop};
     if (piece.text == "AND") return {FormKind::kAnd};
     if (piece.text == "OR") return {FormKind::kOr};
     if (piece.text == "NOT") return {FormKind::kNot};
@@ -274,7 +280,7 @@ class PhraseWriter {
     for (size_t i = 0; i < phrase.parts.size(); ++i) {
       const Piece& piece = phrase.parts[i];
       const bool is_colon = piece.text == ":" || (i > 0 && phrase.parts[i - 1].text == ":");
-      if (i > 0 && !is_colon) out_ += " ";
+      if (i > 0 && !is_colon && piece.text != " :") out_ += " ";
       if (after_any) AnyArgument(piece);
       else if (is_position && piece.kind == PieceKind::kGroup) Parenthesized(piece);
       else if (piece.kind == PieceKind::kOperator) out_ += piece.text;
@@ -441,7 +447,8 @@ bool IsBareCall(std::string_view sql) {
   const Piece& phrase = phrases[0];
   if (phrase.parts.size() != 1) return false;
   const Piece& only = phrase.parts[0];
-  if (only.kind == PieceKind::kCall) return true;
+  constexpr std::string_view kConstructors[] = {"JSON_OBJECT", "JSON_ARRAY", "JSON", "JSON_SCALAR", "JSON_SERIALIZE"};
+  if (only.kind == PieceKind::kCall) return !IsOneOf(only.text, kConstructors);
   return only.kind == PieceKind::kGroup && only.parts.size() == 1 && FormOf(only.parts[0]).kind == FormKind::kZone;
 }
 

@@ -145,11 +145,12 @@ struct BoundDelete {
   std::vector<ResultColumn> result;
 };
 
-// MERGE. `input` gives the source's rows, each with one of the target's that match; its columns include `old_row` (by
-// ordinal), which is NULL, the key too, where none does. The rules are over `new_row`.
+// MERGE. `input` joins the source with the target; its columns include `old_row` (by ordinal), which is NULL, the key
+// too, where there is no row of the target. The rules are over `new_row`.
 struct BoundMergeAction {
+  enum class Match : uint8_t { kBoth, kSourceOnly, kTargetOnly };  // which rows there are
   enum class Kind : uint8_t { kNothing, kInsert, kUpdate, kDelete };
-  bool matched = false;
+  Match match = Match::kSourceOnly;
   Kind kind = Kind::kNothing;
   ExprPtr condition;                 // all are over the columns of `input`; null: none
   std::vector<BoundAssignment> set;  // kUpdate; kInsert: of all columns
@@ -158,10 +159,17 @@ struct BoundMerge {
   TablePtr table;
   RelationPtr input;
   ExprPtr on;  // what makes a row of the target match: one that has changed since it was read is looked at again
+  ExprPtr target_condition;  // of policies and views, which such a row must still satisfy; null: none
   std::vector<ColumnId> old_row;
   std::vector<ColumnId> new_row;
   BoundRowRules inserted, updated, deleted;
   std::vector<BoundMergeAction> actions;
+  // Columns that are NULL where that side has no row. Null if the source always has one, or the target has a key.
+  ExprPtr source_presence, target_presence;
+  // RETURNING is over `new_row`, which for DELETE is the old row, the other columns of `input`, and `action_name`.
+  ColumnId action_name = 0;
+  std::vector<ExprPtr> returning;
+  std::vector<ResultColumn> result;
 };
 
 enum class CopyFormat : uint8_t { kText, kCsv, kBinary };
@@ -178,6 +186,9 @@ struct CopyOptions {
   std::vector<uint32_t> force_not_null;
   std::vector<uint32_t> force_null;
   std::optional<Encoding> encoding;  // of the file; else the client's
+  std::optional<std::string> default_text;
+  bool skips_bad_rows = false;  // ON_ERROR ignore
+  bool is_verbose = false;      // LOG_VERBOSITY verbose
 };
 struct BoundStatement;
 struct BoundCopy {
@@ -185,7 +196,9 @@ struct BoundCopy {
   CopyOptions options;
   std::vector<std::string> column_names;  // as copied, for HEADER
   std::vector<Type> column_types;
-  // FROM: an INSERT whose input has a kExternal leaf of these columns. TO: a query.
+  std::vector<std::shared_ptr<const CastPath>> column_checks;  // FROM: of domains; null where there are none
+  // FROM: an INSERT whose input has a kExternal leaf of these columns. With the option DEFAULT, a boolean for each
+  // follows, which asks for its default. TO: a query.
   std::shared_ptr<const BoundStatement> statement;
 };
 
@@ -198,6 +211,9 @@ struct ExplainOptions {
   bool buffers = false;
   bool wal = false;
   bool settings = false;
+  bool generic_plan = false;
+  bool memory = false;
+  enum class Serialize : uint8_t { kNone, kText, kBinary } serialize = Serialize::kNone;
   enum class Format : uint8_t { kText, kJson, kXml, kYaml } format = Format::kText;
 };
 struct BoundExplain {

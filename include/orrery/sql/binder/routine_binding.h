@@ -111,6 +111,8 @@ std::optional<std::vector<ExprPtr>> PlainExpressionsOf(const BoundNode& node);
 // another variable.
 StatusOr<Type> BindVariableType(const BinderOptions& options, const runtime::Context& context,
                                 const PlVariable& variable, std::vector<TableUse>& uses);
+// The type of name%TYPE or name%ROWTYPE, or its array type if brackets follow.
+StatusOr<Type> WithDimensions(Type type, const ParsedTypeName& written);
 // An expression that converts $1 as PL/pgSQL assignments do: by an assignment cast, or else through text.
 StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Context& context, Oid source,
                                  Type target);

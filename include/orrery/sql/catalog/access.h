@@ -112,6 +112,7 @@ struct ExtensionDescriptor {
   DescriptorId schema;
   DescriptorId database;
   RoleId owner = 0;
+  std::vector<uint32_t> immutable_functions = {};  // declared by ALTER FUNCTION, from cluster version 26 on
   template <class V>
   void Visit(V& v) {
     v(1, id);
@@ -120,6 +121,7 @@ struct ExtensionDescriptor {
     v(4, schema);
     v(5, database);
     v(6, owner);
+    v(20, immutable_functions);
   }
 };
 

@@ -13,6 +13,8 @@ namespace orrery::sql {
 char StorageOfType(const TypeInfo& type);
 // PLAIN, EXTERNAL, EXTENDED and MAIN as in pg_attribute.attstorage. 22023 for other words.
 StatusOr<char> StorageNamed(std::string_view word);
+// The same or DEFAULT, for a column of that type: 0 if it is the type's own. 0A000 if the type does not allow it.
+StatusOr<char> TunedStorage(std::string_view word, Oid type);
 // pglz and lz4 as in pg_attribute.attcompression, 0 for default. 22023 for other words, 0A000 for types without it.
 StatusOr<char> CompressionNamed(std::string_view word, Oid type);
 

@@ -122,6 +122,7 @@ struct TableDescriptor {
   ReplicaIdentity replica_identity = ReplicaIdentity::kDefault;
   IndexMarks primary_key_marks;
   uint32_t primary_key_buckets = 0;  // buckets.h; only from cluster version 17 on
+  std::vector<std::string> primary_key_options;  // of ALTER INDEX: only shown. From cluster version 26 on
   // These only from cluster version 14 on.
   std::vector<TriggerDescriptor> triggers;  // by name
   bool ignores_foreign_keys = false;        // DISABLE TRIGGER ALL
@@ -166,6 +167,7 @@ struct TableDescriptor {
     v(61, of_type);
     v(62, rules);
     v(63, system_columns);
+    v(70, primary_key_options);
   }
 };
 

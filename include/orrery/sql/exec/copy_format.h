@@ -21,6 +21,7 @@ namespace orrery::sql {
 struct CopyField {
   std::string_view text;
   bool is_null = false;
+  bool is_default = false;  // it is the marker of the option DEFAULT
 };
 
 // Bytes that come in pieces, as rows.

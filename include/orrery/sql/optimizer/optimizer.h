@@ -46,6 +46,9 @@ struct ExplainedRun {
   std::vector<Node> nodes = {};
   std::optional<Duration> time = {};  // absent: it was not run
   Duration planning{0};
+  uint64_t plan_bytes = 0;
+  Duration serializing{0};
+  uint64_t serialized_bytes = 0;
   std::vector<std::pair<std::string, std::string>> settings = {};  // that differ from their defaults
 };
 // Lines of EXPLAIN (FORMAT TEXT), or the one document of the other formats.

@@ -76,7 +76,8 @@ struct PhysicalDelete : PhysicalNode {
 // For each row the first action whose condition holds is taken.
 struct PhysicalMergeAction {
   using Kind = BoundMergeAction::Kind;
-  bool matched = false;
+  using Match = BoundMergeAction::Match;
+  Match match = Match::kSourceOnly;
   Kind kind = Kind::kNothing;
   ExprPtr condition;
   std::vector<PhysicalAssignment> set;
@@ -84,9 +85,12 @@ struct PhysicalMergeAction {
 struct PhysicalMerge : PhysicalNode {
   PhysicalMerge() : PhysicalNode(PhysicalKind::kMerge) {}
   TablePtr table;
-  ExprPtr on;
+  ExprPtr on, target_condition;
   PhysicalRowRules inserted, updated, deleted;  // over the full new row
   std::vector<PhysicalMergeAction> actions;
+  ExprPtr source_presence, target_presence;  // as in BoundMerge
+  // Over the new full row, or the deleted one, then the rest of the input row, then the name of the action.
+  std::vector<ExprPtr> returning;
 };
 
 // Direct path. One row by its full key; every expression over a row is over the full row.

@@ -19,6 +19,7 @@ enum class AlterTableKind : uint8_t {
   kOwner,
   kAlterType,
   kValidateConstraint,
+  kSetExpression,
   kDropExpression,
   kAlterConstraint,
   kAddIdentity,

@@ -9,10 +9,11 @@
 
 namespace orrery::sql {
 
-// WHEN [NOT] MATCHED [AND condition] THEN …
+// WHEN [NOT] MATCHED [BY {SOURCE | TARGET}] [AND condition] THEN …
 struct ParsedMergeAction {
+  enum class Match : uint8_t { kBoth, kSourceOnly, kTargetOnly };  // which rows there are
   enum class Kind : uint8_t { kNothing, kInsert, kUpdate, kDelete };
-  bool matched = false;
+  Match match = Match::kSourceOnly;
   Kind kind = Kind::kNothing;
   ParsedExprPtr condition;                    // null: none
   std::vector<ParsedAssignment> set;          // kUpdate
@@ -29,6 +30,7 @@ struct MergeStatement {
   ParsedFromPtr source;
   ParsedExprPtr on;
   std::vector<ParsedMergeAction> actions;
+  std::vector<ParsedTarget> returning;
 };
 
 }  // namespace orrery::sql

@@ -100,6 +100,7 @@ enum class CommentTarget : uint8_t {
   kDomain,
   kDomainConstraint,
   kExtension,
+  kCollation,
 };
 struct CommentOn {
   CommentTarget target = CommentTarget::kTable;

@@ -166,6 +166,7 @@ struct ParsedOnConflict {
   Action action = Action::kNothing;
   std::vector<std::string> columns;        // the inference target
   std::vector<ParsedExprPtr> expressions;  // likewise
+  std::vector<std::string> operator_classes;  // one for each expression; empty: any
   ParsedExprPtr target_where;              // likewise: which partial indexes will do
   std::string constraint;                  // ON CONSTRAINT name
   bool has_target = false;

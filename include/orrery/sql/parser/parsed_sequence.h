@@ -27,9 +27,10 @@ struct ParsedAlterSequence {
   ParsedTableName sequence;
   bool if_exists = false;
   std::vector<ParsedSequenceOption> options;
-  std::string new_name;  // RENAME TO
-  bool gives = false;    // OWNER TO
-  std::string owner;     // to whom; empty: whoever is asking
+  std::string new_name;          // RENAME TO
+  bool gives = false;            // OWNER TO
+  std::string owner;             // to whom; empty: whoever is asking
+  std::optional<bool> unlogged;  // SET LOGGED or SET UNLOGGED
 };
 struct ParsedDropSequence {
   std::vector<ParsedTableName> sequences;

@@ -61,6 +61,7 @@ struct ParsedColumnDefinition {
   std::vector<std::string> collation;  // COLLATE; empty: none
   int collation_position = -1;
   std::string compression;  // COMPRESSION; empty: not said
+  std::string storage;      // likewise
   int position = -1;
 };
 
@@ -119,7 +120,7 @@ struct ParsedAlterTable {
     ParsedColumnDefinition column;  // kAddColumn; kAlterType, kOfType: its type; kAddIdentity, kSetIdentity: `identity`
     ParsedConstraint constraint;
     std::vector<ParsedOption> options;
-    ParsedExprPtr expr;  // kSetDefault; kAlterType: USING
+    ParsedExprPtr expr;     // kSetDefault, kSetExpression; kAlterType: USING
     ParsedTableName other;  // the partition or the parent
     ParsedPartitionBound bound;
     int position = -1;

@@ -24,6 +24,12 @@ inline constexpr std::string_view kFirstExtension = "plpgsql";
 // Functions of extensions have OIDs from here on, below those of users' objects.
 inline constexpr uint32_t kExtensionFunctionOids = 14400;
 inline constexpr uint32_t kExtensionFunctionOidsEnd = 15200;
+// The bit in BuildFunctionCatalog's `extensions` that makes a stable function of an extension immutable; 0 if it has
+// none. Applications declare that of unaccent, in order to index its results.
+constexpr uint32_t ImmutableBitOf(uint32_t function) {
+  constexpr uint32_t kUnaccent = 14500, kUnaccentWithDictionary = 14502;
+  return function == kUnaccent ? 1U << 31 : function == kUnaccentWithDictionary ? 1U << 30 : 0;
+}
 // Of tsm_system_rows: returns its argument if that is a valid sample size.
 inline constexpr uint32_t kSystemRowsFunction = 15190;
 

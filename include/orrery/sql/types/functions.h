@@ -124,6 +124,7 @@ struct CastPath {
     kArray,     // `element` converts each element
     kRecord,    // `fields` convert each field: between rows of as many
     kRow,       // an anonymous record as a composite type; its fields are known only at run time
+    kTest,      // a boolean: whether `element` converts the value, also NULL, without a soft error (soft_errors.h)
   };
   Method method = Method::kRelabel;
   Oid source = 0;

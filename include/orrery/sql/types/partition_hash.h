@@ -9,6 +9,7 @@
 namespace orrery::sql {
 
 bool HasPartitionHash(Oid type);
+bool IsPartitionHashOfVersion26(Oid type);
 // Precondition: all types have one.
 uint64_t PartitionHash(std::span<const Oid> types, std::span<const Datum> values);
 

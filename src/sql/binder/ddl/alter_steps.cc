@@ -8,7 +8,7 @@
 namespace orrery::sql {
 namespace {
 
-enum class AlterPass : uint8_t { kDrop, kAlterType, kAddColumn, kNotNull, kKeys, kConstraints, kRest };
+enum class AlterPass : uint8_t { kDrop, kAlterType, kAddColumn, kExpression, kNotNull, kKeys, kConstraints, kRest };
 constexpr size_t kAlterPassCount = size_t(AlterPass::kRest) + 1;
 
 AlterPass PassOf(const ParsedConstraint& constraint) {
@@ -28,6 +28,7 @@ AlterPass PassOf(const ParsedAlterTable::Command& command) {
     case Action::kDropIdentity: return AlterPass::kDrop;
     case Action::kAlterType: return AlterPass::kAlterType;
     case Action::kAddColumn: return AlterPass::kAddColumn;
+    case Action::kSetExpression: return AlterPass::kExpression;
     case Action::kSetNotNull: return AlterPass::kNotNull;
     case Action::kAddConstraint: return PassOf(command.constraint);
     case Action::kSetDefault:

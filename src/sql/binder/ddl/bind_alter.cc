@@ -94,6 +94,13 @@ bool TakesTransactionId(const Expr& expr) {
   return std::ranges::any_of(expr.args, [](const ExprPtr& arg) { return arg && TakesTransactionId(*arg); });
 }
 
+SetRowSecurityCommand RowSecurityCommandOf(std::string_view words) {
+  SetRowSecurityCommand command;
+  if (words.ends_with("able")) command.enabled = words == "enable";
+  else command.forced = words == "force";
+  return command;
+}
+
 }  // namespace
 
 // What is bound so far of the present step.
@@ -237,18 +244,26 @@ Status DdlBinder::AddColumnAction(const ParsedAlterTable::Command& parsed, Alter
   return OkStatus();
 }
 
+void DdlBinder::SetNotNull(const ColumnDescriptor& column, AlterState& state) {
+  state.command.actions.push_back(
+      AlterColumnCommand{.kind = AlterColumnCommand::Kind::kSetNotNull, .name = column.name});
+  state.validations.push_back(NoNulls(state.table, column.name));
+}
+
 Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& state) {
   using ConstraintKind = ParsedConstraint::Kind;
   const Table& table = state.table;
   const bool primary = constraint.kind == ConstraintKind::kPrimaryKey;
   if (!constraint.using_index.empty()) {
-    if (constraint.foreign_key.deferrable)
-      return context_.At(UnsupportedError("USING INDEX … DEFERRABLE"), constraint.position);
     RETURN_IF_ERROR(indexes_.CheckKeyIndex(constraint, table));
-    state.command.actions.push_back(
-        AddConstraintUsingIndexCommand{.constraint = primary ? IndexConstraint::kPrimaryKey : IndexConstraint::kUnique,
-                                       .name = constraint.name,
-                                       .index = constraint.using_index});
+    const bool deferrable = constraint.foreign_key.deferrable;
+    for (const Table::Index& index : table.indexes) {
+      if (!primary || !deferrable || index.descriptor.name != constraint.using_index) continue;
+      for (const Table::KeyPart& part : index.parts) SetNotNull(table.columns()[part.ordinal], state);
+    }
+    state.command.actions.push_back(AddConstraintUsingIndexCommand{
+        primary ? IndexConstraint::kPrimaryKey : IndexConstraint::kUnique, constraint.name, constraint.using_index,
+        deferrable, constraint.foreign_key.initially_deferred});
     return OkStatus();
   }
   switch (constraint.kind) {
@@ -260,10 +275,7 @@ Status DdlBinder::AddConstraint(const ParsedConstraint& constraint, AlterState& 
           !table.descriptor.children.empty() && !table.descriptor.is_partitioned() && !state.command.table.only;
       for (const uint32_t id : columns) {
         const ColumnDescriptor& column = table.columns()[size_t(table.OrdinalOfId(id))];
-        if (!has_heirs && (column.not_null || !constraint.foreign_key.deferrable)) continue;
-        state.command.actions.push_back(
-            AlterColumnCommand{.kind = AlterColumnCommand::Kind::kSetNotNull, .name = column.name});
-        state.validations.push_back(NoNulls(table, column.name));
+        if (has_heirs || (!column.not_null && constraint.foreign_key.deferrable)) SetNotNull(column, state);
       }
       if (!constraint.foreign_key.deferrable) {
         ASSIGN_OR_RETURN(const std::vector<std::string> options, ReadIndexParameters(constraint.options));
@@ -501,6 +513,16 @@ Status DdlBinder::AlterColumn(const ParsedAlterTable::Command& parsed, AlterStat
       if (!column.not_null) state.validations.push_back(NoNulls(table, parsed.name, state.command.table.only));
       break;
     case Kind::kDropNotNull: command.kind = Change::kDropNotNull; break;
+    case Kind::kSetExpression: {
+      if (column.generated != Generated::kStored)
+        return context_.Error(
+            "55000", "column \"" + parsed.name + "\" of relation \"" + table.name() + "\" is not a generated column");
+      ColumnDescriptor changed = column;
+      RETURN_IF_ERROR(definitions_.Generate(*parsed.expr, table.descriptor, changed));
+      command.kind = Change::kSetExpression;
+      command.default_sql = *changed.default_sql;
+      break;
+    }
     default: command.kind = Change::kDropExpression; break;
   }
   state.command.actions.push_back(std::move(command));
@@ -574,6 +596,7 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
     case Kind::kDropDefault:
     case Kind::kSetNotNull:
     case Kind::kDropNotNull:
+    case Kind::kSetExpression:
     case Kind::kDropExpression:
     case Kind::kAddIdentity:
     case Kind::kSetIdentity:
@@ -591,13 +614,7 @@ Status DdlBinder::AlterAction(const ParsedAlterTable::Command& parsed, AlterStat
       return OkStatus();
     }
     case Kind::kOwner: actions.push_back(SetOwnerCommand{parsed.name}); return OkStatus();
-    case Kind::kRowSecurity: {
-      SetRowSecurityCommand command;
-      if (parsed.name.ends_with("able")) command.enabled = parsed.name == "enable";
-      else command.forced = parsed.name == "force";
-      actions.push_back(command);
-      return OkStatus();
-    }
+    case Kind::kRowSecurity: actions.push_back(RowSecurityCommandOf(parsed.name)); return OkStatus();
     case Kind::kSetStatistics:
     case Kind::kSetStorage:
     case Kind::kSetCompression:

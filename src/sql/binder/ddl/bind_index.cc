@@ -323,6 +323,12 @@ Status IndexBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Tabl
 }
 
 // COLLATE and the operator class.
+Status CheckBtreeOperatorClass(std::string_view name) {
+  if (std::ranges::count(kOperatorClasses, name, &OperatorClass::name) > 0) return OkStatus();
+  return {Code::kInvalidArgument, "42704",
+          "operator class \"" + std::string(name) + "\" does not exist for access method \"btree\""};
+}
+
 Status IndexBinder::OrderOfPart(const ParsedIndexElement& element, Oid type, IndexPart& part) {
   if (!element.collation.empty()) {
     if (!IsCollatable(type))
@@ -333,8 +339,7 @@ Status IndexBinder::OrderOfPart(const ParsedIndexElement& element, Oid type, Ind
   const std::string quoted = "operator class \"" + element.operator_class + "\"";
   const auto found = std::find_if(std::begin(kOperatorClasses), std::end(kOperatorClasses),
                                   [&](const OperatorClass& c) { return c.name == element.operator_class; });
-  if (found == std::end(kOperatorClasses))
-    return context_.Error("42704", quoted + " does not exist for access method \"btree\"");
+  RETURN_IF_ERROR(CheckBtreeOperatorClass(element.operator_class));
   if (found->type != ClassTypeOf(type))
     return context_.Error("42804", quoted + " does not accept data type " + std::string(TypeName(type)));
   if (!found->is_default) part.operator_class = element.operator_class;

@@ -148,6 +148,7 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
       return UnsupportedError("range partitioning by an array with an ICU collation");
     if (table.strategy == PartitionStrategy::kHash && !HasPartitionHash(type))
       return UnsupportedError("hash partitioning by type " + std::string(TypeName(type)));
+    if (table.strategy == PartitionStrategy::kHash && IsPartitionHashOfVersion26(type)) context_.NeedVersion26();
     table.partition_key.push_back(part);
   }
   return OkStatus();

@@ -105,9 +105,10 @@ StatusOr<BoundNode> SequenceBinder::Create(const ParsedCreateSequence& create) c
 
 StatusOr<BoundNode> SequenceBinder::Alter(const ParsedAlterSequence& alter) const {
   AlterSequenceCommand command{{alter.sequence.schema, alter.sequence.name}, alter.if_exists, {}, alter.new_name};
-  if (alter.gives) {
+  if (alter.gives || alter.unlogged) {
     AlterTableCommand given{.table = command.sequence, .if_exists = alter.if_exists};
-    given.actions.push_back(SetOwnerCommand{alter.owner});
+    if (alter.gives) given.actions.push_back(SetOwnerCommand{alter.owner});
+    if (alter.unlogged) given.actions.push_back(SetOptionsCommand{.unlogged = alter.unlogged});
     return BoundNode(BoundDdl{std::move(given), {}});
   }
   // Without a sequence of that name, the catalog's error comes before any about the options.
@@ -128,6 +129,7 @@ Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Tabl
     if (kind == RelationKind::kMaterializedView && command.kind >= Kind::kSetStatistics && command.kind < Kind::kAttach)
       continue;
     if (table.is_view() && (command.kind == Kind::kSetDefault || command.kind == Kind::kDropDefault)) continue;
+    if (table.is_sequence() && (command.kind == Kind::kSetLogged || command.kind == Kind::kSetUnlogged)) continue;
     std::string_view action;
     switch (command.kind) {
       case Kind::kAddColumn: action = "ADD COLUMN"; break;
@@ -139,6 +141,7 @@ Status SequenceBinder::CheckAlteration(const ParsedAlterTable& alter, const Tabl
       case Kind::kSetNotNull: action = "ALTER COLUMN ... SET NOT NULL"; break;
       case Kind::kDropNotNull: action = "ALTER COLUMN ... DROP NOT NULL"; break;
       case Kind::kAlterType: action = "ALTER COLUMN ... SET DATA TYPE"; break;
+      case Kind::kSetExpression: action = "ALTER COLUMN ... SET EXPRESSION"; break;
       case Kind::kDropExpression: action = "ALTER COLUMN ... DROP EXPRESSION"; break;
       case Kind::kAlterConstraint: action = "ALTER CONSTRAINT"; break;
       case Kind::kValidateConstraint: action = "VALIDATE CONSTRAINT"; break;

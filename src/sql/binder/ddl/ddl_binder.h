@@ -83,6 +83,7 @@ class DdlBinder {
   StatusOr<BoundDdl> AlterStep(const ParsedAlterTable& alter, const std::vector<AlterItem>& items, SchemaSteps& steps);
   Status AlterAction(const ParsedAlterTable::Command& command, AlterState& state);
   Status AddColumnAction(const ParsedAlterTable::Command& command, AlterState& state);
+  void SetNotNull(const ColumnDescriptor& column, AlterState& state);
   Status AddConstraint(const ParsedConstraint& constraint, AlterState& state);
   Status AlterColumn(const ParsedAlterTable::Command& command, AlterState& state);
   Status AlterType(const ParsedAlterTable::Command& command, AlterState& state);

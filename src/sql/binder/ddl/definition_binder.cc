@@ -88,7 +88,9 @@ StatusOr<ColumnDescriptor> DefinitionBinder::ColumnOf(const ParsedColumnDefiniti
   ASSIGN_OR_RETURN(out.collation, CollationOfColumn(parsed, type));
   out.not_null = parsed.not_null;
   ASSIGN_OR_RETURN(const char compression, CompressionNamed(parsed.compression, type.oid));
-  if (compression != 0) out.tuning = ColumnTuning{.statistics = {}, .compression = compression, .options = {}};
+  ASSIGN_OR_RETURN(const char storage, TunedStorage(parsed.storage, type.oid));
+  if (compression != 0 || storage != 0)
+    out.tuning = ColumnTuning{.statistics = {}, .storage = storage, .compression = compression, .options = {}};
   if (parsed.generated) {
     if (parsed.default_value) {
       return context_.Error("42601",
@@ -173,8 +175,7 @@ Status DefinitionBinder::Generate(const ParsedExpr& expr, const TableDescriptor&
     return context_
         .Error("42P17", "cannot use generated column \"" + other.name + "\" in column generation expression",
                expr.position)
-        .WithDetail(is_itself ? "This would cause the generated column to depend on its own value."
-                              : "A generated column cannot reference another generated column.");
+        .WithDetail("A generated column cannot reference another generated column.");
   }
   if (bound->type.oid != oid::kUnknown && bound->type.oid != column.type &&
       !CanCast(context_.options().functions, bound->type.oid, column.type, CastContext::kAssignment)) {

@@ -18,6 +18,9 @@
 
 namespace orrery::sql {
 
+// 42704 if there is no such class.
+Status CheckBtreeOperatorClass(std::string_view name);
+
 class IndexBinder {
  public:
   enum class KeyOf : uint8_t { kNewTable, kTable };

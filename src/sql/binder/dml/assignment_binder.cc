@@ -94,32 +94,33 @@ StatusOr<std::vector<BoundAssignment>> AssignmentBinder::Assignments(const std::
     BoundAssignment& bound = earlier != out.end() ? *earlier : out.emplace_back();
     bound.ordinal = uint32_t(ordinal);
     target_.NeedOfTarget(privilege::kUpdate, table, assignment.column);
+    if (assignment.fields > 0 && assignment.field == 0) {
+      fields.clear();
+      ASSIGN_OR_RETURN(ExprPtr row, AssignedRow(assignment, inner, fields));
+      rows.columns.push_back({context_.NewColumn(), "row", row->type});
+      rows.exprs.push_back(std::move(row));
+      positions.assign(fields.size(), -1);
+      const std::vector<ParsedTarget>& targets = assignment.expr->subquery->targets;
+      for (size_t i = 0; i < targets.size() && targets.size() == fields.size(); ++i)
+        positions[i] = targets[i].expr->position;
+    }
+    const ExprPtr field = assignment.fields > 0 ? FieldOf(rows.columns.back(), assignment.field, fields) : nullptr;
     if (!assignment.steps.empty()) {  // of the value so far
-      if (assignment.fields > 0)
-        return context_.At(UnsupportedError("assignment of a subquery to parts of columns"), assignment.position);
       // The target's columns come first in the scope.
       const ScopeColumn& old = *std::ranges::find(scope.columns, assignment.column, &ScopeColumn::name);
       if (!bound.expr) bound.expr = MakeColumn(old.id, old.type, old.name);
-      const ExpressionBinder::AssignedPart part{column, assignment.steps, *assignment.expr, assignment.position};
-      ASSIGN_OR_RETURN(bound.expr, expressions_.AssignPart(bound.expr, part, inner));
+      const ParsedExpr of_field;
+      const ExpressionBinder::AssignedPart part{column, assignment.steps, field ? of_field : *assignment.expr,
+                                                assignment.position};
+      ASSIGN_OR_RETURN(bound.expr, field ? expressions_.AssignBoundPart(bound.expr, part, field, inner)
+                                         : expressions_.AssignPart(bound.expr, part, inner));
       continue;
     }
     whole.insert(bound.ordinal);
     if (!assignment.expr || assignment.expr->kind != ParsedExpr::Kind::kDefault)
       RETURN_IF_ERROR(rows_.CheckAssigned(column));
-    if (assignment.fields > 0) {
-      if (assignment.field == 0) {
-        fields.clear();
-        ASSIGN_OR_RETURN(ExprPtr row, AssignedRow(assignment, inner, fields));
-        rows.columns.push_back({context_.NewColumn(), "row", row->type});
-        rows.exprs.push_back(std::move(row));
-        positions.assign(fields.size(), -1);
-        const std::vector<ParsedTarget>& targets = assignment.expr->subquery->targets;
-        for (size_t i = 0; i < targets.size() && targets.size() == fields.size(); ++i)
-          positions[i] = targets[i].expr->position;
-      }
-      ASSIGN_OR_RETURN(bound.expr, coercer_.Assign(FieldOf(rows.columns.back(), assignment.field, fields), column,
-                                                   positions[assignment.field]));
+    if (field) {
+      ASSIGN_OR_RETURN(bound.expr, coercer_.Assign(field, column, positions[assignment.field]));
       continue;
     }
     if (assignment.expr->kind == ParsedExpr::Kind::kDefault) {

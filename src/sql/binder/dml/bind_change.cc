@@ -136,9 +136,6 @@ StatusOr<RelationPtr> DmlBinder::InsertValues(const ParsedInsert& insert, const 
 
 StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const Table& table,
                                               std::span<const uint32_t> columns) {
-  for (const ParsedInsert::Column& column : insert.columns)
-    if (!column.steps.empty())
-      return context_.At(UnsupportedError("INSERT … SELECT into a part of a column"), column.position);
   ASSIGN_OR_RETURN(Output output, queries_.Select(*insert.source, RuleScopeOfValues(), Unknowns::kKeep));
   RETURN_IF_ERROR(NeedOfInsert(insert, table, output.result.size()));
   if (output.result.size() > columns.size())
@@ -150,9 +147,14 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
   RETURN_IF_ERROR(rows_.CheckNotGenerated(table, columns.first(output.result.size())));
   // Literals of open type take the column's type where they stand.
   std::vector<Type> types;
-  for (size_t i = 0; i < output.result.size(); ++i)
-    types.push_back(output.result[i].type.oid == oid::kUnknown ? Type{table.columns()[columns[i]].type}
-                                                               : output.result[i].type);
+  const auto is_part = [&](size_t i) { return i < insert.columns.size() && !insert.columns[i].steps.empty(); };
+  std::vector<ExprPtr> literals(output.result.size());  // of parts, whose types are found later
+  for (size_t i = 0; i < output.result.size(); ++i) {
+    const bool is_open = output.result[i].type.oid == oid::kUnknown;
+    if (is_open && is_part(i) && output.root->kind == Relation::Kind::kProject) literals[i] = output.root->exprs[i];
+    types.push_back(!is_open ? output.result[i].type
+                             : Type{is_part(i) ? oid::kText : table.columns()[columns[i]].type});
+  }
   RETURN_IF_ERROR(coercer_.CoerceOutput(output, types, CastContext::kAssignment, "INSERT"));
   ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, InsertDefaults(insert, table));
   // Nodes before cluster version 26 do not know kInsertedQuery, so a rule stores no casts until then.
@@ -164,6 +166,16 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
     ASSIGN_OR_RETURN(const bool is_stored, rows_.TakesValue(insert.overriding, table.columns()[columns[i]]));
     if (!is_stored) continue;
     ExprPtr value = BeginningAt(MakeColumn(column.id, column.type, column.name), output.PositionOf(i));
+    if (is_part(i)) {
+      ExprPtr& cell = exprs[columns[i]];
+      if (std::ranges::count(columns.first(i), columns[i]) == 0) cell = nullptr;  // the rest is NULL, not the default
+      const ParsedExpr of_result;
+      const ExpressionBinder::AssignedPart part{table.columns()[columns[i]], insert.columns[i].steps, of_result,
+                                                insert.columns[i].position};
+      if (literals[i] && IsConstant(*literals[i])) value = literals[i];
+      ASSIGN_OR_RETURN(cell, expressions_.AssignBoundPart(cell, part, value, Scope()));
+      continue;
+    }
     const Type wanted = table.columns()[columns[i]].full_type();
     if (output.root->kind == Relation::Kind::kProject && RowTypeOfWholeRow(*output.root->exprs[i]) == wanted.oid) {
       ASSIGN_OR_RETURN(value, coercer_.Coerce(value, wanted, CastContext::kAssignment));

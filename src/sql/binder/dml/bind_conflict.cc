@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "orrery/sql/binder/implication.h"
+#include "orrery/sql/types/collation.h"
 #include "sql/binder/bind_context.h"
+#include "sql/binder/ddl/index_binder.h"
 #include "sql/binder/dml/dml_binder.h"
 #include "sql/binder/dml/target_resolver.h"
 #include "sql/binder/expr/column_resolver.h"
@@ -27,14 +29,39 @@ const IndexExprs* ExprsOf(const BoundRowRules& rules, uint32_t index) {
   return found == rules.indexes.end() ? nullptr : &*found;
 }
 
+// COLLATE or an operator class, which the index must have for a column or an expression.
+struct PartDemand {
+  uint32_t ordinal = Table::KeyPart::kExpression;
+  ExprPtr expr;
+  uint32_t collation = 0;  // 0: any
+  std::string_view operator_class;
+};
+
+// The classes of one family compare alike, and each type has a default family and at most one for patterns.
+bool Satisfies(const Table& table, const Table::Index& index, const IndexExprs* exprs, const PartDemand& demand) {
+  constexpr std::string_view kOfPatterns = "_pattern_ops";
+  for (size_t i = 0; i < index.parts.size(); ++i) {
+    if (index.parts[i].ordinal != demand.ordinal || (demand.expr && !SameExpr(*exprs->parts[i], *demand.expr)))
+      continue;
+    const IndexPart& part = index.descriptor.parts[i];
+    const uint32_t own = demand.expr ? part.own_collation : table.columns()[demand.ordinal].collation;
+    const uint32_t collation = part.collation != 0 ? part.collation : own != 0 ? own : kDefaultCollation;
+    const bool has_class = demand.operator_class.empty() ||
+                           demand.operator_class.ends_with(kOfPatterns) == part.operator_class.ends_with(kOfPatterns);
+    if (has_class && (demand.collation == 0 || demand.collation == collation)) return true;
+  }
+  return false;
+}
+
 struct ConflictTarget {
+  std::vector<PartDemand> demands;
   std::vector<uint32_t> columns;  // ordinals
   std::vector<ExprPtr> expressions;
   std::vector<ExprPtr> conjuncts;  // of its WHERE
 };
 
 // The index is over just these columns and expressions, in any order, and has all rows that the condition is about.
-bool Matches(const Table::Index& index, const IndexExprs* exprs, const ConflictTarget& target) {
+bool Matches(const Table& table, const Table::Index& index, const IndexExprs* exprs, const ConflictTarget& target) {
   if (!index.descriptor.unique && !index.descriptor.is_deferrable()) return false;
   for (const uint32_t ordinal : target.columns) {
     if (index.PositionOf(ordinal) < 0) return false;
@@ -51,6 +78,9 @@ bool Matches(const Table::Index& index, const IndexExprs* exprs, const ConflictT
   }
   for (const ExprPtr& wanted : target.expressions) {
     if (!Holds(computed, *wanted)) return false;
+  }
+  for (const PartDemand& demand : target.demands) {
+    if (!Satisfies(table, index, exprs, demand)) return false;
   }
   return exprs == nullptr || !exprs->predicate || Implies(target.conjuncts, exprs->predicate);
 }
@@ -74,13 +104,23 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
     else target.columns.push_back(uint32_t(std::ranges::find(insert.new_row, column->id) - insert.new_row.begin()));
   }
   scope.clause = "ON CONFLICT";
-  for (const ParsedExprPtr& parsed : conflict.expressions) {
-    ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(*parsed, scope));
+  for (size_t i = 0; i < conflict.expressions.size(); ++i) {
+    const ParsedExpr& parsed = *conflict.expressions[i];
+    ASSIGN_OR_RETURN(ExprPtr expr, expressions_.Bind(parsed, scope));
+    PartDemand& demand = target.demands.emplace_back();
+    demand.operator_class = conflict.operator_classes[i];
+    if (!demand.operator_class.empty()) RETURN_IF_ERROR(CheckBtreeOperatorClass(demand.operator_class));
+    const bool is_collated = parsed.kind == ParsedExpr::Kind::kCollate && expr->kind == Expr::Kind::kCast;
+    if (is_collated) {
+      demand.collation = expr->type.collation & ~kExplicitCollation;
+      expr = ExprPtr(expr->args[0]);
+    }
+    if (is_collated || !demand.operator_class.empty()) context_.NeedVersion26();
     // As in an index, a column in parentheses is that column.
     const auto column =
         expr->kind == Expr::Kind::kColumn ? std::ranges::find(insert.new_row, expr->column) : insert.new_row.end();
-    if (column != insert.new_row.end()) target.columns.push_back(uint32_t(column - insert.new_row.begin()));
-    else target.expressions.push_back(std::move(expr));
+    if (column != insert.new_row.end()) demand.ordinal = target.columns.emplace_back(column - insert.new_row.begin());
+    else demand.expr = target.expressions.emplace_back(std::move(expr));
   }
   if (conflict.target_where) {
     ASSIGN_OR_RETURN(const ExprPtr where, expressions_.Bind(*conflict.target_where, scope));
@@ -90,7 +130,7 @@ StatusOr<std::vector<uint32_t>> DmlBinder::Arbiters(const ParsedOnConflict& conf
   for (uint32_t i = table.has_primary_key() ? 0 : 1; i < table.indexes.size(); ++i) {
     if (table.indexes[i].descriptor.is_pending() || table.indexes[i].descriptor.marks.incomplete) continue;
     const bool wanted = conflict.has_target
-                            ? Matches(table.indexes[i], ExprsOf(insert.rules, i), target)
+                            ? Matches(table, table.indexes[i], ExprsOf(insert.rules, i), target)
                             : table.indexes[i].descriptor.unique || table.indexes[i].descriptor.is_exclusion() ||
                                   table.indexes[i].descriptor.is_deferrable();
     if (wanted && (table.indexes[i].descriptor.is_deferrable() || table.indexes[i].descriptor.exclusion_deferrable))

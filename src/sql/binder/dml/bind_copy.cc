@@ -1,6 +1,7 @@
 // COPY: its options, as PostgreSQL checks them, and the INSERT or query it runs.
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/encoding.h"
@@ -40,6 +41,8 @@ class CopyOptionReader {
     RETURN_IF_ERROR(CheckQuotes());
     RETURN_IF_ERROR(CheckForced());
     RETURN_IF_ERROR(CheckNull());
+    RETURN_IF_ERROR(CheckDefault());
+    out_.force_quote_all = force_quote_ == "*";
     RETURN_IF_ERROR(PositionsOf("FORCE_QUOTE", force_quote_, out_.force_quote));
     RETURN_IF_ERROR(PositionsOf("FORCE_NOT_NULL", force_not_null_, out_.force_not_null));
     RETURN_IF_ERROR(PositionsOf("FORCE_NULL", force_null_, out_.force_null));
@@ -56,9 +59,11 @@ class CopyOptionReader {
     const std::string& name = option.name;
     if (std::find(seen_.begin(), seen_.end(), name) != seen_.end()) return Syntax("conflicting or redundant options");
     seen_.push_back(name);
-    Text* const texts[] = {&delimiter_, &null_, &quote_, &escape_, &force_quote_, &force_not_null_, &force_null_};
-    constexpr std::string_view kTexts[] = {"delimiter",   "null",           "quote",     "escape",
-                                           "force_quote", "force_not_null", "force_null"};
+    if (name == "on_error" || name == "log_verbosity") return TakeErrorHandling(option);
+    Text* const texts[] = {&delimiter_,   &null_,           &quote_,      &escape_,
+                           &force_quote_, &force_not_null_, &force_null_, &out_.default_text};
+    constexpr std::string_view kTexts[] = {"delimiter",   "null",           "quote",      "escape",
+                                           "force_quote", "force_not_null", "force_null", "default"};
     const auto text = std::find(std::begin(kTexts), std::end(kTexts), name);
     const bool flag = name == "header" || name == "freeze";
     const bool known = text != std::end(kTexts) || flag || name == "format" || name == "encoding";
@@ -72,8 +77,6 @@ class CopyOptionReader {
       if (!out_.encoding) return Invalid("argument to option \"encoding\" must be a valid encoding name");
       return IsConvertible(*out_.encoding) ? OkStatus() : UnsupportedError("COPY … ENCODING " + option.value);
     }
-    if (option.value == "*" && (name == "force_null" || name == "force_not_null"))
-      return Invalid("argument to option \"" + name + "\" must be a list of column names");
     *texts[text - std::begin(kTexts)] = option.value;
     return OkStatus();
   }
@@ -88,6 +91,31 @@ class CopyOptionReader {
     if (format != "csv" && format != "binary")
       return Invalid("COPY format \"" + std::string(format) + "\" not recognized");
     out_.format = format == "csv" ? CopyFormat::kCsv : CopyFormat::kBinary;
+    return OkStatus();
+  }
+
+  Status TakeErrorHandling(const ParsedOption& option) {
+    if (!option.has_value) return Unplaced(Syntax(option.name + " requires a parameter"));
+    const bool is_on_error = option.name == "on_error";
+    if (is_on_error && !copy_.from) return Invalid("COPY ON_ERROR cannot be used with COPY TO");
+    const std::string word = absl::AsciiStrToLower(option.value);
+    const bool is_on = word == (is_on_error ? "ignore" : "verbose");
+    (is_on_error ? out_.skips_bad_rows : out_.is_verbose) = is_on;
+    if (is_on || word == (is_on_error ? "stop" : "default")) return OkStatus();
+    return Invalid("COPY " + absl::AsciiStrToUpper(option.name) + " \"" + option.value + "\" not recognized");
+  }
+
+  Status CheckDefault() const {
+    if (!out_.default_text) return OkStatus();
+    const std::string& text = *out_.default_text;
+    if (text.find_first_of("\r\n") != std::string::npos)
+      return Invalid("COPY default representation cannot use newline or carriage return");
+    if (!copy_.from) return Unavailable("COPY DEFAULT cannot be used with COPY TO");
+    if (text.find(out_.delimiter) != std::string::npos)
+      return Unavailable("COPY delimiter character must not appear in the DEFAULT specification");
+    if (csv() && text.find(out_.quote) != std::string::npos)
+      return Unavailable("CSV quote character must not appear in the DEFAULT specification");
+    if (text == out_.null_text) return Unavailable("NULL specification and DEFAULT specification cannot be the same");
     return OkStatus();
   }
 
@@ -107,6 +135,8 @@ class CopyOptionReader {
     const bool binary = out_.format == CopyFormat::kBinary;
     if (binary && delimiter_) return Syntax("cannot specify DELIMITER in BINARY mode");
     if (binary && null_) return Syntax("cannot specify NULL in BINARY mode");
+    if (binary && out_.default_text) return Syntax("cannot specify DEFAULT in BINARY mode");
+    if (binary && out_.skips_bad_rows) return Syntax("only ON_ERROR STOP is allowed in BINARY mode");
     if (binary && out_.header) return Unavailable("cannot specify HEADER in BINARY mode");
     return OkStatus();
   }
@@ -169,7 +199,7 @@ class CopyOptionReader {
   Status PositionsOf(std::string_view option, const Text& list, std::vector<uint32_t>& out) {
     if (!list) return OkStatus();
     if (*list == "*") {
-      out_.force_quote_all = true;
+      for (uint32_t i = 0; i < columns_.size(); ++i) out.push_back(i);
       return OkStatus();
     }
     for (size_t begin = 0; begin <= list->size();) {
@@ -201,6 +231,19 @@ class CopyOptionReader {
   CopyOptions out_;
 };
 
+// The value of a copied column, or its default where the input has the marker of the option DEFAULT.
+ExprPtr ValueOrDefault(const RelationColumn& marker, const ColumnDescriptor& column, ExprPtr value, ExprPtr fallback) {
+  if (!column.default_sql && !column.is_identity() && IsConstant(*fallback) && fallback->value.is_null()) {
+    const auto error = New(Expr::Kind::kRaise, value->type, -1);
+    error->error = Status(Code::kInvalidArgument, "22P04", "unexpected default marker in COPY data")
+                       .WithDetail("Column \"" + column.name + "\" has no default value.");
+    fallback = error;
+  }
+  const auto choice = New(Expr::Kind::kCase, value->type, -1);
+  choice->args = {MakeColumn(marker.id, marker.type, marker.name), std::move(fallback), std::move(value)};
+  return choice;
+}
+
 }  // namespace
 
 // FROM: an INSERT of the client's rows, filled up with defaults and filtered.
@@ -210,9 +253,15 @@ StatusOr<BoundInsert> DmlBinder::CopyInsert(const ParsedCopy& copy, const TableP
   for (uint32_t i = 0; i < exprs.size(); ++i) {
     ASSIGN_OR_RETURN(exprs[i], rows_.Default(*table, i));
   }
+  const bool has_markers = std::ranges::count(copy.options, "default", &ParsedOption::name) > 0;
   for (size_t i = 0; i < columns.size(); ++i) {
     const RelationColumn& column = rows->columns[i];
-    ASSIGN_OR_RETURN(exprs[columns[i]], coercer_.Ruled(MakeColumn(column.id, column.type, column.name)));
+    ASSIGN_OR_RETURN(ExprPtr value, coercer_.Ruled(MakeColumn(column.id, column.type, column.name)));
+    if (has_markers) {
+      rows->columns.push_back({context_.NewColumn(), "default", {oid::kBool}});
+      value = ValueOrDefault(rows->columns.back(), table->columns()[columns[i]], value, exprs[columns[i]]);
+    }
+    exprs[columns[i]] = std::move(value);
   }
   BoundInsert insert;
   insert.table = table;
@@ -262,6 +311,10 @@ Status DmlBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table, Bound
     if (hides_rows)
       return context_.Error("0A000", "COPY FROM not supported with row-level security")
           .WithHint("Use INSERT statements instead.");
+    for (const Type type : out.column_types) {
+      ASSIGN_OR_RETURN(const ExprPtr checked, coercer_.Ruled(MakeConstant(type, Datum())));
+      out.column_checks.push_back(checked->cast);
+    }
     leaf->kind = Relation::Kind::kExternal;
     ASSIGN_OR_RETURN(inner.node, CopyInsert(copy, table, std::move(leaf), columns));
     inner.command = "INSERT";

@@ -26,6 +26,7 @@
 #include "sql/binder/expr/domain_rules.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/expr/expression_binder.h"
+#include "sql/binder/expr/form_binder.h"
 #include "sql/binder/expr/function_resolver.h"
 #include "sql/binder/expr/json_casts.h"
 #include "sql/binder/expr/missing_functions.h"
@@ -653,7 +654,31 @@ StatusOr<ExprPtr> ExpressionBinder::PlaceSet(const ParsedExpr& expr, const Scope
                                                                 : StatusOr<ExprPtr>(std::move(out));
 }
 
-StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Scope& scope) {
+StatusOr<ExprPtr> ExpressionBinder::FormExpr(const ParsedExpr& expr, const SpecialForm& form, const Scope& scope) {
+  FormBinder forms(context_, *this);
+  if (!form.is_aggregate()) return forms.Scalar(expr, form, scope);
+  if (form.options.is_of_query && scope.columns.size() != 1)
+    return context_.Error("42601", "subquery must return only one column", expr.position);
+  Scope inner = scope;
+  (expr.over ? inner.in_window : inner.in_aggregate) = true;
+  ASSIGN_OR_RETURN(const FormBinder::Operands operands, forms.BindOperands(expr, form, inner));
+  const Type type = context_.mode().folds ? operands.form.result : operands.type;
+  const sql::Function* const function = &FunctionOfForm(form.kind(), Volatility::kStable);
+  std::vector<ExprPtr> args = forms.ArgumentsOfCall(operands);
+  ExprPtr value;
+  if (expr.over) {
+    WindowCall call{.function = function, .args = std::move(args)};
+    call.output = {context_.NewColumn(), std::string(function->name), type};
+    ASSIGN_OR_RETURN(value, WindowExpr(expr, scope, std::move(call)));
+  } else {
+    AggregateCall call{.function = function, .args = std::move(args)};
+    RETURN_IF_ERROR(AggregateOrder(expr, inner, call));
+    ASSIGN_OR_RETURN(value, AddAggregate(expr, std::move(call), type, scope));
+  }
+  return forms.AsResult(std::move(value), operands.type);
+}
+
+StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Scope& scope, WindowCall of_form) {
   if (scope.in_aggregate)
     return context_.Error("42803", "aggregate function calls cannot contain window function calls", expr.position);
   if (scope.in_window) return context_.Error("42P20", "window function calls cannot be nested", expr.position);
@@ -667,15 +692,15 @@ StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Sco
     return context_.Error("0A000", "aggregate ORDER BY is not implemented for window functions", expr.position);
   Scope inner = scope;
   inner.in_window = true;
-  ASSIGN_OR_RETURN(BoundCall routine, ResolveCall(expr, inner));
-  WindowCall call;
-  if (routine.call == nullptr) {
+  WindowCall call = std::move(of_form);
+  ASSIGN_OR_RETURN(BoundCall routine, call.function != nullptr ? BoundCall() : ResolveCall(expr, inner));
+  if (routine.call == nullptr && call.function == nullptr) {
     std::vector<ExprPtr> args;
     for (const ParsedExprPtr& arg : expr.args) {
       ASSIGN_OR_RETURN(args.emplace_back(), Argument(expr, *arg, inner));
     }
     RETURN_IF_ERROR(functions_.WindowFunctionOf(expr, args, call));
-  } else {
+  } else if (routine.call != nullptr) {
     call.function = &routine.call->scalar;
     context_.NoteCall(*call.function);
     call.args = std::move(routine.args);

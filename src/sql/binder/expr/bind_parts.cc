@@ -20,6 +20,15 @@ StatusOr<ExprPtr> ExpressionBinder::AssignPart(ExprPtr old, const AssignedPart& 
   return coercer_.Assign(value, part.column, part.position);
 }
 
+StatusOr<ExprPtr> ExpressionBinder::AssignBoundPart(ExprPtr old, const AssignedPart& part, ExprPtr value,
+                                                    const Scope& scope) {
+  context_.NeedVersion26();
+  arguments_[&part.value] = std::move(value);
+  StatusOr<ExprPtr> changed = AssignPart(std::move(old), part, scope);
+  arguments_.erase(&part.value);
+  return changed;
+}
+
 StatusOr<ExprPtr> ExpressionBinder::AssignStep(const ExprPtr& old, Type type, const AssignedPart& part, size_t step,
                                                const Scope& scope) {
   RETURN_IF_ERROR(CheckStackDepth());

@@ -10,6 +10,8 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/infinite_interval.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/text_search.h"
@@ -130,6 +132,9 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     if (FindEnum(scalar) != nullptr) KeepLabels(context_, {target.oid, std::string(text)}, value);
     if (!value.ok()) return context_.At(value.status(), expr->position);
     out->value = value->Owned();
+    if ((target.oid == oid::kJsonpath && HasLaterPathMethod(text)) ||
+        (target.oid == oid::kInterval && InfinityOf(value->as_interval()) != 0))
+      context_.NeedVersion26();
     if (context_.mode().keeps)
       context_.NotePiece(expr->position, {.written = std::string(text), .type = target.oid, .value = out->value});
   }

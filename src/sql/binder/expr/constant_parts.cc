@@ -126,6 +126,7 @@ ConstantErrors FindConstantErrors(const BoundNode& node, const FormatContext& fo
     others = deletion->returning;
   } else if (const auto* const merge = std::get_if<BoundMerge>(&node)) {
     root = merge->input.get();
+    others = merge->returning;
     for (const BoundMergeAction& action : merge->actions) {
       others.push_back(action.condition);
       for (const BoundAssignment& assignment : action.set) others.push_back(assignment.expr);

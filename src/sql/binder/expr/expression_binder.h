@@ -26,6 +26,8 @@
 
 namespace orrery::sql {
 
+struct SpecialForm;
+
 class ExpressionBinder {
  public:
   // The assignment of `value` to a field, element or slice of a column.
@@ -59,6 +61,9 @@ class ExpressionBinder {
   ExprPtr RowOfSubquery(const Output& output, int position);
   // Returns `old` with the part replaced. A null `old` stands for NULL.
   StatusOr<ExprPtr> AssignPart(ExprPtr old, const AssignedPart& part, const Scope& scope);
+
+  // The same with a value that is already bound. `part.value` then only identifies it.
+  StatusOr<ExprPtr> AssignBoundPart(ExprPtr old, const AssignedPart& part, ExprPtr value, const Scope& scope);
 
   // routines/bind_calls.cc. The call has no function if a built-in one is meant.
   struct BoundCall {
@@ -124,7 +129,9 @@ class ExpressionBinder {
   Status AggregateOrder(const ParsedExpr& expr, const Scope& scope, AggregateCall& call);
   StatusOr<const Scope*> LevelOf(const AggregateCall& call, const Scope& scope) const;
   Status NestedAggregate(const AggregateCall& call, ColumnId inner) const;
-  StatusOr<ExprPtr> WindowExpr(const ParsedExpr& expr, const Scope& scope);
+  StatusOr<ExprPtr> FormExpr(const ParsedExpr& expr, const SpecialForm& form, const Scope& scope);
+  // `of_form` is the call of an aggregate that is a special form.
+  StatusOr<ExprPtr> WindowExpr(const ParsedExpr& expr, const Scope& scope, WindowCall of_form = {});
   StatusOr<ExprPtr> GroupingExpr(const ParsedExpr& expr, const Scope& scope);
   StatusOr<ExprPtr> Subquery(const ParsedExpr& expr, const Scope& scope);
   Status UseCollationKeys(std::string_view name, std::vector<ExprPtr>& left, Output& output);

@@ -23,6 +23,7 @@
 #include "sql/binder/expr/keyword_calls.h"
 #include "sql/binder/expr/row_addresses.h"
 #include "sql/binder/expr/type_coercer.h"
+#include "sql/binder/query/query_notes.h"
 #include "sql/binder/routines/routine_resolver.h"
 
 namespace orrery::sql {
@@ -178,8 +179,6 @@ StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, co
     // As in PostgreSQL, a temporary type cannot capture a call, which may be in another role's function.
     if (!is_in_schema && defined != nullptr && defined->schema.starts_with("pg_temp")) return ExprPtr();
     type = FindType(made);
-    if (type != nullptr && context_.mode().notes)
-      return context_.At(UnsupportedError("a function-style cast to a user-defined type in a view"), expr.position);
   }
   if (type == nullptr || type->kind == 'c' || IsPolymorphicType(type->oid)) return ExprPtr();
   const Type target{type->oid};
@@ -191,6 +190,7 @@ StatusOr<ExprPtr> FunctionResolver::FunctionStyleCast(const ParsedExpr& expr, co
   const bool is_direct = source == oid::kUnknown ? IsConstant(*value) : path->function == nullptr;
   if (!is_direct && ChooseFunction(name, std::span(&source, 1)).ok()) return ExprPtr();
   RETURN_IF_ERROR(NoAggregateSyntax(expr));
+  if (context_.mode().notes && target.oid >= kFirstUserOid) context_.mode().notes->CalledType(expr);
   return coercer_.Coerce(value, target, CastContext::kExplicit);
 }
 

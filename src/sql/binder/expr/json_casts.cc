@@ -39,6 +39,8 @@ std::shared_ptr<const CastPath> PathToJson(const FunctionCatalog& functions, Oid
   return path->method == CastPath::Method::kRecord ? path : nullptr;
 }
 
+}  // namespace
+
 ExprPtr WithJsonCasts(const FunctionCatalog& functions, const ExprPtr& value) {
   const bool is_row = value->function == &RecordConstructor() || value->function == &WholeRow();
   if (is_row || (value->cast && value->type.oid == oid::kRecord))
@@ -46,8 +48,6 @@ ExprPtr WithJsonCasts(const FunctionCatalog& functions, const ExprPtr& value) {
   const auto path = PathToJson(functions, value->type.oid, 0);
   return path ? CastExpr(value, *path) : value;
 }
-
-}  // namespace
 
 void AddJsonCasts(const BindContext& context, const Function& function, std::vector<ExprPtr>& args) {
   const FunctionCatalog& functions = context.options().functions;

@@ -14,6 +14,7 @@
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/query/select_block.h"
 #include "sql/binder/query/table_binder.h"
+#include "sql/binder/query/table_forms.h"
 
 namespace orrery::sql {
 
@@ -84,7 +85,8 @@ StatusOr<RelationPtr> QueryBinder::FromItem(const ParsedFrom& item, Scope& scope
   switch (item.kind) {
     case ParsedFrom::Kind::kTable: return FromTable(item, scope);
     case ParsedFrom::Kind::kSubquery: return FromSubquery(item, scope);
-    case ParsedFrom::Kind::kFunction: return FromFunction(item, scope);
+    case ParsedFrom::Kind::kFunction:
+      return IsTableForm(*item.functions[0]) ? FromTableForm(item, scope) : FromFunction(item, scope);
     case ParsedFrom::Kind::kJoin: return Join(item, scope);
   }
   return InternalError("unknown kind of FROM item");

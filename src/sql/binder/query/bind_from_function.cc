@@ -17,6 +17,7 @@
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_binder.h"
 #include "sql/binder/query/query_notes.h"
+#include "sql/binder/query/table_forms.h"
 #include "sql/binder/routines/sql_functions.h"
 #include "sql/binder/stored_types.h"
 
@@ -216,6 +217,18 @@ void QueryBinder::NoteColumns(const ParsedFrom& item, const Relation& rows, cons
   }
   context_.mode().notes->Columns(item, scope.tables.back().alias, std::move(names));
   context_.mode().notes->Attributes(item, std::move(attributes));
+}
+
+StatusOr<RelationPtr> QueryBinder::FromTableForm(const ParsedFrom& item, Scope& scope) {
+  const ParsedExpr& call = *item.functions[0];
+  scope.Enter("functions in FROM");
+  ASSIGN_OR_RETURN(Output output, BindTableForm(context_, expressions_, call, scope));
+  scope.Enter("FROM");
+  const size_t first = scope.columns.size();
+  RETURN_IF_ERROR(AddOutput(output, item.alias, call.names.back(), scope));
+  if (context_.mode().notes) NoteColumns(item, *output.root, nullptr, first, scope);
+  scope.tables.back().unlockable = "a table function";
+  return WithPresence(std::move(output.root), scope);
 }
 
 StatusOr<RelationPtr> QueryBinder::FromFunction(const ParsedFrom& item, Scope& scope) {

@@ -141,8 +141,9 @@ StatusOr<Output> QueryBinder::Change(const ParsedCte& cte) {
   auto change = std::make_shared<BoundStatement>();
   change->command = CommandName(node);
   if (!std::holds_alternative<ParsedInsert>(node) && !std::holds_alternative<ParsedUpdate>(node) &&
-      !std::holds_alternative<ParsedDelete>(node))
+      !std::holds_alternative<ParsedDelete>(node) && !std::holds_alternative<MergeStatementPtr>(node))
     return InternalError("no data change inside WITH");
+  if (std::holds_alternative<MergeStatementPtr>(node)) context_.NeedVersion26();
   ASSIGN_OR_RETURN(change->node, changes_.BindChange(node));
   top_ctes_ = top_ctes;
   change->constant_errors = FindConstantErrors(change->node, context_.options().format);

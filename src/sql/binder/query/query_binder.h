@@ -118,6 +118,7 @@ class QueryBinder {
   StatusOr<RelationPtr> Sampled(RelationPtr scan, const ParsedFrom& item, const Scope& scope);
 
   // bind_from_function.cc
+  StatusOr<RelationPtr> FromTableForm(const ParsedFrom& item, Scope& scope);
   StatusOr<RelationPtr> FromFunction(const ParsedFrom& item, Scope& scope);
   StatusOr<std::vector<ExprPtr>> FunctionCalls(const ParsedExpr& call, const Scope& scope);
   Status CheckDefinitions(const ParsedFrom& item) const;

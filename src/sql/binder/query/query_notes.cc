@@ -561,7 +561,20 @@ Status QueryNotes::Row(std::vector<ParsedExprPtr>& fields) const {
   return OkStatus();
 }
 
+Status QueryNotes::FormClauses(ParsedExpr& call) const {
+  const auto form = forms_.find(&call);
+  if (form == forms_.end()) return OkStatus();
+  const auto& [clauses, type] = form->second;
+  call.text = clauses;
+  if (type.oid == oid::kInvalid || row_types_.contains(&call.type)) return OkStatus();
+  ASSIGN_OR_RETURN(const ParsedExprPtr cast, ParseExpression("NULL::" + StoredTypeName(type)));
+  call.type = cast->type;
+  UseTypeId(type.oid, call.type);
+  return OkStatus();
+}
+
 Status QueryNotes::Parts(ParsedExpr& expr) const {
+  if (expr.kind == ExprKind::kFunction) RETURN_IF_ERROR(FormClauses(expr));
   if (expr.kind == ExprKind::kRow) return Row(expr.args);
   // What a cast is about, and what CASE compares, is shown without the type it gets there.
   const bool begins_plain = expr.kind == ExprKind::kCase || expr.kind == ExprKind::kCast;
@@ -583,6 +596,10 @@ Status QueryNotes::Expression(ParsedExprPtr& expr, Casts casts) const {
   if (field_calls_.contains(expr.get()) && expr->kind == ExprKind::kFunction) {
     expr->kind = ExprKind::kField;
     expr->text = std::exchange(expr->names, {})[0];
+  }
+  if (type_calls_.contains(expr.get()) && expr->kind == ExprKind::kFunction) {
+    expr->kind = ExprKind::kCast;
+    expr->type.names = std::exchange(expr->names, {});
   }
   if (const auto table = row_types_.find(&expr->type); table != row_types_.end())
     expr->type.names = {std::string(kRelationsById), ToString(table->second)};

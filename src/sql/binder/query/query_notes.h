@@ -35,7 +35,10 @@ class QueryNotes {
   void RowType(const ParsedTypeName& name, const Table& table);
   // The function that a call has resolved to.
   void Called(const ParsedExpr& call, const Function* function) { calls_[&call] = function; }
+  // The call is a special form with these clauses. Its result has that type, unless the OID is 0.
+  void Form(const ParsedExpr& call, std::string clauses, Type type) { forms_[&call] = {std::move(clauses), type}; }
   void CalledField(const ParsedExpr& call) { field_calls_.insert(&call); }  // name(row)
+  void CalledType(const ParsedExpr& call) { type_calls_.insert(&call); }    // type(value)
   // `written` is stored as `meaning`, such as t.f as f(t.*). Returns the expression to bind.
   const ParsedExpr& Respell(const ParsedExpr& written, ParsedExprPtr meaning);
   // (record).* includes this field. Precondition: `record` has just been bound.
@@ -90,6 +93,7 @@ class QueryNotes {
   Status FromItem(ParsedFrom& item) const;
   Status Expression(ParsedExprPtr& expr, Casts casts = Casts::kShown) const;
   Status Literal(ParsedExprPtr& expr, const Note& note) const;
+  Status FormClauses(ParsedExpr& call) const;
   Status Parts(ParsedExpr& expr) const;
   Status TypedRow(ParsedExprPtr& row, Oid type) const;
   Status ExpandAttributes(ParsedExprPtr star, std::vector<ParsedExprPtr>& out) const;
@@ -110,6 +114,8 @@ class QueryNotes {
   std::unordered_map<const ParsedTypeName*, DescriptorId> row_types_;
   std::unordered_map<const ParsedExpr*, const Function*> calls_;
   absl::flat_hash_set<const ParsedExpr*> field_calls_;
+  std::set<const ParsedExpr*> type_calls_;
+  std::map<const ParsedExpr*, std::pair<std::string, Type>> forms_;
   std::vector<CatalogReader::Dependency> needs_;
   mutable std::set<const ParsedExpr*> assigned_;
   mutable std::unordered_map<const ParsedExpr*, ParsedExprPtr> meanings_;

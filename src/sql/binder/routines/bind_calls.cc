@@ -15,6 +15,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/binder/expr/collations.h"
 #include "sql/binder/expr/expr_nodes.h"
+#include "sql/binder/expr/form_binder.h"
 #include "sql/binder/query/query_notes.h"
 #include "sql/binder/routines/routine_resolver.h"
 #include "sql/binder/routines/sql_functions.h"
@@ -255,6 +256,8 @@ ExprPtr ExpressionBinder::RowsOfCall(const ParsedExpr& expr, BoundCall bound) {
 
 StatusOr<ExprPtr> ExpressionBinder::Call(const ParsedExpr& expr, const Scope& scope) {
   if (expr.within_group) return Function(expr, scope);
+  ASSIGN_OR_RETURN(const std::optional<SpecialForm> form, FormOfCall(context_, expr));
+  if (form) return FormExpr(expr, *form, scope);
   if (expr.names.back() == kCastCall && expr.args.size() == 1) {
     if (auto cast = BindCastCall(context_, *this, expr, scope); !cast.ok() || *cast) return cast;
   }

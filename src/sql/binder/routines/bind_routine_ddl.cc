@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/bounded_text.h"
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
@@ -391,6 +392,15 @@ class RoutineDefiner {
   RoutineDescriptor out_;
 };
 
+bool ChangesOnlyVolatility(const RoutineCommand& command) {
+  const auto* const alter = std::get_if<AlterRoutine>(&command.statement->action);
+  if (alter == nullptr || !alter->options) return false;
+  const ParsedRoutineOptions& options = *alter->options;
+  return (options.volatility.starts_with('i') || options.volatility.starts_with('s')) && options.parallel.empty() &&
+         options.cost.empty() && options.rows.empty() && !options.strict && !options.security_definer &&
+         !options.leakproof && options.settings.empty();
+}
+
 Status AddRoutineTarget(BindContext& context, const ParsedRoutineName& name, const DropRoutines* drop,
                         RoutineCommand& out) {
   if (name.kind == RoutineKind::kTrigger || name.kind == RoutineKind::kRule) return OkStatus();
@@ -405,6 +415,10 @@ Status AddRoutineTarget(BindContext& context, const ParsedRoutineName& name, con
   const std::string_view state = found.status().sqlstate();
   const auto schemas = drop == nullptr ? ExtensionSchemas::kAny : ExtensionSchemas::kNone;
   if (const Function* const built_in = state == "42883" ? FindNamedBuiltIn(context, name, schemas) : nullptr) {
+    if (ImmutableBitOf(built_in->oid) != 0 && ChangesOnlyVolatility(out)) {
+      out.extension_function = built_in->oid;
+      return OkStatus();
+    }
     if (drop == nullptr) return UnsupportedError(out.statement->command + " for a built-in function");
     return context.Error("2BP01", "cannot drop function " + CallText({&name.names.back(), 1}, {built_in->arguments}) +
                                       " because it is required by the database system");

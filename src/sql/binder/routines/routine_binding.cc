@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/statement_binder.h"
@@ -24,15 +25,25 @@ std::optional<std::vector<ExprPtr>> PlainExpressionsOf(const BoundNode& node) {
   return query->root->exprs;
 }
 
+StatusOr<Type> WithDimensions(Type type, const ParsedTypeName& written) {
+  if (written.array_dimensions == 0 || ElementTypeOf(type.oid) != oid::kInvalid) return type;
+  const Oid element = std::exchange(type.oid, ArrayTypeOf(type.oid));
+  if (type.oid != oid::kInvalid) return type;
+  return Status(Code::kNotFound, "42704", "could not find array type for data type " + std::string(TypeName(element)));
+}
+
 StatusOr<Type> BindVariableType(const BinderOptions& options, const runtime::Context& context,
                                 const PlVariable& variable, std::vector<TableUse>& uses) {
   BindContext binding(options, context, "", {}, 0);
   CatalogResolver catalog(binding);
-  StatusOr<Type> type = variable.typing == PlVariable::Typing::kOfColumn ? catalog.TypeOfColumn(variable.type)
-                                                                         : catalog.ResolveType(variable.type);
+  ParsedTypeName name = variable.type;
+  if (variable.typing != PlVariable::Typing::kNamed) name.array_dimensions = 0;
+  StatusOr<Type> type =
+      variable.typing == PlVariable::Typing::kOfColumn ? catalog.TypeOfColumn(name) : catalog.ResolveType(name);
   if (variable.typing == PlVariable::Typing::kOfRelation &&
       (type.ok() ? !IsCompositeType(type->oid) : type.status().sqlstate() == "42704"))
     return binding.Error("42P01", "relation \"" + variable.type.names.back() + "\" does not exist");
+  if (type.ok()) type = WithDimensions(*type, variable.type);
   if (type.ok() && type->oid != oid::kRecord && FindType(type->oid)->kind == 'p')
     return binding.Error("0A000", "variable \"" + variable.name + "\" has pseudo-type " + FormatType(*type));
   if (type.ok() && !variable.collation.empty()) {

@@ -41,7 +41,10 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
   RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
   if (table->is_sequence() && command.actions.empty()) return OkStatus();
   const bool of_owner = !command.actions.empty() && std::holds_alternative<SetOwnerCommand>(command.actions[0]);
-  if (table->virtual_table && !(table->is_sequence() && of_owner)) return SystemCatalog(*table);
+  const auto* const options =
+      command.actions.empty() ? nullptr : std::get_if<SetOptionsCommand>(command.actions.data());
+  const bool suits_sequence = of_owner || (options != nullptr && options->unlogged.has_value());
+  if (table->virtual_table && !(table->is_sequence() && suits_sequence)) return SystemCatalog(*table);
   const bool of_default = !command.actions.empty() && std::holds_alternative<AlterColumnCommand>(command.actions[0]);
   if (table->is_view() && !of_owner && !of_default && !command.actions.empty()) return SystemCatalog(*table);
   if (command.actions.empty()) return OkStatus();
@@ -250,6 +253,13 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterColumnCommand& action) {
       }
       column.not_null = false;
       break;
+    case Kind::kSetExpression:
+      if (column.generated != Generated::kStored)
+        return {Code::kFailedPrecondition, "55000", named + " is not a generated column"};
+      column.default_sql = action.default_sql;
+      a.computed.push_back({column.id, action.default_sql});
+      a.rewrites = true;
+      return ForeignKeyDdl(ddl_).CheckKeysOfType(a, column, true);
     case Kind::kDropExpression:
       if (column.generated != Generated::kStored) {
         const std::string message = named + " is not a stored generated column";

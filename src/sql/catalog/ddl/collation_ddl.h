@@ -25,11 +25,10 @@ class CollationDdl {
   Status Run(const AlterCollation& command);
   Status Run(const DropCollations& command);
 
- private:
   using Collations = std::vector<CollationDescriptor>;
-
   Collations::const_iterator FindMade(const Access& access, const ParsedTableName& name) const;
 
+ private:
   const DdlContext ddl_;
 };
 

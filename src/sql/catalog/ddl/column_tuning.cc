@@ -29,6 +29,16 @@ StatusOr<char> StorageNamed(std::string_view word) {
   return Status(Code::kInvalidArgument, "22023", "invalid storage type \"" + std::string(word) + "\"");
 }
 
+StatusOr<char> TunedStorage(std::string_view word, Oid type) {
+  if (word.empty() || word == "default") return '\0';
+  ASSIGN_OR_RETURN(const char storage, StorageNamed(word));
+  const char own = FindType(type) == nullptr ? 'p' : StorageOfType(*FindType(type));
+  if (own == 'p' && storage != 'p')
+    return Status(Code::kUnimplemented, "0A000",
+                  "column data type " + FormatType({type}) + " can only have storage PLAIN");
+  return storage == own ? '\0' : storage;
+}
+
 StatusOr<char> CompressionNamed(std::string_view word, Oid type) {
   if (word.empty() || word == "default") return '\0';
   const TypeInfo* const info = FindType(type);

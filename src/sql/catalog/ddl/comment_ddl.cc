@@ -10,7 +10,10 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_names.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/version_19.h"
+#include "sql/catalog/ddl/collation_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/object_oids.h"
@@ -165,6 +168,19 @@ Status CommentDdl::CommentOnExtension(const CommentOn& command) {
   return {Code::kNotFound, "42704", "extension \"" + name + "\" does not exist"};
 }
 
+Status CommentDdl::CommentOnCollation(const CommentOn& command) {
+  if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("COMMENT ON COLLATION");
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  const std::string& name = command.object.name;
+  const auto found = CollationDdl(ddl_).FindMade(*access, command.object);
+  if (found == access->descriptor().collations.end()) {
+    if (FindSystemCollation(name) != nullptr) return UnsupportedError("COMMENT ON a built-in collation");
+    return {Code::kNotFound, "42704", "collation \"" + name + "\" for encoding \"UTF8\" does not exist"};
+  }
+  if (!IsOwner(*access, ddl_.scope.role(), found->owner)) return NotOwner("collation", name);
+  return Comment(command, {ddl_.scope.database(), kCollationClass, found->id, 0});
+}
+
 Status CommentDdl::Run(const CommentOn& command) {
   switch (command.target) {
     case CommentTarget::kColumn:
@@ -173,6 +189,7 @@ Status CommentDdl::Run(const CommentOn& command) {
     case CommentTarget::kType:
     case CommentTarget::kDomain:
     case CommentTarget::kDomainConstraint: return CommentOnType(command);
+    case CommentTarget::kCollation: return CommentOnCollation(command);
     case CommentTarget::kExtension: return CommentOnExtension(command);
     case CommentTarget::kSchema: {
       ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));

@@ -25,6 +25,7 @@ class CommentDdl {
   Status CommentOnAttribute(const CommentOn& command);
   Status CommentOnPart(const CommentOn& command);
   Status CommentOnType(const CommentOn& command);
+  Status CommentOnCollation(const CommentOn& command);
   Status CommentOnExtension(const CommentOn& command);
 
   const DdlContext ddl_;

@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alter_table_ddl.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl/foreign_key_ddl.h"
@@ -75,6 +76,21 @@ Status IndexDdl::NameIndex(std::string_view schema, const TableDescriptor& table
   return {Code::kAlreadyExists, "42P07", "relation \"" + index.name + "\" already exists"};
 }
 
+static Status CheckIsOnlyPrimaryKey(const TableDescriptor& table, const IndexDescriptor& added) {
+  if (added.constraint != IndexConstraint::kPrimaryKey || PrimaryKeyColumns(table).empty()) return OkStatus();
+  return {Code::kFailedPrecondition, "42P16", "multiple primary keys for table \"" + table.name + "\" are not allowed"};
+}
+
+static Status CheckNoForeignKeyUses(const DdlContext& ddl, const TableDescriptor& table, const IndexDescriptor& index) {
+  const auto uses = [&](const ForeignKeyDescriptor& key) { return key.parent_index == index.id; };
+  bool is_used = std::ranges::any_of(table.foreign_keys, uses);
+  for (const ReferenceDescriptor& reference : table.referenced_by) {
+    ASSIGN_OR_RETURN(const TablePtr child, ddl.lookup.LoadById(ddl.context, reference.child));
+    is_used = is_used || (child && std::ranges::any_of(child->descriptor.foreign_keys, uses));
+  }
+  return is_used ? UnsupportedError("USING INDEX … DEFERRABLE with an index that a foreign key uses") : OkStatus();
+}
+
 Status IndexDdl::Apply(Alteration& a, const AddIndexCommand& action) {
   RETURN_IF_ERROR(ddl_.privileges.CheckSchema(ddl_.context, a.table->descriptor.schema, privilege::kCreate));
   IndexDescriptor index = action.index;
@@ -86,11 +102,12 @@ Status IndexDdl::Apply(Alteration& a, const AddIndexCommand& action) {
       return OkStatus();
     }
   }
-  if (index.constraint == IndexConstraint::kPrimaryKey && !PrimaryKeyColumns(a.descriptor).empty()) {
-    return {Code::kFailedPrecondition, "42P16",
-            "multiple primary keys for table \"" + a.descriptor.name + "\" are not allowed"};
-  }
+  RETURN_IF_ERROR(CheckIsOnlyPrimaryKey(a.descriptor, index));
   RETURN_IF_ERROR(NameIndex(a.table->schema_name, a.descriptor, index));
+  return AddIndex(a, std::move(index));
+}
+
+Status IndexDdl::AddIndex(Alteration& a, IndexDescriptor index) {
   ASSIGN_OR_RETURN(index.id, ddl_.scope.NewId(ddl_.context, 1));
   // What another index of that number had left, in a transaction that was rolled back, would be found by this one.
   index.number = index.id.value();
@@ -116,6 +133,17 @@ Status IndexDdl::Apply(Alteration& a, const AddConstraintUsingIndexCommand& acti
          .message = "ALTER TABLE / ADD CONSTRAINT USING INDEX will rename index " + quoted + " to \"" + name + "\""});
     IndexDescriptor probe{.name = name, .constraint = action.constraint};
     RETURN_IF_ERROR(NameIndex(a.table->schema_name, d, probe));
+  }
+  if (action.deferrable) {  // its entries have another form, which admits duplicates, so it is built again
+    RETURN_IF_ERROR(CheckNoForeignKeyUses(ddl_, d, *found));
+    IndexDescriptor index = *found;
+    index.name = name;
+    index.unique = false;
+    index.constraint = action.constraint;
+    index.initially_deferred = action.initially_deferred;
+    d.indexes.erase(found);
+    RETURN_IF_ERROR(CheckIsOnlyPrimaryKey(d, index));
+    return AddIndex(a, std::move(index));
   }
   if (action.constraint == IndexConstraint::kUnique) {
     found->name = name;
@@ -189,14 +217,14 @@ Status IndexDdl::Run(const AlterIndexCommand& command) {
     (index ? index->name : descriptor.primary_key_name) = command.new_name;
   } else if (command.statistics) {
     RETURN_IF_ERROR(TuningDdl(ddl_).SetStatistics(command, found.table->FindIndex(found.id)->descriptor, descriptor));
-  } else if (index) {
+  } else {
+    if (!index && !ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("an option of a primary key's index");
+    std::vector<std::string>& options = index ? index->options : descriptor.primary_key_options;
     for (const std::string& option : command.options) {
       const std::string name = option.substr(0, option.find('='));
-      std::erase_if(index->options, [&](const std::string& old) { return old.substr(0, old.find('=')) == name; });
-      if (name != option) index->options.push_back(option);
+      std::erase_if(options, [&](const std::string& old) { return old.substr(0, old.find('=')) == name; });
+      if (name != option) options.push_back(option);
     }
-  } else {
-    return UnsupportedError("options of a primary key's index");
   }
   RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *found.table));
   return writer_.Publish(found.table, std::move(descriptor)).status();

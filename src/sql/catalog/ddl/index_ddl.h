@@ -26,6 +26,8 @@ class IndexDdl {
   Status Run(const ReindexCommand& command);
 
  private:
+  // Precondition: its name is free.
+  Status AddIndex(Alteration& a, IndexDescriptor index);
   const DdlContext ddl_;
   const DescriptorWriter writer_{ddl_};
 };

@@ -33,18 +33,6 @@ StatusOr<std::optional<uint32_t>> StatisticsTarget(int32_t wanted, DdlResult& re
 
 std::string_view NameOfOption(std::string_view option) { return option.substr(0, option.find('=')); }
 
-Status TuneStorage(const std::string& word, const ColumnDescriptor& column, ColumnTuning& tuning) {
-  ASSIGN_OR_RETURN(const char storage, StorageNamed(word));
-  const TypeInfo* const type = FindType(column.type);
-  const char plain = type == nullptr ? 'p' : StorageOfType(*type);
-  if (plain == 'p' && storage != 'p') {
-    return {Code::kUnimplemented, "0A000",
-            "column data type " + FormatType({column.type, -1}) + " can only have storage PLAIN"};
-  }
-  tuning.storage = storage == plain ? '\0' : storage;
-  return OkStatus();
-}
-
 // An index of the table as it is by now.
 struct MarkedIndex {
   const IndexDescriptor* index = nullptr;  // null: the primary key's
@@ -97,13 +85,15 @@ Status TuningDdl::Apply(Alteration& a, const TuneColumnCommand& action) {
   if (action.statistics) {
     ASSIGN_OR_RETURN(statistics, StatisticsTarget(*action.statistics, ddl_.result));
   }
-  if (!action.storage.empty()) RETURN_IF_ERROR(StorageNamed(action.storage).status());
+  if (!action.storage.empty() && action.storage != "default") RETURN_IF_ERROR(StorageNamed(action.storage).status());
   const int ordinal = a.FindColumn(action.column);
   if (ordinal < 0) return a.NoSuchColumn(action.column);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
   ColumnTuning tuning = column.tuning.value_or(ColumnTuning());
   if (action.statistics) tuning.statistics = statistics;
-  if (!action.storage.empty()) RETURN_IF_ERROR(TuneStorage(action.storage, column, tuning));
+  if (!action.storage.empty()) {
+    ASSIGN_OR_RETURN(tuning.storage, TunedStorage(action.storage, column.type));
+  }
   if (!action.compression.empty()) {
     ASSIGN_OR_RETURN(tuning.compression, CompressionNamed(action.compression, column.type));
   }

@@ -1,4 +1,5 @@
 // The part of QueryWriter that writes INSERT, UPDATE, DELETE and MERGE.
+#include <algorithm>
 #include <variant>
 
 #include "orrery/sql/catalog/catalog.h"
@@ -42,7 +43,9 @@ void QueryWriter::Change(const ChangeClauses& change, Names names) {
   Assignments(change.set);
   From(change.from, change.set.empty() ? " USING " : " FROM ");
   if (change.condition != nullptr) Clause(is_merge ? " ON " : " WHERE ", is_merge ? 2 : 1, *change.condition);
-  for (const ParsedMergeAction& action : change.actions) MergeAction(action);
+  const bool names_source =
+      std::ranges::count(change.actions, ParsedMergeAction::Match::kTargetOnly, &ParsedMergeAction::match) > 0;
+  for (const ParsedMergeAction& action : change.actions) MergeAction(action, names_source);
   if (change.returning != nullptr && !change.returning->empty()) {
     Line(" RETURNING", -kStandardIndent, kStandardIndent, 1);
     Targets(*change.returning, {}, names);
@@ -110,10 +113,11 @@ void QueryWriter::OnConflict(const ParsedOnConflict& conflict) {
   out_ += " ON CONFLICT";
   size_t count = 0;
   for (const std::string& column : conflict.columns) out_ += (count++ == 0 ? "(" : ", ") + QuoteIdentifier(column);
-  for (const ParsedExprPtr& expression : conflict.expressions) {
+  for (size_t i = 0; i < conflict.expressions.size(); ++i) {
     out_ += count++ == 0 ? "((" : ", (";
-    Expression(*expression);
+    Expression(*conflict.expressions[i]);
     out_ += ")";
+    if (!conflict.operator_classes[i].empty()) out_ += " " + QuoteIdentifier(conflict.operator_classes[i]);
   }
   if (count > 0) out_ += ")";
   Clause(" WHERE ", 1, conflict.target_where);
@@ -123,9 +127,11 @@ void QueryWriter::OnConflict(const ParsedOnConflict& conflict) {
   Clause(" WHERE ", 1, conflict.where);
 }
 
-void QueryWriter::MergeAction(const ParsedMergeAction& action) {
+void QueryWriter::MergeAction(const ParsedMergeAction& action, bool names_target) {
   using Kind = ParsedMergeAction::Kind;
-  Line(action.matched ? " WHEN MATCHED" : " WHEN NOT MATCHED", -kStandardIndent, kStandardIndent, 2);
+  constexpr std::string_view kMatches[] = {" WHEN MATCHED", " WHEN NOT MATCHED", " WHEN NOT MATCHED BY SOURCE"};
+  Line(kMatches[size_t(action.match)], -kStandardIndent, kStandardIndent, 2);
+  if (names_target && action.match == ParsedMergeAction::Match::kSourceOnly) out_ += " BY TARGET";
   Clause(" AND ", 3, action.condition);
   Line(" THEN ", -kStandardIndent, kStandardIndent, 3);
   if (action.kind != Kind::kInsert) {

@@ -454,6 +454,7 @@ bool QueryWriter::Syntax(const P& e) {
 }
 
 void QueryWriter::Function(const P& e) {
+  if (!e.text.empty()) return SpecialFormOf(e);
   if (IsSyntax(e) && Syntax(e)) return;
   if (const CallSyntax* const form = FindCallSyntax(e.names.back()); form && e.names[0] == "pg_catalog") {
     out_ += form->before;
@@ -475,11 +476,16 @@ void QueryWriter::Function(const P& e) {
   if (e.within_group) out_ += ") WITHIN GROUP (ORDER BY ";
   else if (!e.order_by.empty()) out_ += " ORDER BY ";
   OrderBy(e.order_by, nullptr);
-  if (e.filter) {
-    out_ += ") FILTER (WHERE ";
-    Expression(*e.filter);
-  }
   out_ += ")";
+  FilterAndWindow(e);
+}
+
+void QueryWriter::FilterAndWindow(const P& e) {
+  if (e.filter) {
+    out_ += " FILTER (WHERE ";
+    Expression(*e.filter);
+    out_ += ")";
+  }
   if (!e.over) return;
   out_ += " OVER ";
   const bool is_named = !e.over->name.empty();

@@ -6,6 +6,7 @@
 
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/stored_objects.h"
 
 namespace orrery::sql {
@@ -468,6 +469,9 @@ void QueryWriter::FromTable(const ParsedFrom& item) {
 }
 
 void QueryWriter::FromFunction(const ParsedFrom& item) {
+  if (const P& call = *item.functions[0];
+      call.kind == P::Kind::kFunction && !call.text.empty() && SpecialForm::Decode(call.text).is_table())
+    return FromTableForm(item);
   if (item.lateral) out_ += "LATERAL ";
   const bool defines_parts = !item.definitions.empty() && !item.defines_all;
   const bool is_list = item.functions.size() > 1 || defines_parts;

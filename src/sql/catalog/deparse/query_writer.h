@@ -67,7 +67,12 @@ class QueryWriter {
   void InsertColumns(const std::vector<ParsedInsert::Column>& columns, ParsedInsert::Overriding overriding);
   void Insert(const ParsedInsert& insert);
   void OnConflict(const ParsedOnConflict& conflict);
-  void MergeAction(const ParsedMergeAction& action);
+  void MergeAction(const ParsedMergeAction& action, bool names_target);
+
+  // form_writer.cc
+  class FormText;
+  void SpecialFormOf(const P& call);
+  void FromTableForm(const ParsedFrom& item);
 
   // expression_writer.cc
   void Inner(const P& expression, const P& outer);  // in parentheses where they are needed
@@ -85,6 +90,7 @@ class QueryWriter {
   void Field(const P& expression);
   void Case(const P& expression);
   void Function(const P& expression);
+  void FilterAndWindow(const P& call);
   bool Syntax(const P& call);  // EXTRACT(… FROM …) and its like
   void Subquery(const P& expression);
   void Subscript(const P& expression);

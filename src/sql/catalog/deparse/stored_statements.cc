@@ -32,7 +32,7 @@ ChangeClauses ClausesOfChange(const ParsedNode& node) {
     return {&s->ctes, &s->table, &s->alias, s->from, &s->where, &s->returning};
   if (!std::holds_alternative<MergeStatementPtr>(node)) return {};
   auto& merge = const_cast<MergeStatement&>(*std::get<MergeStatementPtr>(node));
-  ChangeClauses out{&merge.ctes, &merge.table, &merge.alias, {&merge.source, 1}, &merge.on};
+  ChangeClauses out{&merge.ctes, &merge.table, &merge.alias, {&merge.source, 1}, &merge.on, &merge.returning};
   out.actions = merge.actions;
   return out;
 }

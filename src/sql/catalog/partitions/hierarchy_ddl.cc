@@ -67,17 +67,25 @@ Status CheckSameShape(const Table& parent, const Table& child) {
   return OkStatus();
 }
 
+// Each partition enforces a constraint by itself, so rows that conflict must have the same partition key.
 Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index) {
-  const std::string kind = index.constraint == IndexConstraint::kPrimaryKey ? "PRIMARY KEY" : "UNIQUE";
+  const std::string kind = index.constraint == IndexConstraint::kPrimaryKey ? "PRIMARY KEY"
+                           : index.is_exclusion()                           ? "EXCLUDE"
+                                                                            : "UNIQUE";
   for (const IndexPart& part : table.partition_key) {
     if (part.column_id == 0) {
       return LinkError("0A000", "unsupported " + kind + " constraint with partition key definition")
           .WithDetail(kind + " constraints cannot be used when partition keys include expressions.");
     }
-    if (std::ranges::count(index.parts, part.column_id, &IndexPart::column_id) > 0) continue;
+    const std::string column = InQuotes(std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->name);
+    if (const auto own = std::ranges::find(index.parts, part.column_id, &IndexPart::column_id);
+        own != index.parts.end()) {
+      if (!index.is_exclusion() || own->exclusion_operator == "=") continue;
+      return LinkError("0A000", "cannot match partition key to index on column " + column +
+                                    " using non-equal operator " + InQuotes(own->exclusion_operator));
+    }
     return LinkError("0A000", "unique constraint on partitioned table must include all partitioning columns")
-        .WithDetail(kind + " constraint on table " + InQuotes(table.name) + " lacks column " +
-                    InQuotes(std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->name) +
+        .WithDetail(kind + " constraint on table " + InQuotes(table.name) + " lacks column " + column +
                     " which is part of the partition key.");
   }
   return OkStatus();
@@ -108,9 +116,7 @@ Status CheckPartitionedTable(const TableDescriptor& table) {
     if (part.column_id != 0 && made->OrdinalOfId(part.column_id) < 0)
       return LinkError("42P16", "cannot drop a column of the partition key of " + InQuotes(table.name));
   for (const Table::Index& index : ShownIndexes(*made)) {
-    if (index.descriptor.is_exclusion())
-      return LinkError("0A000", "exclusion constraints are not supported on partitioned tables");
-    if (index.descriptor.unique || index.descriptor.is_deferrable())
+    if (index.descriptor.unique || index.descriptor.is_deferrable() || index.descriptor.is_exclusion())
       RETURN_IF_ERROR(CheckUniqueKey(table, index.descriptor));
   }
   if (std::ranges::any_of(table.checks, &CheckDescriptor::no_inherit))

@@ -8,10 +8,13 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl/extension_ddl.h"
 #include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/routines/search_ddl.h"
 #include "sql/catalog/txn/catalog_scope.h"
@@ -281,6 +284,23 @@ class RoutineDdl {
 
 }  // namespace
 
+static Status SetVolatilityInExtension(const DdlContext& ddl, const RoutineCommand& command, const std::string& name) {
+  if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("ALTER FUNCTION for a function of an extension");
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl).FindAccessForChange());
+  // In PostgreSQL, the functions of a trusted extension belong to a superuser, whoever has created it.
+  if (!access->IsSuperuser(ddl.scope.role())) return NotOwner("function", name);
+  const std::string mark = ExtensionMarkOf(command.extension_function);
+  return ExtensionDdl(ddl).SetExtensions([&](std::vector<ExtensionDescriptor>& extensions, uint32_t) {
+    for (ExtensionDescriptor& extension : extensions) {
+      if (extension.database != ddl.scope.database() || extension.name != MarkedExtension(mark)) continue;
+      std::erase(extension.immutable_functions, command.extension_function);
+      if (command.options.volatility.starts_with('i'))
+        extension.immutable_functions.push_back(command.extension_function);
+    }
+    return OkStatus();
+  });
+}
+
 Status RunRoutineCommand(const DdlContext& ddl, const RoutineCommand& command) {
   const auto* const create = std::get_if<CreateRoutine>(&command.statement->action);
   const auto* const alter = std::get_if<AlterRoutine>(&command.statement->action);
@@ -291,6 +311,7 @@ Status RunRoutineCommand(const DdlContext& ddl, const RoutineCommand& command) {
                            : drop  ? drop->targets[0].kind
                                    : RoutineKind::kTrigger;
   if (kind == RoutineKind::kTrigger || kind == RoutineKind::kRule) return RunTriggerCommand(ddl, command);
+  if (command.extension_function != 0) return SetVolatilityInExtension(ddl, command, alter->target.names.back());
   for (const std::string& message : command.missing) ddl.NoteSkipped("00000", message);
   if (drop != nullptr && command.targets.empty()) return OkStatus();
   for (const std::string& sql : command.made.statements) RETURN_IF_ERROR(DependencyLocks(ddl).HoldRelations(sql));

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_statistics.h"
 #include "orrery/sql/parser/parser.h"
@@ -31,7 +32,11 @@ class StatisticsDdl {
     ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
     if (!table) return ddl_.schemas.NoTable(name);
     RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
-    ParsedTableName place = statement_.names[0];
+    ParsedTableName place = statement_.names.empty() ? ParsedTableName() : statement_.names[0];
+    if (place.name.empty()) {
+      place.schema = table->schema_name;
+      ASSIGN_OR_RETURN(place.name, ChooseName(*table, object));
+    }
     for (const std::string& schema : ddl_.scope.search_path())
       if (place.schema.empty() && ddl_.schemas.FindSchema(schema)) place.schema = schema;
     if (place.schema.empty()) return {Code::kNotFound, "3F000", "no schema has been selected to create in"};
@@ -67,6 +72,18 @@ class StatisticsDdl {
     TablePtr table;
     DescriptorId id;
   };
+
+  StatusOr<std::string> ChooseName(const Table& table, const StatisticsObject& object) const {
+    std::string parts;
+    for (const std::string& column : statement_.columns) parts += "_" + column;
+    for (size_t i = 0; i < object.expressions.size(); ++i) parts += "_expr";
+    for (int attempt = 0;; ++attempt) {
+      std::string name = MakeObjectName(table.name(), parts.substr(std::min<size_t>(parts.size(), 1)),
+                                        attempt == 0 ? "stat" : "stat" + std::to_string(attempt));
+      ASSIGN_OR_RETURN(const Found found, Find(table.schema_name, name));
+      if (!found.table) return name;
+    }
+  }
 
   Status Skip(std::string_view sqlstate, const Status& error) const {
     if (!statement_.is_optional) return error;

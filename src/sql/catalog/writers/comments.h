@@ -21,6 +21,7 @@ inline constexpr uint32_t kConstraintClass = 2606;
 inline constexpr uint32_t kSchemaClass = 2615;
 inline constexpr uint32_t kExtensionClass = 3079;
 inline constexpr uint32_t kPolicyClass = 3256;
+inline constexpr uint32_t kCollationClass = 3456;
 
 struct CommentId {
   DescriptorId owner;  // what it goes with

@@ -173,6 +173,9 @@ Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const
     return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
   if (!ddl_.scope.catalog().has_version_26() && !after.system_columns.empty())
     return AwaitsUpgrade("a privilege on a system column");
+  if (!ddl_.scope.catalog().has_version_26() && after.is_partitioned() &&
+      std::ranges::any_of(after.indexes, &IndexDescriptor::is_exclusion))
+    return AwaitsUpgrade("an exclusion constraint on a partitioned table");
   if (!ddl_.scope.catalog().has_rules() && !after.rules.empty()) return AwaitsUpgrade("a rule");
   if (!ddl_.scope.catalog().has_composite_keys() && NeedsVersion22(after))
     return AwaitsUpgrade("this table definition");

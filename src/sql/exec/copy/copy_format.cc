@@ -284,7 +284,7 @@ void CopyParser::SplitPlain(std::string_view line, std::vector<CopyField>& field
     const size_t end = line.find(options_.delimiter);
     const std::string_view text = line.substr(0, end);
     const bool is_null = text == options_.null_text;
-    fields.push_back({is_null ? std::string_view() : text, is_null});
+    fields.push_back({is_null ? std::string_view() : text, is_null, text == options_.default_text});
     if (end == std::string_view::npos) return;
     line.remove_prefix(end + 1);
   }
@@ -296,6 +296,7 @@ void CopyParser::SplitText(char* line, size_t size, std::vector<CopyField>& fiel
   size_t out = 0;  // end of the field's text in its place
   // NULL's mark is compared before backslashes are taken off.
   bool begins_null = all.starts_with(options_.null_text);
+  bool begins_default = options_.default_text && all.starts_with(*options_.default_text);
   for (size_t i = 0;; ++i) {
     if (i < size && line[i] != options_.delimiter) {
       if (line[i] == '\\') {  // one at the very end stands for nothing
@@ -306,10 +307,12 @@ void CopyParser::SplitText(char* line, size_t size, std::vector<CopyField>& fiel
       continue;
     }
     const bool is_null = begins_null && i - start == options_.null_text.size();
-    fields.push_back({is_null ? std::string_view() : all.substr(start, out - start), is_null});
+    fields.push_back({is_null ? std::string_view() : all.substr(start, out - start), is_null,
+                      begins_default && i - start == options_.default_text->size()});
     if (i >= size) return;
     start = out = i + 1;
     begins_null = all.substr(start).starts_with(options_.null_text);
+    begins_default = options_.default_text && all.substr(start).starts_with(*options_.default_text);
   }
 }
 
@@ -338,7 +341,7 @@ Status CopyParser::SplitCsv(char* line, size_t size, std::vector<CopyField>& fie
     const std::string_view text = all.substr(start, out - start);
     const bool is_null = text == options_.null_text &&
                          (quoted ? Contains(options_.force_null, column) : !Contains(options_.force_not_null, column));
-    fields.push_back({is_null ? std::string_view() : text, is_null});
+    fields.push_back({is_null ? std::string_view() : text, is_null, !quoted && text == options_.default_text});
     quoted = false;
     if (i >= size) return OkStatus();
     start = out = i + 1;

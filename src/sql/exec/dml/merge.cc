@@ -1,9 +1,11 @@
 // MERGE: each row of the input is inserted, updated, deleted or left, as the first action says whose condition holds.
 #include <algorithm>
+#include <memory>
 #include <optional>
 
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/exec/row_hooks.h"
+#include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/exec/seeded_paths.h"
 #include "sql/exec/checkpoint.h"
 #include "sql/exec/dml/changed_rows.h"
@@ -31,21 +33,36 @@ class MergeOperator final : public RowOperator {
         inserter_(*node.table, node.inserted),
         updater_(*node.table, node.updated),
         deleter_(*node.table, node.deleted),
-        reader_(RowReader::Full(*node.table)),
-        width_(node.table->columns().size()),
-        key_column_(IdentityOf(*node.table)[0]) {
+        width_(node.table->columns().size()) {
+    if (node.table->is_view()) return;
+    reader_.emplace(RowReader::Full(*node.table));
+    key_column_ = IdentityOf(*node.table)[0];
     for (const Action& action : node.actions) update_locks_.emplace_back(*node.table, action.set);
   }
 
   Status Open(ExecState& state) override {
     writes_ = PendingWrites();
+    returned_.reset();
+    is_root_ = &node_ == state.plan.root.get();
     if (state.env.hooks != nullptr)
       state.env.hooks->AddWriter(*node_.table, [this, &state] { return writes_.Flush(state, updater_); });
     return input_->Open(state);
   }
 
+  // All rows are changed before the first is returned, because the caller may never ask for the rest.
   Status Next(ExecState& state, RowBatch& out) override {
-    out.Reset(0);
+    out.Reset(node_.returning.size());
+    if (!returned_) {
+      returned_ = std::make_unique<RowStore>(state.env.memory, state.env.workspace);
+      next_returned_ = 0;
+      RETURN_IF_ERROR(MergeAll(state));
+    }
+    while (next_returned_ < returned_->size() && !out.full()) out.AddStoredRow(returned_->At(next_returned_++));
+    return returned_->status();
+  }
+
+ private:
+  Status MergeAll(ExecState& state) {
     while (true) {
       in_.set_rows_wanted(
           SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
@@ -59,7 +76,6 @@ class MergeOperator final : public RowOperator {
     }
   }
 
- private:
   kv::LockStrength LockFor(ExecState& state, const Action& action, std::span<const Datum> row) const {
     if (action.kind == Action::Kind::kDelete) return kv::LockStrength::kExclusive;
     return update_locks_[size_t(&action - node_.actions.data())].For(state.expr, row);
@@ -71,13 +87,20 @@ class MergeOperator final : public RowOperator {
     return fault;
   }
 
-  bool IsMatched(std::span<const Datum> row) const { return !row[key_column_].is_null(); }
+  StatusOr<Action::Match> MatchOf(ExecState& state, std::span<const Datum> row) const {
+    ASSIGN_OR_RETURN(const bool has_target, node_.target_presence ? IsTrue(*node_.target_presence, state.expr, row)
+                                                                  : StatusOr<bool>(!row[key_column_].is_null()));
+    if (!has_target) return Action::Match::kSourceOnly;
+    if (!node_.source_presence) return Action::Match::kBoth;
+    ASSIGN_OR_RETURN(const bool has_source, IsTrue(*node_.source_presence, state.expr, row));
+    return has_source ? Action::Match::kBoth : Action::Match::kTargetOnly;
+  }
 
   // Null: none of them.
   StatusOr<const Action*> ActionFor(ExecState& state, std::span<const Datum> row) const {
-    const bool matched = IsMatched(row);
+    ASSIGN_OR_RETURN(const Action::Match match, MatchOf(state, row));
     for (const Action& action : node_.actions) {
-      if (action.matched != matched) continue;
+      if (action.match != match) continue;
       bool holds = true;
       if (action.condition) {
         ASSIGN_OR_RETURN(holds, IsTrue(*action.condition, state.expr, row));
@@ -105,7 +128,7 @@ class MergeOperator final : public RowOperator {
       if (!fault.ok()) break;
       if (*action == nullptr) continue;
       Chosen& next = chosen.emplace_back(Chosen{.row = i, .action = *action, .lock = {}, .key = {}});
-      if (!IsMatched(row)) continue;
+      if ((*action)->match == Action::Match::kSourceOnly || node_.table->is_view()) continue;
       next.key = updater_.Key(row.first(width_));
       next.lock = locks.requests.size();
       AppendRowLock(state.env, next.key, LockFor(state, **action, row), kv::LockDurability::kUnreplicated, locks);
@@ -120,77 +143,106 @@ class MergeOperator final : public RowOperator {
         if (!found.left && state.changed_rows->Has(next.key)) return MergedTwice();
         RETURN_IF_ERROR(LookAgain(state, found, next));
       }
-      if (next.action != nullptr) RETURN_IF_ERROR(Take(state, next));
+      if (next.action != nullptr) RETURN_IF_ERROR(Take(state, *next.action, next.key, in_.row(next.row)));
     }
     return fault;
   }
 
   // A row that has changed since it was read: whether it still matches, and what is to be done with it as it is now.
-  // One that does not match counts as missing.
+  // One that no longer matches is first a row without a source, and then counts as missing for its source row.
   Status LookAgain(ExecState& state, const kv::GetResponse& found, Chosen& chosen) {
     if (found.value && found.newer.IsZero()) return OkStatus();
     const std::span<Datum> row = in_.row(chosen.row);
-    bool matches = found.value.has_value();
-    if (matches) {
+    const bool has_source = chosen.action->match == Action::Match::kBoth;
+    bool exists = found.value.has_value();
+    if (exists) {
       std::vector<Datum> now(width_);
       RETURN_IF_ERROR(node_.table->family ? ReadFamilyRow(*node_.table, chosen.key, *found.value, now)
-                                          : reader_.Read(chosen.key, *found.value, now));
+                                          : reader_->Read(chosen.key, *found.value, now));
       for (size_t i = 0; i < width_; ++i) row[i] = now[i].Owned();
-      ASSIGN_OR_RETURN(matches, IsTrue(*node_.on, state.expr, row));
     }
-    if (!matches) std::fill(row.begin(), row.begin() + ptrdiff_t(width_), Datum());
-    ASSIGN_OR_RETURN(chosen.action, ActionFor(state, row));
+    if (exists && node_.target_condition) {
+      ASSIGN_OR_RETURN(exists, IsTrue(*node_.target_condition, state.expr, row));
+    }
+    bool stays = exists;
+    if (exists && has_source) {
+      ASSIGN_OR_RETURN(stays, IsTrue(*node_.on, state.expr, row));
+    }
+    if (exists && !stays && node_.source_presence) RETURN_IF_ERROR(TakeWithoutSource(state, chosen.key, row));
+    if (!stays) std::fill(row.begin(), row.begin() + ptrdiff_t(width_), Datum());
+    ASSIGN_OR_RETURN(chosen.action, stays || has_source ? ActionFor(state, row) : StatusOr<const Action*>(nullptr));
     return OkStatus();
   }
 
-  Status Take(ExecState& state, const Chosen& chosen) {
-    const std::span<const Datum> row = in_.row(chosen.row);
+  Status TakeWithoutSource(ExecState& state, const std::string& key, std::span<const Datum> joined) {
+    std::vector<Datum> row(joined.size());
+    std::copy_n(joined.begin(), width_, row.begin());
+    ASSIGN_OR_RETURN(const Action* const action, ActionFor(state, row));
+    return action != nullptr ? Take(state, *action, key, row) : OkStatus();
+  }
+
+  Status Take(ExecState& state, const Action& action, const std::string& key, std::span<const Datum> row) {
     const std::span<const Datum> old = row.first(width_);
     std::vector<Datum> after(old.begin(), old.end());
-    for (const PhysicalAssignment& assignment : chosen.action->set) {
+    for (const PhysicalAssignment& assignment : action.set) {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*assignment.expr, state.expr, row, &value));
       after[assignment.ordinal] = value.Owned();
     }
-    const bool inserts = chosen.action->kind == Action::Kind::kInsert;
-    const bool deletes = chosen.action->kind == Action::Kind::kDelete;
+    const bool inserts = action.kind == Action::Kind::kInsert;
+    const bool deletes = action.kind == Action::Kind::kDelete;
     if (!inserts) RETURN_IF_ERROR((deletes ? deleter_ : updater_).CheckPolicies(state.expr, old, CheckKind::kMatched));
     ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
                                              .Admit(state.expr, old.first(inserts ? 0 : width_),
                                                     std::span(after).first(deletes ? 0 : width_)));
-    if (!goes_on) return updater_.DeleteIfLost(state.expr, chosen.key, old, writes_.batch());
-    switch (chosen.action->kind) {
+    if (!goes_on) return updater_.DeleteIfLost(state.expr, key, old, writes_.batch());
+    if (node_.table->is_view()) return Return(state, action, std::move(after), row);  // a trigger has done it
+    switch (action.kind) {
       case Action::Kind::kNothing: return OkStatus();
       case Action::Kind::kInsert:
         RETURN_IF_ERROR(inserter_.Complete(state.env, state.expr, after));
         RETURN_IF_ERROR(inserter_.Insert(state.expr, after, writes_.batch()));
         break;
       case Action::Kind::kUpdate:
-
         RETURN_IF_ERROR(updater_.Complete(state.env, state.expr, after, CheckKind::kUpdated));
-        RETURN_IF_ERROR(updater_.Update(state.expr, chosen.key, old, after, writes_.batch()));
-        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
+        RETURN_IF_ERROR(updater_.Update(state.expr, key, old, after, writes_.batch()));
+        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, key));
         break;
       case Action::Kind::kDelete:
-
-        RETURN_IF_ERROR(deleter_.Delete(state.expr, chosen.key, old, writes_.batch()));
-        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, chosen.key));
+        RETURN_IF_ERROR(deleter_.Delete(state.expr, key, old, writes_.batch()));
+        RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, key));
         break;
     }
     writes_.Count();
-    ++state.rows_changed;
-    return OkStatus();
+    return Return(state, action, std::move(after), row);
+  }
+
+  Status Return(ExecState& state, const Action& action, std::vector<Datum> changed, std::span<const Datum> joined) {
+    if (is_root_) ++state.rows_changed;
+    if (node_.returning.empty()) return OkStatus();
+    constexpr std::string_view kNames[] = {"", "INSERT", "UPDATE", "DELETE"};
+    changed.insert(changed.end(), joined.begin() + ptrdiff_t(width_), joined.end());
+    changed.push_back(Datum::Bytes(kNames[size_t(action.kind)]));
+    std::vector<Datum> result(node_.returning.size());
+    for (size_t i = 0; i < result.size(); ++i) {
+      RETURN_IF_ERROR(Evaluate(*node_.returning[i], state.expr, changed, &result[i]));
+      result[i] = result[i].Owned();
+    }
+    return returned_->Add(result);
   }
 
   const PhysicalMerge& node_;
   OperatorPtr input_;
   const TableWriter inserter_, updater_, deleter_;
-  const RowReader reader_;
+  std::optional<RowReader> reader_;       // a view has none
   const size_t width_;                    // of the target's rows
-  const size_t key_column_;               // NULL where there is no row
+  size_t key_column_ = 0;                 // of a table: NULL where there is no row
   std::vector<UpdateLock> update_locks_;  // by action
   RowBatch in_;
   PendingWrites writes_;
+  bool is_root_ = false;
+  std::unique_ptr<RowStore> returned_;  // null before the first call of Next
+  uint64_t next_returned_ = 0;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
 #include "sql/exec/checkpoint.h"
@@ -118,6 +119,8 @@ class SetValues {
                       : numeric  ? Comparator(Type{oid::kNumeric}).Compare(args_[2], Numeric().ToDatum())
                                  : Comparator(Type{oid::kInterval}).Compare(args_[2], Datum::OfInterval({}));
     if (sign == 0) return BadArgument("step size cannot equal zero");
+    if (!integral() && !numeric && InfinityOf(args_[2].as_interval()) != 0)
+      return BadArgument("step size cannot be infinite");
     ascending_ = sign > 0;
     return OkStatus();
   }

@@ -421,6 +421,12 @@ std::string ExplainNodeName(const PhysicalNode& node) {
   }
 }
 
+static uint64_t WholeKilobytes(uint64_t bytes) { return (bytes + 1023) / 1024; }
+
+static std::string SerializedFormat(const ExplainOptions& options) {
+  return options.serialize == ExplainOptions::Serialize::kBinary ? "binary" : "text";
+}
+
 std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOptions& options,
                                      const ExplainedRun& run) {
   if (options.format != ExplainOptions::Format::kText) {
@@ -434,8 +440,16 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
       nlohmann::ordered_json& settings = document["Settings"] = nlohmann::ordered_json::object();
       for (const auto& [name, value] : run.settings) settings[name] = value;
     }
+    if (const uint64_t size = WholeKilobytes(run.plan_bytes); options.memory)
+      document["Planning"] = {{"Memory Used", size}, {"Memory Allocated", size}};
     if (options.summary) document["Planning Time"] = RoundedMilliseconds(run.planning);
     if (run.time) document["Triggers"] = nlohmann::ordered_json::array();
+    if (run.time && options.serialize != ExplainOptions::Serialize::kNone) {
+      nlohmann::ordered_json& serialization = document["Serialization"];
+      if (options.timing) serialization["Time"] = RoundedMilliseconds(run.serializing);
+      serialization["Output Volume"] = WholeKilobytes(run.serialized_bytes);
+      serialization["Format"] = SerializedFormat(options);
+    }
     if (run.time && options.summary) document["Execution Time"] = RoundedMilliseconds(*run.time);
     return {WriteExplained(document, options.format)};
   }
@@ -450,7 +464,14 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
   std::string settings;
   for (const auto& [name, value] : run.settings) settings += (settings.empty() ? "" : ", ") + name + " = '" + value + "'";
   if (!settings.empty()) lines.push_back("Settings: " + settings);
+  if (const std::string size = std::to_string(WholeKilobytes(run.plan_bytes)) + "kB"; options.memory)
+    lines.insert(lines.end(), {"Planning:", "  Memory: used=" + size + "  allocated=" + size});
   if (options.summary) lines.push_back("Planning Time: " + Milliseconds(run.planning) + " ms");
+  if (run.time && options.serialize != ExplainOptions::Serialize::kNone) {
+    lines.push_back("Serialization: " + (options.timing ? "time=" + Milliseconds(run.serializing) + " ms  " : "") +
+                    "output=" + std::to_string(WholeKilobytes(run.serialized_bytes)) +
+                    "kB  format=" + SerializedFormat(options));
+  }
   if (run.time && options.summary) lines.push_back("Execution Time: " + Milliseconds(*run.time) + " ms");
   return lines;
 }

@@ -34,6 +34,7 @@ struct CopyIn {
   std::unique_ptr<kv::Loader> loader;     // writes them once they are many, if they go in beside the transaction
   kv::BlockPipeline* pipeline = nullptr;  // the same within the transaction, whose rollback ends it
   uint64_t row_count = 0;
+  uint64_t skipped_count = 0;  // by ON_ERROR ignore
 };
 
 }  // namespace orrery::sql

@@ -26,6 +26,7 @@
 #include "orrery/sql/exec/memory.h"
 #include "orrery/sql/optimizer/physical_changes.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/soft_errors.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
@@ -151,13 +152,19 @@ Status CopyRunner::AppendInput(std::string_view bytes) {
   return ReadCopyRows();
 }
 
-StatusOr<uint64_t> CopyRunner::FinishInput() {
+StatusOr<uint64_t> CopyRunner::FinishInput(ResultSink& sink) {
   copy_in_->parser->Finish();
   RETURN_IF_ERROR(ReadCopyRows());
+  state_.SendNotes(sink);
   RETURN_IF_ERROR(FinishCopyRows());
   const uint64_t rows = copy_in_->row_count;
   if (copy_in_->beside && rows > 0) RETURN_IF_ERROR(transaction_.catalog->NoteRowsBeside(state_.context, CopyTable()));
   runner_.NoteChanges(PlanOf(*copy_in_->compiled->plan), rows);
+  if (const uint64_t skipped = copy_in_->skipped_count; skipped > 0) {
+    state_.Warn(sink, Severity::kNotice, "00000",
+                std::to_string(skipped) + (skipped == 1 ? " row was" : " rows were") +
+                    " skipped due to data type incompatibility");
+  }
   copy_in_.reset();
   return rows;
 }
@@ -294,31 +301,48 @@ Status CopyRunner::RunCopyRows(bool& more) {
 
 StatusOr<bool> CopyRunner::ReadCopyRow(const BoundCopy& copy, std::span<Datum> row) {
   std::vector<CopyField>& fields = copy_in_->fields;
-  auto found = copy_in_->parser->NextRow(fields);
-  if (!found.ok()) return CopyErrorAt(found.status(), copy_in_->parser->Where());
-  if (!*found) return false;
-  for (size_t i = 0; i < fields.size(); ++i) {
-    if (fields[i].is_null) {
-      row[i] = Datum();
-      continue;
-    }
-    if (copy.options.format == CopyFormat::kBinary) {
-      auto value = compiler_.ReadParameter(copy.column_types[i], fields[i].text, false);
-      if (!value.ok()) return CopyValueError(value.status(), copy, i);
-      row[i] = std::move(*value);
-      continue;
-    }
-    if (copy.column_types[i].oid == oid::kText) {  // the parser keeps its bytes as long as the run needs them
-      row[i] = Datum::Borrowed(fields[i].text);
-      continue;
-    }
-    constexpr size_t kShortFieldBytes = 1024;
-    const auto parse = [&] { return ParseText(copy.column_types[i], fields[i].text, state_.eval.format); };
-    auto value = fields[i].text.size() <= kShortFieldBytes ? parse() : InterruptibleValue(0, parse);
-    if (!value.ok()) return CopyValueError(value.status(), copy, i);
-    row[i] = std::move(*value);
+  while (true) {
+    auto found = copy_in_->parser->NextRow(fields);
+    if (!found.ok()) return CopyErrorAt(found.status(), copy_in_->parser->Where());
+    if (!*found) return false;
+    size_t column = 0;
+    const Status status = ConvertFields(copy, row, column);
+    if (status.ok()) return true;
+    if (!copy.options.skips_bad_rows || !IsSoftError(status)) return CopyValueError(status, copy, column);
+    ++copy_in_->skipped_count;
+    if (!copy.options.is_verbose) continue;
+    const std::string input = fields[column].is_null ? "null input" : "\"" + ShownCopyText(fields[column].text) + "\"";
+    state_.NoteNotice("skipping row due to data type incompatibility at line " +
+                      std::to_string(copy_in_->parser->line_number()) + " for column \"" + copy.column_names[column] +
+                      "\": " + input);
   }
-  return true;
+}
+
+// After an error, `column` is the one that has caused it.
+Status CopyRunner::ConvertFields(const BoundCopy& copy, std::span<Datum> row, size_t& column) {
+  const std::vector<CopyField>& fields = copy_in_->fields;
+  for (column = 0; column < fields.size(); ++column) {
+    const CopyField& field = fields[column];
+    const Type type = copy.column_types[column];
+    if (copy.options.default_text) row[fields.size() + column] = Datum::Bool(field.is_default);
+    if (field.is_null || field.is_default) {
+      row[column] = Datum();
+    } else if (copy.options.format == CopyFormat::kBinary) {
+      ASSIGN_OR_RETURN(row[column], compiler_.ReadParameter(type, field.text, false));
+    } else if (type.oid == oid::kText) {  // the parser keeps its bytes as long as the run needs them
+      row[column] = Datum::Borrowed(field.text);
+    } else {
+      constexpr size_t kShortFieldBytes = 1024;
+      const auto parse = [&] { return ParseText(type, field.text, state_.eval.format); };
+      ASSIGN_OR_RETURN(row[column], field.text.size() <= kShortFieldBytes ? parse() : InterruptibleValue(0, parse));
+    }
+    // The plan checks domains too, but it cannot skip a row.
+    if (copy.options.skips_bad_rows && copy.column_checks[column] && !field.is_default) {
+      Datum checked;
+      RETURN_IF_ERROR(EvaluateCast(state_.eval, *copy.column_checks[column], row[column], &checked));
+    }
+  }
+  return OkStatus();
 }
 
 // A small load is one block and needs no tasks.

@@ -46,7 +46,7 @@ class CopyRunner {
   StatusOr<Progress> StartCopy(const CompiledStatementPtr& compiled, Commit commit, ResultSink& sink);
   Status AppendInput(std::string_view bytes);
   // Writes the remaining rows, ends the COPY and returns its row count. Does not commit.
-  StatusOr<uint64_t> FinishInput();
+  StatusOr<uint64_t> FinishInput(ResultSink& sink);
   // Adds the current input line to the error's context.
   Status AtCurrentLine(const Status& status) const;
 
@@ -59,6 +59,7 @@ class CopyRunner {
   Status ReadCopyRows();
   Status RunCopyRows(bool& more);
   StatusOr<bool> ReadCopyRow(const BoundCopy& copy, std::span<Datum> row);
+  Status ConvertFields(const BoundCopy& copy, std::span<Datum> row, size_t& column);
   Status WriteCopyRows();
   Status StartCopyBlocks(KvBlock rows);
   kv::Loader::WriteBlock CopyBlockWriter();

@@ -115,7 +115,7 @@ StatusOr<Type> PlFrame::DeclaredType(int number) {
     const PlProgram::Found other = code_.program.Find(variable.scope, variable.type.names);
     if (other.parts == variable.type.names.size()) {
       if (!variable.collation.empty()) return UnsupportedError("COLLATE with the %TYPE of another variable");
-      return variables_[other.variable].type;
+      return WithDimensions(variables_[other.variable].type, variable.type);
     }
   }
   PlCode::Declared& known = code_.declared[number];

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
@@ -26,6 +27,8 @@
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/bounded_text.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/session/commands/utility_runner.h"
 #include "sql/session/copy/copy_runner.h"
 #include "sql/session/held_tables.h"
@@ -106,7 +109,7 @@ std::vector<std::string> ExplainWithRules(const CompiledStatement& compiled, con
                                           ExplainOptions options, const ExplainedRun& run) {
   std::vector<std::string> own = ExplainPlan(plan, options, run), lines;
   if (options.format != ExplainOptions::Format::kText) return own;
-  options.analyze = options.summary = false;
+  options.analyze = options.summary = options.memory = false;
   const auto add = [&](const std::vector<std::string>& more) {
     if (!lines.empty()) lines.emplace_back();
     lines.insert(lines.end(), more.begin(), more.end());
@@ -117,14 +120,39 @@ std::vector<std::string> ExplainWithRules(const CompiledStatement& compiled, con
   return lines;
 }
 
-class CountingSink final : public RowSink {
+// Discards the rows of EXPLAIN ANALYZE. For SERIALIZE, it first converts them as it would for a client.
+class ExplainedSink final : public RowSink {
  public:
-  Status Row(std::span<const Datum>) override {
-    ++count;
+  ExplainedSink(const SessionState& state, const PhysicalPlan& plan, const ExplainOptions& options, ExplainedRun& run)
+      : state_(state), plan_(plan), options_(options), run_(run) {
+    run.serializing = {};
+    run.serialized_bytes = 0;
+  }
+  Status Row(std::span<const Datum> values) override {
+    if (options_.serialize == ExplainOptions::Serialize::kNone) return OkStatus();
+    const MonoTime start = state_.runtime.clock().MonoNow();
+    bytes_.clear();
+    RETURN_IF_ERROR(Interruptibly(0, [&] {
+      for (size_t i = 0; i < values.size(); ++i) {
+        const Oid type = plan_.result[i].type.oid;
+        if (values[i].is_null()) continue;
+        if (options_.serialize == ExplainOptions::Serialize::kBinary) AppendBinary(type, values[i], bytes_);
+        else RETURN_IF_ERROR(AppendBounded(type, values[i], state_.eval.format, bytes_));
+      }
+      return OkStatus();
+    }));
+    run_.serialized_bytes += sizeof(int16_t) + values.size() * sizeof(int32_t) + bytes_.size();  // of a DataRow
+    run_.serializing += state_.runtime.clock().MonoNow() - start;
     return OkStatus();
   }
   Status CopyOut(std::string_view) override { return OkStatus(); }
-  uint64_t count = 0;
+
+ private:
+  const SessionState& state_;
+  const PhysicalPlan& plan_;
+  const ExplainOptions& options_;
+  ExplainedRun& run_;
+  std::string bytes_;
 };
 
 // In name order.
@@ -329,9 +357,10 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
   }
   const CompiledStatement& compiled = call ? *call->compiled() : written;
   if (!compiled.plan) return UnsupportedError("EXPLAIN of " + std::string(explain.statement->command));
-  const ExecutablePlanPtr chosen = compiler_.PlanFor(compiled, parameters);
+  const ExecutablePlanPtr chosen =
+      explain.options.generic_plan ? compiled.plan : compiler_.PlanFor(compiled, parameters);
   const PhysicalPlan& plan = PlanOf(*chosen);
-  ExplainedRun run{.planning = compiled.planning};
+  ExplainedRun run{.planning = compiled.planning, .plan_bytes = compiled.heap_bytes};
   if (explain.options.settings) run.settings = PlannerSettings(state_.settings);
   if (explain.options.analyze) {
     RETURN_IF_ERROR(transaction_.CheckWritable(plan));
@@ -350,7 +379,7 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
           env.traffic = &traffic;
           return runner_.RunWithTriggers(compiled, env, [&] {
             Execution execution(chosen, env, Execution::Analyze::kOn);
-            CountingSink rows;
+            ExplainedSink rows(state_, plan, explain.options, run);
             RETURN_IF_ERROR(execution.Run(state_.context, 0, rows));
             run.nodes.clear();
             for (const Execution::NodeStatistics& s : execution.statistics())

@@ -169,11 +169,7 @@ Status NumericSum::Result(Datum* out) const {
 }
 
 Status IntervalSum::AddValue(const Interval& value, int64_t rows) {
-  if (__builtin_add_overflow(sum.micros, value.micros, &sum.micros) ||
-      __builtin_add_overflow(sum.days, value.days, &sum.days) ||
-      __builtin_add_overflow(sum.months, value.months, &sum.months)) {
-    return IntervalOutOfRange();
-  }
+  ASSIGN_OR_RETURN(sum, AddIntervals(sum, value));
   count += rows;
   return OkStatus();
 }

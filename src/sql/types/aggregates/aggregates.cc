@@ -13,6 +13,7 @@
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/forms/form_evaluators.h"
 #include "sql/types/text/collated_functions.h"
 
 namespace orrery::sql {
@@ -136,6 +137,7 @@ const Aggregate* MakeCollatedExtreme(std::string_view name, Keep& keep) {
 
 const Aggregate* MakeAggregate(std::string_view name, std::span<const Oid> arguments, Keep& keep) {
   if (name.starts_with("json")) return MakeJsonAggregate(name, keep);
+  if (name == "xmlagg") return &XmlAggregate();
   if (name == "count") {
     return Own(keep, CountState{.counts_rows = arguments.empty()}, arguments.empty());
   }

@@ -89,6 +89,10 @@ StatusOr<Interval> FitInterval(const Interval& interval, int32_t typmod);
 // timestamp + interval, and in a zone (days and months move the local time).
 StatusOr<int64_t> AddInterval(int64_t timestamp, const Interval& interval);
 StatusOr<int64_t> AddIntervalInZone(int64_t utc, const Interval& interval, const TimeZone& zone);
+// 22008 if the result of finite operands has the form of an infinite interval.
+StatusOr<Interval> FiniteInterval(const Interval& computed);
+// 22008 for an infinite interval that is added to a time of day or, with a negative sign, subtracted from it.
+Status CheckTimeShift(const Interval& shift, int sign);
 StatusOr<Interval> NegateInterval(const Interval& interval);
 StatusOr<Interval> AddIntervals(const Interval& a, const Interval& b);
 StatusOr<Interval> ScaleInterval(const Interval& interval, double factor);

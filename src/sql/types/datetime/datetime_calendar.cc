@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/zone_abbreviations.h"
 #include "sql/types/text/patterns.h"
@@ -133,7 +134,7 @@ StatusOr<int64_t> RoundTimestamp(int64_t timestamp, int32_t typmod) {
 }
 
 StatusOr<Interval> FitInterval(const Interval& interval, int32_t typmod) {
-  if (typmod < 0) return interval;
+  if (typmod < 0 || InfinityOf(interval) != 0) return interval;
   constexpr int32_t kMonth = 1 << 1, kYear = 1 << 2, kDay = 1 << 3, kHour = 1 << 10;
   constexpr int32_t kMinute = 1 << 11, kSecond = 1 << 12, kFull = 0x7FFF;
   const int32_t range = typmod >> 16 & kFull;
@@ -177,6 +178,10 @@ StatusOr<int64_t> AddMonthsAndDays(int64_t timestamp, const Interval& interval) 
 }  // namespace
 
 StatusOr<int64_t> AddInterval(int64_t timestamp, const Interval& interval) {
+  if (const int sign = InfinityOf(interval); sign != 0) {
+    if (timestamp == (sign > 0 ? kTimestampMinusInfinity : kTimestampInfinity)) return TimestampOutOfRange();
+    return sign > 0 ? kTimestampInfinity : kTimestampMinusInfinity;
+  }
   if (!IsFiniteTimestamp(timestamp)) return timestamp;
   if (interval.months != 0 || interval.days != 0) {
     ASSIGN_OR_RETURN(timestamp, AddMonthsAndDays(timestamp, interval));
@@ -188,7 +193,7 @@ StatusOr<int64_t> AddInterval(int64_t timestamp, const Interval& interval) {
 }
 
 StatusOr<int64_t> AddIntervalInZone(int64_t utc, const Interval& interval, const TimeZone& zone) {
-  if (!IsFiniteTimestamp(utc)) return utc;
+  if (!IsFiniteTimestamp(utc) || InfinityOf(interval) != 0) return AddInterval(utc, interval);
   if (interval.months != 0 || interval.days != 0) {
     ASSIGN_OR_RETURN(int64_t local, LocalFromUtc(utc, zone));
     ASSIGN_OR_RETURN(local, AddMonthsAndDays(local, interval));
@@ -197,11 +202,23 @@ StatusOr<int64_t> AddIntervalInZone(int64_t utc, const Interval& interval, const
   return AddInterval(utc, {interval.micros, 0, 0});
 }
 
+StatusOr<Interval> FiniteInterval(const Interval& computed) {
+  if (InfinityOf(computed) != 0) return IntervalOutOfRange();
+  return computed;
+}
+
+Status CheckTimeShift(const Interval& shift, int sign) {
+  if (InfinityOf(shift) == 0) return OkStatus();
+  return {Code::kOutOfRange, "22008",
+          sign > 0 ? "cannot add infinite interval to time" : "cannot subtract infinite interval from time"};
+}
+
 StatusOr<Interval> NegateInterval(const Interval& i) {
+  if (InfinityOf(i) != 0) return InfiniteInterval(-InfinityOf(i));
   if (i.micros == INT64_MIN || i.days == INT32_MIN || i.months == INT32_MIN) {
     return IntervalOutOfRange();
   }
-  return Interval{-i.micros, -i.days, -i.months};
+  return FiniteInterval({-i.micros, -i.days, -i.months});
 }
 
 StatusOr<int64_t> TimestampFromDate(int64_t date) {

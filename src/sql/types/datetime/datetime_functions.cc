@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/datetime_reader.h"
@@ -122,6 +123,8 @@ StatusOr<int64_t> TruncateInZone(std::string_view unit_name, int64_t utc, const 
 Status TruncateInterval(EvalContext&, Args a, Datum* out) {
   ASSIGN_OR_RETURN(const TimeUnit unit, FindTruncationUnit(a[0].as_bytes(), oid::kInterval));
   Interval i = a[1].as_interval();
+  *out = a[1];
+  if (InfinityOf(i) != 0 && unit != TimeUnit::kWeek) return OkStatus();
   const int32_t years = i.months / 12;
   const auto whole_years = [&](int32_t step) { i = {0, 0, years / step * step * 12}; };
   const auto time = [&](int64_t step) { i.micros = i.micros / step * step; };
@@ -294,6 +297,8 @@ enum class Justify : uint8_t { kHours, kDays, kBoth };
 template <Justify kParts>
 Status JustifyInterval(EvalContext&, Args a, Datum* out) {
   const Interval given = a[0].as_interval();
+  *out = a[0];
+  if (InfinityOf(given) != 0) return OkStatus();
   int64_t micros = given.micros;
   int64_t days = given.days;
   int64_t months = given.months;
@@ -467,8 +472,8 @@ void RegisterDateTimeFunctions(EvaluatorTable& table) {
     *out = Datum::Bool(IsFiniteTimestamp(a[0].as_int()));
     return OkStatus();
   });
-  table.Add("interval_finite", [](EvalContext&, Args, Datum* out) -> Status {
-    *out = Datum::Bool(true);
+  table.Add("interval_finite", [](EvalContext&, Args a, Datum* out) -> Status {
+    *out = Datum::Bool(InfinityOf(a[0].as_interval()) == 0);
     return OkStatus();
   });
 }

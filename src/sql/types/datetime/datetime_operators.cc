@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "orrery/sql/types/hashed_equality.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -89,7 +90,8 @@ int64_t WrapTime(int64_t micros) {
   const int64_t rest = micros % kMicrosPerDay;
   return rest < 0 ? rest + kMicrosPerDay : rest;
 }
-int64_t TimePlusInterval(const Datum& time, const Datum& interval) {
+StatusOr<int64_t> TimePlusInterval(const Datum& time, const Datum& interval) {
+  RETURN_IF_ERROR(CheckTimeShift(interval.as_interval(), 1));
   return WrapTime(interval.as_interval().micros % kMicrosPerDay + time.as_int());
 }
 
@@ -101,20 +103,32 @@ bool ToInt32(double value, int32_t& out) {
   return true;
 }
 
+// The sum of two values, at least one of which is infinite. Each sign is that of an infinity, or 0.
+StatusOr<Interval> SumOfInfinities(int left, int right) {
+  if (left == -right) return IntervalOutOfRange();
+  return InfiniteInterval(left + right);
+}
+
 }  // namespace
 
 StatusOr<Interval> AddIntervals(const Interval& a, const Interval& b) {
+  if (InfinityOf(a) != 0 || InfinityOf(b) != 0) return SumOfInfinities(InfinityOf(a), InfinityOf(b));
   Interval sum;
   if (__builtin_add_overflow(a.micros, b.micros, &sum.micros) ||
       __builtin_add_overflow(a.days, b.days, &sum.days) ||
       __builtin_add_overflow(a.months, b.months, &sum.months)) {
     return IntervalOutOfRange();
   }
-  return sum;
+  return FiniteInterval(sum);
 }
 
 // interval · factor, with the fractions of months and days cascading down (interval_mul).
 StatusOr<Interval> ScaleInterval(const Interval& i, double factor) {
+  if (InfinityOf(i) != 0 || std::isinf(factor)) {
+    const double product = factor * (double(i.micros) + (i.days + 30.0 * i.months) * double(kMicrosPerDay));
+    if (std::isnan(product) || product == 0) return IntervalOutOfRange();
+    return InfiniteInterval(product > 0 ? 1 : -1);
+  }
   Interval out;
   const double months = i.months * factor;
   const double days = i.days * factor;
@@ -131,7 +145,7 @@ StatusOr<Interval> ScaleInterval(const Interval& i, double factor) {
     return IntervalOutOfRange();
   }
   out.micros = int64_t(micros);
-  return out;
+  return FiniteInterval(out);
 }
 
 namespace {
@@ -237,15 +251,12 @@ void AddTimestampArithmetic(EvaluatorTable& table) {
 }
 
 void AddTimeArithmetic(EvaluatorTable& table) {
-  table.Add("time_pl_interval", [](EvalContext&, Args a, Datum* out) -> Status {
-    *out = Datum::Int(TimePlusInterval(a[0], a[1]));
-    return OkStatus();
-  });
-  table.Add("sql_interval_pl_time_1848", [](EvalContext&, Args a, Datum* out) -> Status {
-    *out = Datum::Int(TimePlusInterval(a[1], a[0]));
-    return OkStatus();
-  });
+  table.Add("time_pl_interval",
+            [](EvalContext&, Args a, Datum* out) -> Status { return SetInt(TimePlusInterval(a[0], a[1]), out); });
+  table.Add("sql_interval_pl_time_1848",
+            [](EvalContext&, Args a, Datum* out) -> Status { return SetInt(TimePlusInterval(a[1], a[0]), out); });
   table.Add("time_mi_interval", [](EvalContext&, Args a, Datum* out) -> Status {
+    RETURN_IF_ERROR(CheckTimeShift(a[1].as_interval(), -1));
     *out = Datum::Int(WrapTime(a[0].as_int() - a[1].as_interval().micros % kMicrosPerDay));
     return OkStatus();
   });
@@ -262,14 +273,15 @@ void AddIntervalArithmetic(EvaluatorTable& table) {
   table.Add("interval_mi", [](EvalContext&, Args a, Datum* out) -> Status {
     const Interval x = a[0].as_interval();
     const Interval y = a[1].as_interval();
+    if (InfinityOf(x) != 0 || InfinityOf(y) != 0)
+      return SetInterval(SumOfInfinities(InfinityOf(x), -InfinityOf(y)), out);
     Interval d;
     if (__builtin_sub_overflow(x.micros, y.micros, &d.micros) ||
         __builtin_sub_overflow(x.days, y.days, &d.days) ||
         __builtin_sub_overflow(x.months, y.months, &d.months)) {
       return IntervalOutOfRange();
     }
-    *out = Datum::OfInterval(d);
-    return OkStatus();
+    return SetInterval(FiniteInterval(d), out);
   });
   table.Add("interval_um", [](EvalContext&, Args a, Datum* out) -> Status {
     return SetInterval(NegateInterval(a[0].as_interval()), out);
@@ -325,6 +337,8 @@ void AddCasts(EvaluatorTable& table) {
     return OkStatus();
   });
   table.Add("interval_time", [](EvalContext&, Args a, Datum* out) -> Status {
+    if (InfinityOf(a[0].as_interval()) != 0)
+      return {Code::kOutOfRange, "22008", "cannot convert infinite interval to time"};
     *out = Datum::Int(WrapTime(a[0].as_interval().micros));
     return OkStatus();
   });
@@ -334,6 +348,7 @@ void AddCasts(EvaluatorTable& table) {
 
 StatusOr<Interval> DivideInterval(const Interval& i, double divisor) {
   if (divisor == 0) return DivisionByZero();
+  if (InfinityOf(i) != 0) return std::isinf(divisor) ? IntervalOutOfRange() : ScaleInterval(i, divisor);
   Interval out;
   if (!ToInt32(i.months / divisor, out.months) || !ToInt32(i.days / divisor, out.days)) {
     return IntervalOutOfRange();
@@ -351,7 +366,7 @@ StatusOr<Interval> DivideInterval(const Interval& i, double divisor) {
     return IntervalOutOfRange();
   }
   out.micros = int64_t(micros);
-  return out;
+  return FiniteInterval(out);
 }
 
 void RegisterDateTimeOperators(EvaluatorTable& table) {

@@ -1,4 +1,5 @@
 // OVERLAPS and date_bin: PostgreSQL documentation, section 9.9.
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
@@ -59,6 +60,7 @@ StatusOr<int64_t> AddZoned(const EvalContext& c, int64_t t, const Interval& i) {
   return AddIntervalInZone(t, i, *c.format.time_zone);
 }
 StatusOr<int64_t> AddToTime(const EvalContext&, int64_t t, const Interval& i) {
+  RETURN_IF_ERROR(CheckTimeShift(i, 1));
   return (t + i.micros % kMicrosPerDay + kMicrosPerDay) % kMicrosPerDay;
 }
 
@@ -72,6 +74,7 @@ Status DateBin(EvalContext&, Args a, Datum* out) {
   *out = a[1];
   if (!IsFiniteTimestamp(t)) return OkStatus();
   if (!IsFiniteTimestamp(origin)) return refuse("origin out of range");
+  if (InfinityOf(stride) != 0) return refuse("timestamps cannot be binned into infinite intervals");
   if (stride.months != 0) {
     return Status(Code::kUnimplemented, "0A000",
                   "timestamps cannot be binned into intervals containing months or years");

@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/timetz.h"
@@ -190,6 +191,10 @@ StatusOr<Field> OfInterval(EvalContext&, std::string_view name, const Datum& d) 
   ASSIGN_OR_RETURN(const TimeUnit unit, FindUnit(name, oid::kInterval));
   const Interval i = d.as_interval();
   const int32_t years = i.months / 12;
+  if (InfinityOf(i) != 0) {
+    const bool is_monotonic = unit == TimeUnit::kHour || unit == TimeUnit::kDay;
+    return InfiniteField(is_monotonic ? TimeUnit::kYear : unit, InfinityOf(i) < 0);
+  }
   Field field;
   if (ClockField(unit, i.micros, field)) return field;
   switch (unit) {

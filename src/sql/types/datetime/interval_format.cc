@@ -1,6 +1,7 @@
 // Text output of intervals in each IntervalStyle.
 #include <cstdlib>
 
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/datetime_digits.h"
 
@@ -139,6 +140,10 @@ void AppendStandard(const IntervalParts& p, std::string& out) {
 }  // namespace
 
 void AppendInterval(const Interval& interval, IntervalStyle style, std::string& out) {
+  if (const int sign = InfinityOf(interval); sign != 0) {
+    out += sign > 0 ? "infinity" : "-infinity";
+    return;
+  }
   const IntervalParts parts(interval);
   switch (style) {
     case IntervalStyle::kPostgres: return AppendPostgres(parts, out);

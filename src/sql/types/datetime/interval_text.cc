@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "absl/strings/ascii.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/datetime_reader.h"
 #include "sql/types/datetime/datetime_words.h"
@@ -178,13 +180,17 @@ StatusOr<Interval> ParseInterval(std::string_view text, int32_t typmod, const Fo
   }
   const std::string quoted = "\"" + std::string(text) + "\"";
   if (fault == IntervalFault::kSyntax) {
+    std::string word = absl::AsciiStrToLower(std::string(text));
+    absl::StripAsciiWhitespace(&word);
+    if (word == "infinity" || word == "+infinity" || word == "-infinity")
+      return InfiniteInterval(word[0] == '-' ? -1 : 1);
     return Status(Code::kInvalidArgument, "22007", "invalid input syntax for type interval: " + quoted);
   }
   if (fault == IntervalFault::kOverflow) {
     return Status(Code::kOutOfRange, "22015", "interval field value out of range: " + quoted);
   }
   Interval out;
-  if (!sum.Get(out)) return IntervalOutOfRange();
+  if (!sum.Get(out) || InfinityOf(out) != 0) return IntervalOutOfRange();
   return out;
 }
 

@@ -80,6 +80,7 @@ Status InOffset(const Datum& value, int32_t offset, Datum* out) {
 
 template <int kSign>
 Status MoveTime(const Datum& time, const Datum& interval, Datum* out) {
+  RETURN_IF_ERROR(CheckTimeShift(interval.as_interval(), kSign));
   ZonedTime v = ZonedTime::Of(time);
   v.time = IntoDay(v.time + kSign * (interval.as_interval().micros % kMicrosPerDay));
   return SetZonedTime(v, out);

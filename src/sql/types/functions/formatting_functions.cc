@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/types/datetime/date_picture.h"
 #include "sql/types/errors.h"
@@ -82,7 +83,7 @@ Status TimestamptzToChar(EvalContext &c, Args a, Datum *out) {
 
 Status IntervalToChar(EvalContext &c, Args a, Datum *out) {
   *out = Datum();
-  if (a[1].as_bytes().empty()) return OkStatus();
+  if (a[1].as_bytes().empty() || InfinityOf(a[0].as_interval()) != 0) return OkStatus();
   const Interval i = a[0].as_interval();
   DateParts parts;
   parts.is_interval = true;

@@ -1,12 +1,18 @@
 // hashtext and its kin, whose values applications keep and compare: those of PostgreSQL, which hashes with Bob
 // Jenkins' lookup3.
+#include <array>
 #include <bit>
+#include <cmath>
+#include <limits>
 #include <optional>
 
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/partition_hash.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/text/unicode.h"
 
 namespace orrery::sql {
 namespace {
@@ -102,8 +108,38 @@ uint64_t HashKeyNumeric(const Datum& value) {
          uint64_t(int16_t(uint8_t(form[2]) << 8 | uint8_t(form[3])));
 }
 
+// The family, the length of the mask and the address, which the binary form has among other bytes.
+uint64_t HashKeyAddress(const Datum& value) {
+  std::string form;
+  AppendBinary(oid::kInet, value, form);
+  return SeededHash(form.erase(2, 2));
+}
+
+uint64_t HashKeyFloat(const Datum& value) {
+  if (value.as_float() == 0) return kPartitionSeed;
+  const double number = std::isnan(value.as_float()) ? std::numeric_limits<double>::quiet_NaN() : value.as_float();
+  const auto bytes = std::bit_cast<std::array<char, sizeof(number)>>(number);
+  return SeededHash({bytes.data(), bytes.size()});
+}
+
+uint64_t HashKeyArray(const Datum& value);
+
 using KeyHasher = uint64_t (*)(const Datum&);
+
+KeyHasher KeyHasherOf(Oid type);
+
+// For the types that nodes before cluster version 26 cannot hash.
+KeyHasher LaterKeyHasherOf(Oid type) {
+  if (const Oid element = ElementTypeOf(type); element != oid::kInvalid)
+    return KeyHasherOf(element) != nullptr ? &HashKeyArray : nullptr;
+  if (type == oid::kInet || type == oid::kCidr) return &HashKeyAddress;
+  if (type == oid::kFloat4 || type == oid::kFloat8) return &HashKeyFloat;
+  if (type == kCitext) return [](const Datum& value) { return SeededHash(ToLowerText(value.as_bytes())); };
+  return nullptr;
+}
+
 KeyHasher KeyHasherOf(Oid type) {
+  if (const KeyHasher later = LaterKeyHasherOf(BaseTypeOf(PlainType(type)))) return later;
   switch (RepresentedAs(PlainType(type))) {
     case oid::kInt2:
     case oid::kInt4:
@@ -133,9 +169,19 @@ KeyHasher KeyHasherOf(Oid type) {
   }
 }
 
+uint64_t HashKeyArray(const Datum& value) {
+  const Array array = Array::Unpack(value);
+  const KeyHasher hasher = KeyHasherOf(array.element);
+  uint64_t hash = 1;
+  for (const Datum& element : array.elements)
+    hash = hash * 31 + (element.is_null() || hasher == nullptr ? 0 : hasher(element));
+  return hash;
+}
+
 }  // namespace
 
 bool HasPartitionHash(Oid type) { return KeyHasherOf(type) != nullptr; }
+bool IsPartitionHashOfVersion26(Oid type) { return LaterKeyHasherOf(BaseTypeOf(type)) != nullptr; }
 
 uint64_t PartitionHash(std::span<const Oid> types, std::span<const Datum> values) {
   constexpr uint64_t kIncrement = 0x49A0F4DD15E5A8E3;

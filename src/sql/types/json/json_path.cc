@@ -10,11 +10,12 @@ namespace orrery::sql {
 
 std::string_view NameOf(PathOp op) {
   constexpr std::string_view kNames[] = {
-      "||",         "&&",         "==",    "!=",      "<",      "<=",       ">",       ">=",       "starts with",
-      "+",          "-",          "*",     "/",       "%",      "+",        "-",       "!",        "exists",
-      "is unknown", "like_regex", "null",  "true",    "false",  "string",   "numeric", "variable", "$",
-      "@",          "last",       "key",   "*",       "[*]",    "[]",       "**",      "?",        "type",
-      "size",       "abs",        "floor", "ceiling", "double", "datetime", "keyvalue"};
+      "||",         "&&",         "==",     "!=",      "<",      "<=",       ">",        ">=",        "starts with",
+      "+",          "-",          "*",      "/",       "%",      "+",        "-",        "!",         "exists",
+      "is unknown", "like_regex", "null",   "true",    "false",  "string",   "numeric",  "variable",  "$",
+      "@",          "last",       "key",    "*",       "[*]",    "[]",       "**",       "?",         "type",
+      "size",       "abs",        "floor",  "ceiling", "double", "datetime", "keyvalue", "bigint",    "integer",
+      "boolean",    "decimal",    "number", "string",  "date",   "time",     "time_tz",  "timestamp", "timestamp_tz"};
   return kNames[size_t(op)];
 }
 
@@ -324,7 +325,7 @@ class JsonPathParser {
     if (lexer_.Is("**")) return AnyDepth();
     if (lexer_.token() != PathToken::kName && lexer_.token() != PathToken::kString) return lexer_.SyntaxError();
     PathOp method = PathOp::kKey;
-    for (uint8_t op = uint8_t(PathOp::kType); op <= uint8_t(PathOp::kKeyvalue); ++op) {
+    for (uint8_t op = uint8_t(PathOp::kType); op <= uint8_t(PathOp::kTimestampTz); ++op) {
       if (lexer_.IsWord(NameOf(PathOp(op)))) method = PathOp(op);
     }
     PathNodePtr node = MakeText(PathOp::kKey, lexer_.value());
@@ -337,9 +338,28 @@ class JsonPathParser {
       node->args.push_back(MakeText(PathOp::kString, lexer_.value()));
       RETURN_IF_ERROR(lexer_.Advance());
     }
+    if (!lexer_.Is(")") && (method == PathOp::kDecimal || method >= PathOp::kTime)) RETURN_IF_ERROR(Modifiers(*node));
     if (!lexer_.Is(")")) return lexer_.SyntaxError();
     RETURN_IF_ERROR(lexer_.Advance());
     return node;
+  }
+
+  // The precision of a time, or the precision and scale of .decimal().
+  Status Modifiers(PathNode& method) {
+    const bool is_decimal = method.op == PathOp::kDecimal;
+    while (true) {
+      const bool is_negative = lexer_.Is("-");
+      if (is_decimal && (is_negative || lexer_.Is("+"))) RETURN_IF_ERROR(lexer_.Advance());
+      if (lexer_.token() != PathToken::kInteger) return lexer_.SyntaxError();
+      ASSIGN_OR_RETURN(const Numeric value, Numeric::Parse(lexer_.value()));
+      method.args.push_back(MakeText(PathOp::kNumber, (is_negative ? value.Negated() : value).Pack()));
+      RETURN_IF_ERROR(lexer_.Advance());
+      if (!is_decimal || !lexer_.Is(",")) break;
+      RETURN_IF_ERROR(lexer_.Advance());
+    }
+    if (method.args.size() <= 2) return OkStatus();
+    return Status(Code::kInvalidArgument, "42601", "invalid input syntax for type jsonpath")
+        .WithDetail(".decimal() can only have an optional precision[,scale].");
   }
 
   Node AnyDepth() {
@@ -465,14 +485,17 @@ class JsonPathPrinter {
       case PathOp::kAnyKey: out_ += ".*"; return;
       case PathOp::kIndexes: return Indexes(node);
       case PathOp::kAnyDepth: return Levels(node);
-      case PathOp::kDatetime:
-        if (!node.args.empty()) return Inner(".datetime(", *node.args[0], ")");
-        break;
       default: break;
     }
+    if (node.op >= PathOp::kType) return Method(node);
     if (!node.args.empty()) return Operator(node, brackets);
-    if (node.op >= PathOp::kType) out_ += "." + std::string(NameOf(node.op)) + "()";
-    else out_ += NameOf(node.op);
+    out_ += NameOf(node.op);
+  }
+
+  void Method(const PathNode& node) {
+    out_ += "." + std::string(NameOf(node.op)) + "(";
+    for (size_t i = 0; i < node.args.size(); ++i) Inner(i == 0 ? "" : ",", *node.args[i], "");
+    out_ += ')';
   }
 
   std::string& out_;

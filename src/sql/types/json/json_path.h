@@ -58,6 +58,17 @@ enum class PathOp : uint8_t {
   kDouble,
   kDatetime,
   kKeyvalue,
+  kBigint,  // the conversions of PostgreSQL 17
+  kInteger,
+  kBoolean,
+  kDecimal,
+  kToNumber,
+  kToString,
+  kDate,
+  kTime,
+  kTimeTz,
+  kTimestamp,
+  kTimestampTz,
 };
 
 enum PathRegexFlags : uint8_t {
@@ -78,7 +89,7 @@ struct PathNode {
   uint8_t flags = 0;   // of a pattern
   uint32_t first = 0;  // kAnyDepth: levels
   uint32_t last = 0;
-  // kIndexes: from and to of each, the latter null for a single index; kDatetime: the template, if any.
+  // kIndexes: from and to of each, the latter null for a single index; a method: its arguments.
   std::vector<PathNodePtr> args;
   PathNodePtr next;  // the accessor that is applied to its result
 };

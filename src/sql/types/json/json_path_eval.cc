@@ -231,7 +231,7 @@ PathFound JsonPathRun::Method(const PathNode& node, const Item& item, Items* out
     case PathOp::kDouble: return Double(node, item, out);
     case PathOp::kDatetime: return Datetime(node, item, out);
     case PathOp::kKeyvalue: return Keyvalue(node, item, out);
-    default: return NumberMethod(node, item, out);
+    default: return node.op >= PathOp::kBigint ? Convert(node, item, out) : NumberMethod(node, item, out);
   }
 }
 
@@ -316,7 +316,9 @@ PathFound JsonPathRun::Keyvalue(const PathNode& node, const Item& item, Items* o
 }
 
 PathFound JsonPathRun::Variable(const PathNode& node, Items* out) {
-  const auto value = variables_.Find(node.text);
+  for (const auto& [name, item] : named_items_)
+    if (name == node.text) return Next(node, item, out);
+  const auto value = variables_.is_object() ? variables_.Find(node.text) : std::nullopt;
   if (value) return Next(node, {*value}, out);
   return Fatal({Code::kInvalidArgument, "42704", "could not find jsonpath variable \"" + node.text + "\""});
 }

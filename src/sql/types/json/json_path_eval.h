@@ -3,7 +3,10 @@
 
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "orrery/sql/types/eval_context.h"
@@ -23,6 +26,7 @@ class JsonPathRun {
     const PathTime* time = nullptr;
   };
   using Items = std::vector<Item>;
+  using NamedItem = std::pair<std::string_view, Item>;
   enum class Faults : uint8_t { kRaised, kSilent };
   enum class Zones : uint8_t { kRefused, kUsed };  // whether comparisons may need the session's time zone
 
@@ -37,6 +41,9 @@ class JsonPathRun {
         uses_zones_(zones == Zones::kUsed),
         lenient_(path.is_lax),
         current_{root} {}
+
+  // Variables in addition to those of the constructor. They must outlive the run.
+  void set_named_items(std::span<const NamedItem> items) { named_items_ = items; }
 
   // kError: nothing is known, and that is no error of the statement.
   enum class Found : uint8_t { kSome, kNone, kError };
@@ -75,6 +82,12 @@ class JsonPathRun {
   Found Sign(const PathNode& node, const Item& item, Items* out);
   Found Unwrapped(const PathNode& node, const Item& item, Items* out);
 
+  // json_path_conversions.cc
+  Found Convert(const PathNode& node, const Item& item, Items* out);
+  Found ConvertToDecimal(const PathNode& node, const std::string& text, Items* out);
+  Found ConvertToTime(const PathNode& node, const Item& item, Items* out);
+  Found InvalidArgument(const PathNode& node, const std::string& text);
+
   Truth Test(const PathNode& node, const Item& item);
   Truth TestPairs(const PathNode& node, const Item& item);
   Truth TestPair(const PathNode& node, const Item& left, const Item* right);
@@ -92,6 +105,7 @@ class JsonPathRun {
   const JsonPath& path_;
   const Jsonb root_;
   const Jsonb variables_;
+  std::span<const NamedItem> named_items_;
   bool raises_;
   const bool uses_zones_;
   bool lenient_;             // structures that do not fit are no faults
@@ -102,5 +116,8 @@ class JsonPathRun {
   std::deque<std::string> made_;  // values that the path computed
   std::deque<PathTime> times_;
 };
+
+// A statement that has the same path for many rows parses it once.
+StatusOr<std::shared_ptr<const JsonPath>> CachedJsonPath(EvalContext& context, std::string_view text);
 
 }  // namespace orrery::sql

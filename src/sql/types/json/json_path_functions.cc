@@ -9,22 +9,10 @@ namespace {
 
 using Run = JsonPathRun;
 
-// The path of an argument: a statement that has it for many rows parses it once.
-StatusOr<std::shared_ptr<const JsonPath>> PathOf(EvalContext& context, const Datum& value) {
-  const std::string_view text = value.as_bytes();
-  if (context.cache == nullptr) return ParseJsonPath(text);
-  auto& known = context.cache->rep().json_paths;
-  if (const auto found = known.find(text); found != known.end()) return found->second;
-  ASSIGN_OR_RETURN(std::shared_ptr<const JsonPath> path, ParseJsonPath(text));
-  if (known.size() >= EvalCache::Rep::kEntriesMax) known.clear();
-  known.emplace(text, path);
-  return path;
-}
-
 // target, path, vars, silent; the last two may be left out. `use` gets the run.
 template <Run::Zones kZones, class Use>
 Status WithRun(EvalContext& context, Args args, const Use& use) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<const JsonPath> path, PathOf(context, args[1]));
+  ASSIGN_OR_RETURN(const std::shared_ptr<const JsonPath> path, CachedJsonPath(context, args[1].as_bytes()));
   const Jsonb variables =
       args.size() > 2 ? Jsonb::Of(args[2]) : Jsonb(JsonKind::kObject, std::string_view("\0\0\0\0\1\0", 6));
   if (!variables.is_object()) {
@@ -121,6 +109,16 @@ void RegisterPathFunctions(EvaluatorTable& table, const std::string& suffix) {
 }
 
 }  // namespace
+
+StatusOr<std::shared_ptr<const JsonPath>> CachedJsonPath(EvalContext& context, std::string_view text) {
+  if (context.cache == nullptr) return ParseJsonPath(text);
+  auto& known = context.cache->rep().json_paths;
+  if (const auto found = known.find(text); found != known.end()) return found->second;
+  ASSIGN_OR_RETURN(std::shared_ptr<const JsonPath> path, ParseJsonPath(text));
+  if (known.size() >= EvalCache::Rep::kEntriesMax) known.clear();
+  known.emplace(text, path);
+  return path;
+}
 
 void RegisterJsonPathFunctions(EvaluatorTable& table) {
   RegisterPathFunctions<Run::Zones::kRefused>(table, "");

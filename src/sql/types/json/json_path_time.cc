@@ -1,9 +1,12 @@
 #include "sql/types/json/json_path_time.h"
 
+#include <algorithm>
 #include <array>
 
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/datetime/date_picture.h"
 #include "sql/types/datetime/datetime.h"
+#include "sql/types/datetime/timetz.h"
 
 namespace orrery::sql {
 namespace {
@@ -114,6 +117,29 @@ std::string_view CastName(Oid type) {
   }
 }
 
+Status NeedsTimeZone(const PathTime& time, Oid target) {
+  return Status(Code::kUnimplemented, "0A000",
+                "cannot convert value from " + std::string(CastName(time.type)) + " to " +
+                    std::string(CastName(target)) + " without time zone usage")
+      .WithHint("Use *_tz() function for time zone support.");
+}
+
+// Precondition: the types differ, and a time of day is converted only to another.
+StatusOr<PathTime> CastPathTime(const FormatContext& format, const PathTime& time, Oid target) {
+  const TimeZone& zone = *format.time_zone;
+  if (IsTimeOfDay(time.type))
+    return PathTime{target, time.value, target == oid::kTimetz ? OffsetAt(format.transaction_time, zone) : 0};
+  ASSIGN_OR_RETURN(const int64_t local, time.type == oid::kDate        ? TimestampFromDate(time.value)
+                                        : time.type == oid::kTimestamp ? StatusOr<int64_t>(time.value)
+                                                                       : LocalFromUtc(time.value, zone));
+  if (target == oid::kDate) return PathTime{target, DateFromTimestamp(local)};
+  if (target == oid::kTimestamp) return PathTime{target, local};
+  if (IsTimeOfDay(target))
+    return PathTime{target, TimeOfDay(CivilFromTimestamp(local)), HasZone(target) ? OffsetAt(time.value, zone) : 0};
+  ASSIGN_OR_RETURN(const int64_t utc, UtcFromLocal(local, zone));
+  return PathTime{target, utc, OffsetAt(utc, zone)};
+}
+
 StatusOr<Oid> TypeOfPicture(const DatePicture& picture) {
   using enum DateField;
   bool has_date = false, has_time = false, has_zone = false;
@@ -171,9 +197,43 @@ std::string PathTimeText(const PathTime& time) {
     case oid::kTimetz: AppendTime(time.value, out); return out + ZoneText(time.zone);
     default: break;
   }
+  if (!IsFiniteTimestamp(time.value)) return time.value > 0 ? "infinity" : "-infinity";
   AppendTimestamp(time.value + int64_t(time.zone) * kMicrosPerSecond, iso, out);
   if (const size_t blank = out.find(' '); blank != std::string::npos) out[blank] = 'T';
   return time.type == oid::kTimestamptz ? out + ZoneText(time.zone) : out;
+}
+
+bool HasZoneField(std::string_view format) {
+  const StatusOr<Oid> type = TypeOfPicture(ParseDatePicture(format));
+  return type.ok() && HasZone(*type);
+}
+
+std::optional<PathTime> PathTimeOfValue(Oid type, const Datum& value, const FormatContext& format) {
+  if (type == oid::kTimetz) return PathTime{type, ZonedTime::Of(value).time, ZonedTime::Of(value).offset};
+  if (type == oid::kDate || type == oid::kTime || type == oid::kTimestamp) return PathTime{type, value.as_int()};
+  if (type != oid::kTimestamptz) return std::nullopt;
+  return PathTime{type, value.as_int(),
+                  IsFiniteTimestamp(value.as_int()) ? OffsetAt(value.as_int(), *format.time_zone) : 0};
+}
+
+std::string PathTimeAsSqlText(const PathTime& time, const FormatContext& format) {
+  const Datum value = time.type == oid::kTimetz ? ZonedTime{time.value, time.zone}.ToDatum() : Datum::Int(time.value);
+  return FormatText(time.type, value, format);
+}
+
+StatusOr<std::optional<PathTime>> ConvertPathTime(const EvalContext& context, bool uses_zones, PathTime time,
+                                                  Type target) {
+  constexpr int32_t kDigitsMax = 6;
+  const bool lacks_part = IsTimeOfDay(target.oid) ? time.type == oid::kDate : IsTimeOfDay(time.type);
+  if (lacks_part || (target.oid == oid::kTimetz && time.type == oid::kTimestamp)) return std::optional<PathTime>();
+  if (HasZone(time.type) != HasZone(target.oid) && !uses_zones) return NeedsTimeZone(time, target.oid);
+  if (time.type != target.oid) {
+    ASSIGN_OR_RETURN(time, CastPathTime(context.format, time, target.oid));
+  }
+  const int32_t digits = std::min(target.typmod, kDigitsMax);
+  ASSIGN_OR_RETURN(time.value, IsTimeOfDay(time.type) ? StatusOr<int64_t>(RoundTime(time.value, digits))
+                                                      : RoundTimestamp(time.value, digits));
+  return std::optional(time);
 }
 
 std::string_view PathTimeType(Oid type) {
@@ -191,12 +251,7 @@ StatusOr<std::optional<std::strong_ordering>> ComparePathTimes(const EvalContext
   using Order = std::optional<std::strong_ordering>;
   if (IsTimeOfDay(a.type) != IsTimeOfDay(b.type)) return Order();
   if (a.type != b.type && HasZone(a.type) != HasZone(b.type) && !uses_zones) {
-    const Oid plain = HasZone(a.type) ? b.type : a.type;
-    const Oid zoned = HasZone(a.type) ? a.type : b.type;
-    return Status(Code::kUnimplemented, "0A000",
-                  "cannot convert value from " + std::string(CastName(plain)) + " to " + std::string(CastName(zoned)) +
-                      " without time zone usage")
-        .WithHint("Use *_tz() function for time zone support.");
+    return HasZone(a.type) ? NeedsTimeZone(b, a.type) : NeedsTimeZone(a, b.type);
   }
   const bool zoned = HasZone(a.type) || HasZone(b.type);
   std::array<int64_t, 2> values{};

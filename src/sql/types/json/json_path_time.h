@@ -8,7 +8,9 @@
 #include <string_view>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/eval_context.h"
+#include "orrery/sql/types/type.h"
 
 namespace orrery::sql {
 
@@ -26,6 +28,13 @@ Status CheckPathTimeTemplate(std::string_view format);
 StatusOr<PathTime> ParsePathTime(std::string_view text, std::string_view format);
 std::string PathTimeText(const PathTime& time);  // as JSON has it, without quotes
 std::string_view PathTimeType(Oid type);         // what .type() says
+bool HasZoneField(std::string_view format);
+// nullopt unless the type is a date or time.
+std::optional<PathTime> PathTimeOfValue(Oid type, const Datum& value, const FormatContext& format);
+std::string PathTimeAsSqlText(const PathTime& time, const FormatContext& format);
+// nullopt: there is no such conversion. 0A000 as below. The type's modifier is a precision.
+StatusOr<std::optional<PathTime>> ConvertPathTime(const EvalContext& context, bool uses_zones, PathTime time,
+                                                  Type target);
 // nullopt: they cannot be compared. 0A000: only with the session's time zone, which may not be used.
 StatusOr<std::optional<std::strong_ordering>> ComparePathTimes(const EvalContext& context, bool uses_zones,
                                                                const PathTime& a, const PathTime& b);

@@ -18,20 +18,6 @@ constexpr size_t kPredicateCount = 8;
 constexpr auto kPredicates = std::span(kCallSyntax).last<kPredicateCount>();
 static_assert(kPredicates[0].function == kIsJsonPrefix);
 
-bool HasUniqueKeys(const JsonText& json) {
-  const std::vector<JsonNode>& nodes = json.nodes();
-  std::vector<std::string_view> keys;
-  for (size_t object = 0; object < nodes.size(); ++object) {
-    if (nodes[object].kind != JsonNode::Kind::kObject) continue;
-    keys.clear();
-    for (size_t key = object + 1; key < nodes[object].next; key = nodes[key + 1].next)
-      keys.push_back(json.String(nodes[key]));
-    std::ranges::sort(keys);
-    if (std::ranges::adjacent_find(keys) != keys.end()) return false;
-  }
-  return true;
-}
-
 StatusOr<bool> SatisfiesPredicate(std::string_view predicate, std::string_view text) {
   const auto has = [&](std::string_view word) { return predicate.find(word) != std::string_view::npos; };
   const auto strings = has("_unique") ? JsonText::Strings::kUnescaped : JsonText::Strings::kAsWritten;
@@ -64,6 +50,20 @@ void AddPredicates(EvaluatorTable& table, std::index_sequence<kPredicate...>) {
 }
 
 }  // namespace
+
+bool HasUniqueKeys(const JsonText& json) {
+  const std::vector<JsonNode>& nodes = json.nodes();
+  std::vector<std::string_view> keys;
+  for (size_t object = 0; object < nodes.size(); ++object) {
+    if (nodes[object].kind != JsonNode::Kind::kObject) continue;
+    keys.clear();
+    for (size_t key = object + 1; key < nodes[object].next; key = nodes[key + 1].next)
+      keys.push_back(json.String(nodes[key]));
+    std::ranges::sort(keys);
+    if (std::ranges::adjacent_find(keys) != keys.end()) return false;
+  }
+  return true;
+}
 
 std::span<const FunctionRow> JsonPredicateRows() {
   static constexpr auto kRows = [] {

@@ -3,10 +3,14 @@
 
 #include <span>
 
+#include "orrery/sql/types/json_text.h"
 #include "sql/types/builtins/builtin_tables.h"
 #include "sql/types/evaluators.h"
 
 namespace orrery::sql {
+
+// Precondition: the strings are unescaped.
+bool HasUniqueKeys(const JsonText& json);
 
 std::span<const FunctionRow> JsonPredicateRows();
 void RegisterJsonPredicates(EvaluatorTable& table);

@@ -7,6 +7,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/forms/form_evaluators.h"
 #include "sql/types/type_forms.h"
 
 namespace orrery::sql {
@@ -82,6 +83,8 @@ const TypeForms kXmlForms = {
     .is_ordered = false,
 };
 
+bool IsXmlDocumentText(std::string_view text) { return IsXmlDocument({text}); }
+
 void RegisterXmlFunctions(EvaluatorTable& table) {
   table.Add("xml_is_well_formed_document", [](EvalContext&, Args a, Datum* out) {
     *out = Datum::Bool(IsXmlDocument({a[0].as_bytes()}));
@@ -96,6 +99,7 @@ void RegisterXmlFunctions(EvaluatorTable& table) {
     *out = Datum::Bool(wants_document ? IsXmlDocument({a[0].as_bytes()}) : IsXmlContent(a[0].as_bytes()));
     return OkStatus();
   });
+  RegisterXmlConstructors(table);
   table.Add("xmltotext", [](EvalContext&, Args a, Datum* out) { return SetText(a[0].as_bytes(), out); });
   table.Add("texttoxml", &ParseXml<&XmlOfText>);
   table.Add("xmlparse_content", &ParseXml<&XmlOfText>);

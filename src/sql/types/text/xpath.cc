@@ -15,6 +15,7 @@
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/forms/form_evaluators.h"
 #include "sql/types/text/xml_memory.h"
 
 namespace orrery::sql {
@@ -77,26 +78,56 @@ class XpathQuery {
   // The arguments are the expression, the document, and perhaps namespaces.
   Status Run(Args a) {
     const std::string path(a[0].as_bytes());
-    const std::string_view text = a[1].as_bytes();
     if (path.empty()) return {Code::kInvalidArgument, "22000", "empty XPath expression"};
-    if (path.size() > kXpathBytesMax) return XpathLimit("the expression");
-    const auto tags = size_t(std::ranges::count(text, '<') + std::ranges::count(text, '='));
-    const auto copies = size_t(std::ranges::count(path, ',') + 2);  // each argument of concat() can be the whole text
-    if (tags * kTreeBytesPerTag + copies * text.size() > bytes_max_) return XpathLimit("the document");
-    constexpr int kOptions = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
-    document_.reset(xmlReadMemory(text.data(), int(text.size()), nullptr, "UTF-8", kOptions | XML_PARSE_IGNORE_ENC));
-    if (document_ && (document_->properties & XML_DOC_NSVALID) != 0)
-      context_.reset(xmlXPathNewContext(document_.get()));
-    if (!context_) return {Code::kInvalidArgument, "2200M", "could not parse XML document"};
+    RETURN_IF_ERROR(Open(a[1].as_bytes(), size_t(std::ranges::count(path, ','))));
     if (a.size() > 2) RETURN_IF_ERROR(AddNamespaces(Array::Unpack(a[2])));
-    xmlXPathOrderDocElems(document_.get());
-    const XmlOwned<xmlXPathCompExpr> compiled(xmlXPathCtxtCompile(context_.get(), ToXmlChars(path)),
-                                              &xmlXPathFreeCompExpr);
-    context_->node = reinterpret_cast<xmlNode*>(document_.get());
-    context_->opLimit = kXpathStepsMax;
-    if (compiled) result_.reset(xmlXPathCompiledEval(compiled.get(), context_.get()));
-    if (context_->opCount >= kXpathStepsMax) return XpathLimit("the number of steps");
-    return result_ ? OkStatus() : Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
+    ASSIGN_OR_RETURN(const Compiled compiled, Compile(path));
+    return Evaluate(compiled, reinterpret_cast<xmlNode*>(document_.get()));
+  }
+
+  // Returns the texts of the cells, row by row. The caller converts and emits them, because it may have to wait.
+  StatusOr<std::vector<Datum>> RunTable(const SpecialForm& form, Args a) {
+    std::vector<size_t> paths;  // of the rows, then of the columns
+    size_t commas = 0;
+    for (size_t i = 0; i < form.arguments.size(); ++i) {
+      if (form.arguments[i].role != FormRole::kPath) continue;
+      RETURN_IF_ERROR(CheckTablePath(a[i], form.arguments[i].name));
+      commas = std::max(commas, size_t(std::ranges::count(a[i].as_bytes(), ',')));
+      paths.push_back(i);
+    }
+    RETURN_IF_ERROR(Open(a[0].as_bytes(), commas));
+    RETURN_IF_ERROR(AddNamespaces(form, a));
+    std::vector<Compiled> compiled;
+    for (const size_t path : paths) {
+      ASSIGN_OR_RETURN(Compiled one, Compile(std::string(a[path].as_bytes())));
+      compiled.push_back(std::move(one));
+    }
+    RETURN_IF_ERROR(Evaluate(compiled[0], reinterpret_cast<xmlNode*>(document_.get())));
+    const std::span<xmlNode*> rows = nodes();
+    const XmlOwned<xmlXPathObject> owner_of_rows(result_.release(), &xmlXPathFreeObject);
+    std::vector<Datum> cells;
+    size_t bytes = 0;
+    for (xmlNode* const row : rows) {
+      cells.push_back(Datum::Int(int64_t(cells.size() / paths.size()) + 1));
+      for (size_t i = 1; i < paths.size(); ++i) {
+        RETURN_IF_ERROR(Evaluate(compiled[i], row));
+        ASSIGN_OR_RETURN(cells.emplace_back(), Cell(form.arguments[paths[i]].type.oid));
+        bytes += sizeof(Datum) + cells.back().heap_bytes();
+        if (bytes > bytes_max_) return XpathLimit("the result");
+      }
+    }
+    return cells;
+  }
+
+  StatusOr<std::string> Indented(std::string_view content) {
+    if (content.find("<!DOCTYPE") != std::string_view::npos) return UnsupportedError("INDENT for XML with a DOCTYPE");
+    RETURN_IF_ERROR(Open("<x>" + std::string(content) + "</x>", 0, XML_PARSE_NOBLANKS));
+    const XmlOwned<xmlBuffer> buffer(xmlBufferCreate(), &xmlBufferFree);
+    for (xmlNode* node = xmlDocGetRootElement(document_.get())->children; node != nullptr; node = node->next) {
+      if (node->prev != nullptr && node->type != XML_TEXT_NODE) xmlBufferCCat(buffer.get(), "\n");
+      xmlNodeDump(buffer.get(), document_.get(), node, 0, 1);
+    }
+    return std::string(FromXmlChars(xmlBufferContent(buffer.get())));
   }
 
   bool HasResult() const { return result_->type != XPATH_NODESET || !nodes().empty(); }
@@ -119,6 +150,78 @@ class XpathQuery {
   }
 
  private:
+  using Compiled = XmlOwned<xmlXPathCompExpr>;
+
+  // `commas` is the largest number of them in an expression.
+  Status Open(std::string_view text, size_t commas, int options = 0) {
+    const auto tags = size_t(std::ranges::count(text, '<') + std::ranges::count(text, '='));
+    const size_t copies = commas + 2;  // each argument of concat() can be the whole text
+    if (tags * kTreeBytesPerTag + copies * text.size() > bytes_max_) return XpathLimit("the document");
+    constexpr int kOptions = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
+    document_.reset(
+        xmlReadMemory(text.data(), int(text.size()), nullptr, "UTF-8", options | kOptions | XML_PARSE_IGNORE_ENC));
+    if (document_ && (document_->properties & XML_DOC_NSVALID) != 0)
+      context_.reset(xmlXPathNewContext(document_.get()));
+    if (!context_) return {Code::kInvalidArgument, "2200M", "could not parse XML document"};
+    xmlXPathOrderDocElems(document_.get());
+    return OkStatus();
+  }
+
+  StatusOr<Compiled> Compile(const std::string& path) {
+    if (path.size() > kXpathBytesMax) return XpathLimit("the expression");
+    Compiled compiled(xmlXPathCtxtCompile(context_.get(), ToXmlChars(path)), &xmlXPathFreeCompExpr);
+    if (!compiled) return Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
+    return compiled;
+  }
+
+  // The limit on steps applies to all evaluations together.
+  Status Evaluate(const Compiled& path, xmlNode* node) {
+    context_->node = node;
+    context_->opLimit = kXpathStepsMax;
+    result_.reset(xmlXPathCompiledEval(path.get(), context_.get()));
+    if (context_->opCount >= kXpathStepsMax) return XpathLimit("the number of steps");
+    return result_ ? OkStatus() : Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
+  }
+
+  // `column` is empty for the path of the rows.
+  static Status CheckTablePath(const Datum& path, std::string_view column) {
+    const std::string subject = column.empty() ? "row" : "column";
+    if (path.is_null()) return {Code::kInvalidArgument, "22004", subject + " filter expression must not be null"};
+    if (!path.as_bytes().empty()) return OkStatus();
+    return {Code::kInvalidArgument, "22000", subject + " path filter must not be empty string"};
+  }
+
+  // The last result as the input text of a column; NULL if it has no node.
+  StatusOr<Datum> Cell(Oid type) const {
+    if (!HasResult()) return Datum();
+    if (result_->type == XPATH_BOOLEAN && FindType(type)->category == 'N')
+      return Datum::Bytes(result_->boolval != 0 ? "1" : "0");
+    if (type == kXmlType && result_->type == XPATH_NODESET) {
+      std::string markup;
+      for (xmlNode* const node : nodes()) {
+        markup += MarkupOfNode(node);
+        if (markup.size() > bytes_max_) return XpathLimit("the result");
+      }
+      return Datum::Bytes(markup);
+    }
+    if (nodes().size() > 1)
+      return Status(Code::kInvalidArgument, "21000", "more than one value returned by column XPath expression");
+    const XmlOwned<xmlChar> text(xmlXPathCastToString(result_.get()), [](xmlChar* owned) { xmlFree(owned); });
+    return Datum::Bytes(type == kXmlType ? EscapedXmlText(text.get()) : FromXmlChars(text.get()));
+  }
+
+  Status AddNamespaces(const SpecialForm& form, Args a) {
+    for (size_t i = 0; i < form.arguments.size(); ++i) {
+      if (form.arguments[i].role != FormRole::kNamespace) continue;
+      if (a[i].is_null()) return {Code::kInvalidArgument, "22004", "namespace URI must not be null"};
+      const std::string prefix(form.arguments[i].name), uri(a[i].as_bytes());
+      if (prefix.empty()) return {Code::kUnimplemented, "0A000", "DEFAULT namespace is not supported"};
+      if (xmlXPathRegisterNs(context_.get(), ToXmlChars(prefix), ToXmlChars(uri)) != 0)
+        return {Code::kInvalidArgument, "22000", "could not set XML namespace"};
+    }
+    return OkStatus();
+  }
+
   std::span<xmlNode*> nodes() const {
     const xmlNodeSet* const set = result_->nodesetval;
     return set == nullptr ? std::span<xmlNode*>() : std::span(set->nodeTab, size_t(set->nodeNr));
@@ -161,6 +264,28 @@ Status XpathExists(EvalContext& context, Args a, Datum* out) {
 }
 
 }  // namespace
+
+StatusOr<std::string> IndentedXml(const EvalContext& context, std::string_view content) {
+  return XpathQuery(context).Indented(content);
+}
+
+Status EmitXmlTable(EvalContext& context, Args args, const EmitRow& emit) {
+  if (args[0].is_null()) return OkStatus();
+  const SpecialForm form = FormOfArguments(args);
+  ASSIGN_OR_RETURN(std::vector<Datum> cells, XpathQuery(context).RunTable(form, args));
+  std::vector<Type> types;
+  for (const FormArgument& argument : form.arguments)
+    if (argument.role == FormRole::kPath) types.push_back(argument.type);
+  for (size_t first = 0; first < cells.size(); first += types.size()) {
+    const std::span<Datum> row = std::span(cells).subspan(first, types.size());
+    for (size_t i = 1; i < row.size(); ++i) {
+      if (row[i].is_null()) continue;
+      ASSIGN_OR_RETURN(row[i], ParseText(types[i], row[i].as_bytes(), context.format));
+    }
+    RETURN_IF_ERROR(emit(row));
+  }
+  return OkStatus();
+}
 
 void RegisterXpathFunctions(EvaluatorTable& table) {
   for (const char* symbol : {"xpath", "sql_xpath_2932"}) table.Add(symbol, &XpathValues);

@@ -62,6 +62,8 @@ struct AddConstraintUsingIndexCommand {
   IndexConstraint constraint = IndexConstraint::kUnique;
   std::string name;  // empty: the index's
   std::string index;
+  bool deferrable = false;
+  bool initially_deferred = false;
 };
 struct ValidateConstraintCommand {
   std::string name;
@@ -99,7 +101,7 @@ struct AlterTypeCommand {
   std::vector<AlterTypeCommand> descendants = {};
 };
 struct AlterColumnCommand {
-  enum class Kind : uint8_t { kSetDefault, kDropDefault, kSetNotNull, kDropNotNull, kDropExpression };
+  enum class Kind : uint8_t { kSetDefault, kDropDefault, kSetNotNull, kDropNotNull, kSetExpression, kDropExpression };
   Kind kind = Kind::kSetDefault;
   std::string name;
   std::string default_sql;

@@ -19,6 +19,7 @@ struct RoutineCommand {
   std::vector<Oid> targets = {};          // ALTER and DROP, except of triggers
   std::vector<std::string> missing = {};  // messages about what DROP … IF EXISTS has not found
   RuleDescriptor rule = {};               // CREATE RULE: all but the OID
+  Oid extension_function = 0;             // ALTER FUNCTION: changes its volatility, in place of `targets`
 };
 
 }  // namespace orrery::sql
