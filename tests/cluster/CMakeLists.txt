@@ -65,6 +65,7 @@ if(TARGET dbserver AND TARGET dbctl)
   set_tests_properties(cluster_led_together PROPERTIES RUN_SERIAL ON LABELS "cluster;full")
   cluster_test(append_stripes 120 append_stripes)
   cluster_test(copy_load 240 copy_load)
+  cluster_test(copy_options 60 copy_options)
   cluster_test(fault_suite 240 fault_suite --nodes 3 --faults kill-all,pause,isolate,link,late,full-disk,schema-change)
   # With the pools of a large machine, whatever this one has.
   set_tests_properties(cluster_kill_one cluster_copy_load cluster_fault_suite

@@ -25,9 +25,10 @@ TEST(DialectTest, ChoosesTheKeywords) {
   EXPECT_EQ(ReadIn(Dialect::k15, "SYSTEM_USER"), "system_user");
   EXPECT_EQ(ReadIn(Dialect::k17, "SYSTEM_USER"), "SYSTEM_USER is not supported");
   EXPECT_EQ(ReadIn(Dialect::k15, "json_value(a, b)"), "json_value");
-  EXPECT_EQ(ReadIn(Dialect::k17, "json_value(a, b)"), "JSON_VALUE is not supported");
-  EXPECT_EQ(ReadIn(Dialect::k17, "json_scalar(1)"), "JSON_SCALAR is not supported");
-  EXPECT_EQ(ReadIn(Dialect::k17, "merge_action()"), "MERGE_ACTION is not supported");
+  EXPECT_EQ(ReadIn(Dialect::k17, "json_value(a, b)"), "json_value");
+  EXPECT_EQ(ReadIn(Dialect::k15, "json_scalar(1, 2)"), "json_scalar");
+  EXPECT_EQ(ReadIn(Dialect::k17, "json_scalar(1, 2)"), "syntax error at or near \",\"");
+  EXPECT_EQ(ReadIn(Dialect::k17, "merge_action(1)"), "syntax error at or near \"1\"");
 }
 
 TEST(DialectTest, ChoosesTheMeaningOfEscapedV) {

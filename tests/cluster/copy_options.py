@@ -1,0 +1,39 @@
+#!/usr/bin/python3
+"""The options of COPY FROM that PostgreSQL 16 and 17 added. SQL logic files cannot send COPY data."""
+
+from harness import run as run_module, servers
+from harness.run import check
+from harness.wire import ServerError
+
+# The statement's columns and options, the data, and the resulting rows or SQLSTATE.
+CASES = (
+    ("", r"DEFAULT '\D'", "1\t\\D\t1\n2\t\\\\D\t2\n", ["(1,none,1)", '(2,"\\\\D",2)']),
+    ("", "FORMAT csv, DEFAULT 'D'", '1,D,1\n2,"D",2\n', ["(1,none,1)", "(2,D,2)"]),
+    ("", "DEFAULT 'D'", "D\tx\t1\n", "22P04"),
+    ("", "FORMAT csv, FORCE_NULL *", '1,"",""\n', ["(1,,)"]),
+    ("(a, b)", "FORMAT csv, FORCE_NOT_NULL *", "1,\n", ['(1,"",)']),
+    ("(a, p)", "ON_ERROR ignore, LOG_VERBOSITY verbose", "1\t1\nx\t1\n2\t-1\n3\t3\n", ["(1,none,1)", "(3,none,3)"]),
+    ("(a, p)", "ON_ERROR ignore", "1\t1\t1\n", "22P04"),
+    ("(a)", "ON_ERROR ignore", "1\n1\n", "23505"),
+    ("(a)", "ON_ERROR stop", "1\nx\n", "22P02"),
+)
+
+
+def test(run):
+    cluster = servers.make(run, 1)
+    cluster.up()
+    with cluster.session(1, 60) as session:
+        session.query("CREATE DOMAIN positive AS int CHECK (VALUE > 0)")
+        session.query("CREATE TABLE t (a int PRIMARY KEY, b text DEFAULT 'none', p positive)")
+        for columns, options, data, expected in CASES:
+            try:
+                session.copy_in(f"COPY t {columns} FROM STDIN ({options})", [data.encode()])
+                found = [row[0] for row in session.rows("SELECT t::text FROM t ORDER BY a")]
+            except ServerError as error:
+                found = error.sqlstate
+            check(found == expected, f"{options}: expected {expected}, got {found}")
+            session.query("DELETE FROM t")
+    cluster.down()
+
+
+run_module.main(test, "copy_options", deadline=60)
