@@ -13,8 +13,9 @@ from typing import Sequence
 import options as option
 from compare import TIMEOUT, Answer, difference
 from findings import Case, Findings
-from grammar.blocks import Block, World, random_blocks
+from grammar.blocks import KINDS, Block, World, random_blocks
 from grammar.calls import CATALOG, Call, read_catalog
+from grammar.later import LATER_KINDS
 from grammar.schema import random_tables, setup
 from pair import Pair, Statement
 
@@ -41,7 +42,8 @@ def differences(findings: Findings, block: Block, pairs: Sequence[tuple[Answer, 
 def run_seed(pair: Pair, findings: Findings, calls: list[Call], seed: int, statements: int) -> None:
     rng = random.Random(seed)
     tables = random_tables(rng)
-    blocks = random_blocks(rng, World(tables, calls), statements)
+    kinds = LATER_KINDS if getattr(findings.chosen, "later", False) else KINDS
+    blocks = random_blocks(rng, World(tables, calls), statements, kinds)
     if findings.chosen.without:
         blocks = [b for b in blocks if not any(re.search(findings.chosen.without, s.text) for s in b.statements)]
     before: list[str] = []  # what changed data since the tables were made
@@ -102,6 +104,7 @@ def main() -> int:
     parser = option.parser(__doc__ or "", statements=100)
     parser.add_argument("--force-plans", action="store_true", help="choose plans at random, by each seed")
     parser.add_argument("--force-batches", action="store_true", help="force fragments, tiny batches and spilling")
+    parser.add_argument("--later", action="store_true", help="the syntax of 16 and 17; --theirs names a PostgreSQL 17")
     chosen = parser.parse_args()
     with option.servers(chosen, "random_sql") as pair:
         findings = Findings(pair, chosen)

@@ -374,8 +374,10 @@ KINDS: list[tuple[int, Kind]] = [
 ]
 
 
-def random_blocks(rng: random.Random, world: World, statements: int) -> list[Block]:
-    weights, kinds = [w for w, _ in KINDS], [k for _, k in KINDS]
+def random_blocks(
+    rng: random.Random, world: World, statements: int, weighted: Sequence[tuple[int, Kind]] = tuple(KINDS)
+) -> list[Block]:
+    weights, kinds = [w for w, _ in weighted], [k for _, k in weighted]
     blocks, count = [], 0
     while count < statements:
         block = rng.choices(kinds, weights)[0](rng, world)
