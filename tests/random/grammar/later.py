@@ -37,7 +37,8 @@ def _columns(table: Table, alias: str) -> Scope:
 
 def _path(rng: random.Random) -> str:
     steps = "".join(rng.choice(_STEPS) for _ in range(rng.randrange(3)))
-    method = f".{rng.choice(_METHODS)}()" if rng.random() < 0.3 else ""
+    # After .** PostgreSQL forgets the error that a method has raised for the first level.
+    method = f".{rng.choice(_METHODS)}()" if rng.random() < 0.3 and ".**" not in steps else ""
     return quote(f"{rng.choice(('', '', 'strict '))}${steps}{method}")
 
 
@@ -108,7 +109,8 @@ def json_of_constant(rng: random.Random, _: World) -> Block:
 def constructed(rng: random.Random, world: World) -> Block:
     table = rng.choice(world.tables)
     scope = _columns(table, "t")
-    document = f"to_jsonb({rng.choice(scope.leaves).text})"
+    # For a NULL document, PostgreSQL 17 repeats the ON EMPTY or ON ERROR result of the previous row.
+    document = f"coalesce(to_jsonb({rng.choice(scope.leaves).text}), 'null')"
     item = rng.choice((_json_constructor(rng, scope), _xml_constructor(rng, scope), _json_query(rng, document, ())))
     return Block((Statement(f"SELECT {item} AS c FROM {table.name} AS t"),))
 
@@ -119,20 +121,20 @@ def json_aggregate(rng: random.Random, world: World) -> Block:
     nulls = _maybe(rng, "NULL ON NULL", "ABSENT ON NULL")
     order = f'{value}::text COLLATE "C"'
     array = f"JSON_ARRAYAGG({value} ORDER BY {order}{nulls}{_maybe(rng, 'RETURNING jsonb', 'RETURNING text')})"
-    pairs = f"JSON_OBJECTAGG(coalesce({value}::text, ''): {value}{nulls} RETURNING jsonb)"
+    pairs = f"JSON_OBJECTAGG(coalesce({value}::text, 'no value'): {value}{nulls} RETURNING jsonb)"
     return Block((Statement(f"SELECT {rng.choice((array, pairs))} FROM {table.name}"),))
 
 
-def _table_columns(rng: random.Random, names: list[str], depth: int) -> str:
+def _table_columns(rng: random.Random, names: list[str], depth: int, behaviors: Sequence[str]) -> str:
     columns = []
     for _ in range(rng.randrange(1, 4)):
         names.append(f"c{len(names)}")
         name, kind, path = names[-1], rng.choice(_RETURNED), f"PATH {_path(rng)}"
         if depth > 0 and rng.random() < 0.35:
-            columns.append(f"NESTED {path} COLUMNS ({_table_columns(rng, names, depth - 1)})")
+            columns.append(f"NESTED {path} COLUMNS ({_table_columns(rng, names, depth - 1, behaviors)})")
             continue
         forms = (
-            f"{kind} {path}{_behaviors(rng, ('NULL', 'ERROR'))}",
+            f"{kind} {path}{_behaviors(rng, behaviors)}",
             f"{kind} {path}",
             f"{rng.choice(('bool', 'int4', 'text'))} EXISTS {path}",
             f"{rng.choice(('text FORMAT JSON', 'jsonb'))} {path}{_query_clauses(rng, ())}",
@@ -145,7 +147,8 @@ def json_table(rng: random.Random, _: World) -> Block:
     document = constant("jsonb", rng.choice(_DOCUMENTS))
     rows = rng.choice(("'$'", "'$[*]'", _path(rng)))
     on_error = _maybe(rng, "ERROR ON ERROR", "EMPTY ON ERROR")
-    columns = _table_columns(rng, [], 2)
+    # Either the rows or the columns may fail: which error comes first is not defined.
+    columns = _table_columns(rng, [], 2, ("NULL",) if on_error else ("NULL", "ERROR"))
     # With two items in FROM, the definitions of all releases qualify the columns.
     table = f"JSON_TABLE({document}, {rows} COLUMNS ({columns}){on_error})"
     return _through_view(rng, f"SELECT j.* FROM {table} AS j, generate_series(1, 1) AS g (n)")
