@@ -63,9 +63,10 @@ needs_npm=$(grep -x npm <<<"$packages" || true)
 needs_prisma=$(grep -x prisma <<<"$packages" || true)
 needs_redis_libraries=$(grep -x redis-libraries <<<"$packages" || true)
 needs_api_servers=$(grep -x api-servers <<<"$packages" || true)
-needs_postgres_18=$(grep -x postgresql-18 <<<"$packages" || true)
+later_postgres=$(sed -n 's/^postgresql-\(1[78]\)$/\1/p' <<<"$packages")
 needs_deployment_tools=$(grep -x deployment-tools <<<"$packages" || true)
-packages=$(grep -vx -e deployment-tools -e prisma -e redis-libraries -e api-servers -e postgresql-18 <<<"$packages" || true)
+packages=$(grep -vx -e deployment-tools -e prisma -e redis-libraries -e api-servers -e 'postgresql-1[78]' \
+  <<<"$packages" || true)
 # Node.js that is not from Debian brings its own npm.
 ! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
@@ -85,8 +86,8 @@ install_node_packages() {
   [ -z "$needs_prisma" ] || "$ROOT/tests/clients/applications/prisma/install.sh" >/dev/null
   [ -z "$needs_api_servers" ] || "$ROOT/tests/clients/applications/api_servers/install.sh" >/dev/null
   [ -z "$needs_redis_libraries" ] || "$ROOT/tests/clients/redis/install.sh" >/dev/null
-  if [ -n "$needs_postgres_18" ] && [ ! -d "$ROOT/build/postgresql-18" ] && command -v micromamba >/dev/null; then
-    micromamba create -q -y -p "$ROOT/build/postgresql-18" -c conda-forge postgresql=18 >/dev/null
+  if command -v micromamba >/dev/null; then
+    for version in $later_postgres; do "$ROOT/tools/dev/postgres.sh" "$version" >/dev/null; done
   fi
   if [ -n "$needs_deployment_tools" ] && [ ! -d "$ROOT/build/deployment-tools" ] && command -v micromamba >/dev/null; then
     micromamba create -q -y -p "$ROOT/build/deployment-tools" -c conda-forge kubernetes-helm docker-compose actionlint \
