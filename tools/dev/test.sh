@@ -87,7 +87,7 @@ install_node_packages() {
   [ -z "$needs_api_servers" ] || "$ROOT/tests/clients/applications/api_servers/install.sh" >/dev/null
   [ -z "$needs_redis_libraries" ] || "$ROOT/tests/clients/redis/install.sh" >/dev/null
   if command -v micromamba >/dev/null; then
-    for version in $later_postgres; do "$ROOT/tools/dev/postgres.sh" "$version" >/dev/null; done
+    for version in $later_postgres; do "$ROOT/tools/dev/later_postgres.sh" "$version" >/dev/null; done
   fi
   if [ -n "$needs_deployment_tools" ] && [ ! -d "$ROOT/build/deployment-tools" ] && command -v micromamba >/dev/null; then
     micromamba create -q -y -p "$ROOT/build/deployment-tools" -c conda-forge kubernetes-helm docker-compose actionlint \
