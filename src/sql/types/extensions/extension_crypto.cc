@@ -180,6 +180,12 @@ constexpr FunctionRow kCryptoFunctions[] = {
     {14496, "pgp_sym_decrypt", "pgp_sym_decrypt_text", "17 25 25", 25, 'f', 'i', true, false, 0},
     {14497, "pgp_sym_encrypt_bytea", "pgp_sym_encrypt_bytea", "17 25 25", 17, 'f', 'v', true, false, 0},
     {14498, "pgp_sym_decrypt_bytea", "pgp_sym_decrypt_bytea", "17 25 25", 17, 'f', 'i', true, false, 0},
+    {14503, "pgp_pub_encrypt", "pgp_pub_encrypt_text", "25 17 25", 17, 'f', 'v', true, false, 0},
+    {14504, "pgp_pub_encrypt_bytea", "pgp_pub_encrypt_bytea", "17 17 25", 17, 'f', 'v', true, false, 0},
+    {14505, "pgp_pub_decrypt", "pgp_pub_decrypt_text", "17 17 25", 25, 'f', 'i', true, false, 0},
+    {14506, "pgp_pub_decrypt", "pgp_pub_decrypt_text", "17 17 25 25", 25, 'f', 'i', true, false, 0},
+    {14507, "pgp_pub_decrypt_bytea", "pgp_pub_decrypt_bytea", "17 17 25", 17, 'f', 'i', true, false, 0},
+    {14508, "pgp_pub_decrypt_bytea", "pgp_pub_decrypt_bytea", "17 17 25 25", 17, 'f', 'i', true, false, 0},
 };
 constexpr SetFunctionRow kCryptoSetFunctions[] = {
     {14493, "pgp_armor_headers", "25", 2249, 'i', true, 0, true, "key:25 value:25"}};

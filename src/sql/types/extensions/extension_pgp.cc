@@ -77,11 +77,14 @@ Status ApplyPgpOption(std::string_view name, std::string_view value, PgpSettings
   return OkStatus();
 }
 
-// The second argument is the password. The third is a list such as 'cipher-algo=aes256, compress-algo=1'.
-StatusOr<PgpSettings> PgpSettingsOf(Args a) {
-  if (a[1].as_bytes().empty()) return IllegalPgpArgument();
+// What the second argument of a function is.
+enum class PgpSecret : uint8_t { kPassword, kKey };
+
+// The argument at that position, if there is one, is a list such as 'cipher-algo=aes256, compress-algo=1'.
+StatusOr<PgpSettings> PgpSettingsOf(Args a, PgpSecret secret, size_t position) {
+  if (secret == PgpSecret::kPassword && a[1].as_bytes().empty()) return IllegalPgpArgument();
   PgpSettings settings;
-  std::string list(a.size() > 2 ? a[2].as_bytes() : "");
+  std::string list(a.size() > position ? a[position].as_bytes() : "");
   std::ranges::transform(list, list.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? char(c - 'A' + 'a') : c; });
   for (std::string_view rest = list; !rest.empty();) {
     const std::string_view option = rest.substr(0, rest.find(','));
@@ -94,9 +97,9 @@ StatusOr<PgpSettings> PgpSettingsOf(Args a) {
   return settings;
 }
 
-template <bool kIsText>
-Status EncryptWithPassword(EvalContext& context, Args a, Datum* out) {
-  ASSIGN_OR_RETURN(const PgpSettings settings, PgpSettingsOf(a));
+template <bool kIsText, PgpSecret kSecret>
+Status EncryptMessage(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const PgpSettings settings, PgpSettingsOf(a, kSecret, 2));
   ASSIGN_OR_RETURN(VolatileSource* const source, VolatileSourceOf(context));
   PgpLiteral literal{!kIsText ? 'b' : settings.is_unicode ? 'u' : 't', std::string(a[0].as_bytes())};
   if (kIsText && settings.converts_line_ends) absl::StrReplaceAll({{"\n", "\r\n"}}, &literal.data);
@@ -106,16 +109,19 @@ Status EncryptWithPassword(EvalContext& context, Args a, Datum* out) {
     return bytes.substr(0, count);
   };
   const auto now = uint32_t((source->WallNow() + kPostgresEpochUnixUs) / kMicrosPerSecond);
-  ASSIGN_OR_RETURN(const std::string message,
-                   PgpEncrypt(literal, {a[1].as_bytes(), settings.options, now, random_bytes}));
+  PgpEncryption encryption{a[1].as_bytes(), settings.options, now, random_bytes};
+  if (kSecret == PgpSecret::kKey) encryption.public_key = a[1].as_bytes();
+  ASSIGN_OR_RETURN(const std::string message, PgpEncrypt(literal, encryption));
   return SetText(message, out);
 }
 
-template <bool kIsText>
-Status DecryptWithPassword(EvalContext& context, Args a, Datum* out) {
-  ASSIGN_OR_RETURN(const PgpSettings settings, PgpSettingsOf(a));
+template <bool kIsText, PgpSecret kSecret>
+Status DecryptMessage(EvalContext& context, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const PgpSettings settings, PgpSettingsOf(a, kSecret, kSecret == PgpSecret::kKey ? 3 : 2));
   const size_t bytes_max = context.cache != nullptr ? context.cache->text_bytes_max() : EvalCache::kTextBytesMax;
-  ASSIGN_OR_RETURN(PgpLiteral literal, PgpDecrypt(a[0].as_bytes(), {a[1].as_bytes(), bytes_max}));
+  PgpDecryption decryption{a[1].as_bytes(), bytes_max};
+  if (kSecret == PgpSecret::kKey) decryption = {a.size() > 2 ? a[2].as_bytes() : "", bytes_max, a[1].as_bytes()};
+  ASSIGN_OR_RETURN(PgpLiteral literal, PgpDecrypt(a[0].as_bytes(), decryption));
   if (!kIsText) return SetText(literal.data, out);
   if (literal.format != 't' && literal.format != 'u') return PgpError("Not text data");
   if (settings.converts_line_ends) absl::StrReplaceAll({{"\r\n", "\n"}}, &literal.data);
@@ -165,10 +171,14 @@ Status ConvertPgpData(EvalContext&, Args a, Datum* out) {
 }  // namespace
 
 void RegisterPgpFunctions(EvaluatorTable& table) {
-  table.Add("pgp_sym_encrypt_text", &EncryptWithPassword<true>);
-  table.Add("pgp_sym_encrypt_bytea", &EncryptWithPassword<false>);
-  table.Add("pgp_sym_decrypt_text", &DecryptWithPassword<true>);
-  table.Add("pgp_sym_decrypt_bytea", &DecryptWithPassword<false>);
+  table.Add("pgp_sym_encrypt_text", &EncryptMessage<true, PgpSecret::kPassword>);
+  table.Add("pgp_sym_encrypt_bytea", &EncryptMessage<false, PgpSecret::kPassword>);
+  table.Add("pgp_sym_decrypt_text", &DecryptMessage<true, PgpSecret::kPassword>);
+  table.Add("pgp_sym_decrypt_bytea", &DecryptMessage<false, PgpSecret::kPassword>);
+  table.Add("pgp_pub_encrypt_text", &EncryptMessage<true, PgpSecret::kKey>);
+  table.Add("pgp_pub_encrypt_bytea", &EncryptMessage<false, PgpSecret::kKey>);
+  table.Add("pgp_pub_decrypt_text", &DecryptMessage<true, PgpSecret::kKey>);
+  table.Add("pgp_pub_decrypt_bytea", &DecryptMessage<false, PgpSecret::kKey>);
   table.Add("pgp_key_id_w", &ConvertPgpData<PgpKeyId>);
   table.Add("pg_armor", &ArmorFunction);
   table.Add("pg_dearmor", &ConvertPgpData<Dearmor>);

@@ -13,6 +13,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/password.h"
 #include "sql/types/binary_reader.h"
+#include "sql/types/extensions/pgp_keys.h"
 #include "sql/types/extensions/pgp_packets.h"
 
 namespace orrery::sql {
@@ -128,8 +129,52 @@ StatusOr<PgpKey> KeyOfPassword(BinaryReader& in, std::string_view password) {
   return key;
 }
 
+// `content` is the number of a cipher and its key.
+StatusOr<PgpKey> SessionKeyIn(const std::string& content) {
+  StatusOr<PgpKey> session = KeyOfCipher(uint8_t(content[0]));
+  if (!session.ok() || session->bytes.size() != content.size() - 1) return CorruptPgpData();
+  session->bytes = content.substr(1);
+  return session;
+}
+
+StatusOr<PgpKey> WritePublicKeySession(const PgpEncryption& encryption, std::string_view public_key, std::string& out) {
+  ASSIGN_OR_RETURN(const PgpSubkey subkey, FindEncryptionSubkey(public_key, PgpKeyPart::kPublic));
+  ASSIGN_OR_RETURN(PgpKey session, KeyOfCipher(encryption.options.cipher));
+  session.bytes = encryption.random_bytes(session.bytes.size());
+  ASSIGN_OR_RETURN(const std::string body,
+                   WrapSessionKey(subkey, char(encryption.options.cipher) + session.bytes, encryption.random_bytes));
+  AppendPgpPacket(PgpTag::kPublicKeySession, body, out);
+  return session;
+}
+
+// The secret numbers may be encrypted with a password, and are followed by a hash or a checksum (section 5.5.3).
+StatusOr<PgpSubkey> UnlockSecretKey(std::string_view packets, std::string_view password) {
+  constexpr uint8_t kClear = 0, kWithHash = 254, kWithChecksum = 255;
+  ASSIGN_OR_RETURN(PgpSubkey key, FindEncryptionSubkey(packets, PgpKeyPart::kSecret));
+  BinaryReader in(key.secret_part);
+  const auto protection = in.Take<uint8_t>();
+  std::string plain;
+  if (protection == kClear) {
+    plain = in.TakeAll();
+  } else {
+    if (protection != kWithHash && protection != kWithChecksum) return PgpError("Corrupt key packet");
+    if (password.empty()) return PgpError("Need password for secret key");
+    ASSIGN_OR_RETURN(const PgpKey wrapping, KeyOfPassword(in, password));
+    const std::string start(in.TakeBytes(wrapping.block_bytes));
+    ASSIGN_OR_RETURN(plain, RunFeedback(wrapping, PgpWay::kDecrypt, in.TakeAll(), start));
+  }
+  BinaryReader numbers(plain);
+  RETURN_IF_ERROR(ReadSecretNumbers(numbers, key));
+  const std::string_view covered = std::string_view(plain).substr(0, plain.size() - numbers.size());
+  ASSIGN_OR_RETURN(std::string check, protection == kWithHash ? DetectionHash(covered) : std::string());
+  if (protection != kWithHash) PutBig(PgpChecksum(covered), check);
+  if (!IsSameSecret(check, std::string(numbers.TakeAll()))) return CorruptPgpData();
+  return key;
+}
+
 // Appends the session packet, and returns the key of the data.
 StatusOr<PgpKey> WriteSession(const PgpEncryption& encryption, std::string& out) {
+  if (encryption.public_key) return WritePublicKeySession(encryption, *encryption.public_key, out);
   const PgpOptions& options = encryption.options;
   const int cipher = options.has_session_key && options.key_cipher != 0 ? options.key_cipher : options.cipher;
   std::string body = {4, char(cipher), char(options.key_mode), char(options.digest)};
@@ -159,10 +204,7 @@ StatusOr<PgpKey> ReadSession(std::string_view body, std::string_view password) {
   ASSIGN_OR_RETURN(PgpKey key, KeyOfPassword(in, password));
   if (in.empty()) return key;
   ASSIGN_OR_RETURN(const std::string unwrapped, RunFeedback(key, PgpWay::kDecrypt, in.TakeAll()));
-  StatusOr<PgpKey> session = KeyOfCipher(uint8_t(unwrapped[0]));
-  if (!session.ok() || session->bytes.size() != unwrapped.size() - 1) return CorruptPgpData();
-  session->bytes = unwrapped.substr(1);
-  return session;
+  return SessionKeyIn(unwrapped);
 }
 
 // Runs `step` until the stream ends, and appends its output.
@@ -288,11 +330,19 @@ StatusOr<std::string> PgpEncrypt(const PgpLiteral& literal, const PgpEncryption&
 
 StatusOr<PgpLiteral> PgpDecrypt(std::string_view message, const PgpDecryption& decryption) {
   std::optional<PgpKey> key;
+  std::optional<PgpSubkey> secret;
+  if (decryption.secret_key) {
+    ASSIGN_OR_RETURN(secret, UnlockSecretKey(*decryption.secret_key, decryption.password));
+  }
   for (;;) {
     ASSIGN_OR_RETURN(const PgpPacket packet, TakePgpPacket(message));
+    if (packet.tag == PgpTag::kPublicKeySession && secret && !key) {
+      ASSIGN_OR_RETURN(const std::string content, UnwrapSessionKey(*secret, packet.body));
+      ASSIGN_OR_RETURN(key, SessionKeyIn(content));
+    }
     if (packet.tag == PgpTag::kMarker || packet.tag == PgpTag::kPublicKeySession) continue;
     if (packet.tag == PgpTag::kPasswordSession) {
-      if (key) continue;  // the password is that of the first recipient
+      if (key || secret) continue;  // the password is that of the first recipient
       ASSIGN_OR_RETURN(key, ReadSession(packet.body, decryption.password));
       continue;
     }

@@ -1,8 +1,9 @@
-// OpenPGP messages that are encrypted with a password (RFC 4880). The errors are those of pgcrypto.
+// OpenPGP messages that are encrypted with a password or a public key (RFC 4880). The errors are those of pgcrypto.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,13 +35,15 @@ struct PgpEncryption {
   PgpOptions options;
   uint32_t unix_time = 0;
   absl::FunctionRef<std::string(size_t)> random_bytes;
+  std::optional<std::string_view> public_key = {};  // replaces the password
 };
 
 StatusOr<std::string> PgpEncrypt(const PgpLiteral& literal, const PgpEncryption& encryption);
 
 struct PgpDecryption {
   std::string_view password;
-  size_t bytes_max = 0;  // of decompressed data; more: 54000
+  size_t bytes_max = 0;                             // of decompressed data; more: 54000
+  std::optional<std::string_view> secret_key = {};  // if there is one, the password unlocks it
 };
 
 StatusOr<PgpLiteral> PgpDecrypt(std::string_view message, const PgpDecryption& decryption);

@@ -1,7 +1,5 @@
 #include "sql/types/extensions/pgp_packets.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 #include <array>
 #include <optional>
@@ -9,6 +7,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/password.h"
 #include "sql/types/binary_reader.h"
+#include "sql/types/extensions/pgp_keys.h"
 
 namespace orrery::sql {
 namespace {
@@ -30,24 +29,6 @@ std::string KeyIdText(std::string_view id) {
   std::string out;
   for (const char byte : id) out += {"0123456789ABCDEF"[uint8_t(byte) >> 4], "0123456789ABCDEF"[byte & 15]};
   return out;
-}
-
-// Empty if the subkey's algorithm cannot encrypt.
-StatusOr<std::string> IdOfSubkey(std::string_view body) {
-  constexpr uint8_t kRsa = 1, kRsaEncryption = 2, kElgamal = 16;
-  BinaryReader in(body);
-  if (in.Take<uint8_t>() != 4) return PgpError("Only V4 key packets are supported");
-  in.TakeBytes(4);  // the time of creation
-  const auto algorithm = in.Take<uint8_t>();
-  if (algorithm != kRsa && algorithm != kRsaEncryption && algorithm != kElgamal) return std::string();
-  for (int numbers = algorithm == kElgamal ? 3 : 2; numbers > 0; --numbers) in.TakeBytes((in.Take<uint16_t>() + 7) / 8);
-  if (!in.fault().ok()) return CorruptPgpData();
-  std::string hashed = "\x99";
-  PutBig(uint16_t(body.size() - in.size()), hashed);
-  hashed += body.substr(0, body.size() - in.size());
-  std::array<uint8_t, SHA_DIGEST_LENGTH> hash{};
-  SHA1(reinterpret_cast<const uint8_t*>(hashed.data()), hashed.size(), hash.data());
-  return KeyIdText(std::string(hash.end() - 8, hash.end()));
 }
 
 Status CorruptArmor() { return PgpError("Corrupt ascii-armor"); }
@@ -128,7 +109,8 @@ StatusOr<std::string> PgpKeyId(std::string_view data) {
     has_password = has_password || packet.tag == PgpTag::kPasswordSession;
     std::string id;
     if (packet.tag == PgpTag::kPublicSubkey || packet.tag == PgpTag::kSecretSubkey) {
-      ASSIGN_OR_RETURN(id, IdOfSubkey(packet.body));
+      ASSIGN_OR_RETURN(const std::optional<PgpSubkey> key, ReadSubkey(packet.body));
+      if (key) id = KeyIdText(key->id);
     } else if (packet.tag == PgpTag::kPublicKeySession) {
       if (packet.body.size() < 9) return CorruptPgpData();
       id = KeyIdText(packet.body.substr(1, 8));

@@ -18,6 +18,8 @@ inline Status CorruptPgpData() { return PgpError("Wrong key or corrupt data"); }
 enum class PgpTag : uint8_t {
   kPublicKeySession = 1,
   kPasswordSession = 3,
+  kSecretKey = 5,
+  kPublicKey = 6,
   kSecretSubkey = 7,
   kCompressed = 8,
   kEncrypted = 9,
