@@ -34,10 +34,12 @@ class TableAudit {
         expr_{{.eval = eval, .checks_domains = false}},
         faults_max_(faults_max) {}
 
-  Status Run() {
+  // Checks only the index at that position, if there is one.
+  Status Run(std::optional<uint32_t> only) {
+    only_ = only;
     RETURN_IF_ERROR(ReadPages(table_.key_prefix(), [&](const KvBlock& page) { return CompareRows(page); }));
     for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
-      if (table_.indexes[i].descriptor.is_pending()) continue;
+      if (Skips(i)) continue;
       RETURN_IF_ERROR(
           ReadPages(table_.indexes[i].key_prefix, [&](const KvBlock& page) { return CompareEntries(i, page); }));
     }
@@ -59,6 +61,10 @@ class TableAudit {
     std::string key;
     std::string value;
   };
+
+  bool Skips(uint32_t index) const {
+    return table_.indexes[index].descriptor.is_pending() || (only_ && only_ != index);
+  }
 
   Status Read(kv::Batch& batch) { return txn_.Run(context_, batch); }
 
@@ -99,7 +105,7 @@ class TableAudit {
     for (auto at = page.Begin(); at.Next();) {
       RETURN_IF_ERROR(ReadRow(at.key(), at.value(), row));
       for (uint32_t i = 1; i < table_.indexes.size(); ++i) {
-        if (table_.indexes[i].descriptor.is_pending()) continue;
+        if (Skips(i)) continue;
         if (recomputes_ && !HasComputedEntries(table_.indexes[i].descriptor)) continue;
         std::string value;
         const StatusOr<std::vector<std::string>> keys = writer_.entries(i).KeysOf(expr_, row, value);
@@ -183,6 +189,7 @@ class TableAudit {
   const RowReader reader_;
   ExprEnv expr_;
   kv::Batch whole_;
+  std::optional<uint32_t> only_;
   bool is_sampling_ = false;
   bool recomputes_ = false;
   kv::Batch corrections_;
@@ -191,21 +198,33 @@ class TableAudit {
   std::vector<IndexFault> faults_;
 };
 
-}  // namespace
-
-StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& context, kv::Database& database,
-                                                  const PhysicalPlan& plan, EvalContext& eval, size_t faults_max) {
+StatusOr<std::vector<IndexFault>> AuditAtSnapshot(const runtime::Context& context, kv::Database& database,
+                                                  const PhysicalPlan& plan, EvalContext& eval, size_t faults_max,
+                                                  std::optional<uint32_t> only) {
   if (plan.root->kind != PhysicalKind::kInsert) return InternalError("an audit's plan is an INSERT");
   const auto& insert = plan.root->As<PhysicalInsert>();
   const auto txn = database.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = "audit"});
   constexpr int kAttemptsMax = 8;  // a clock's uncertainty asks for another snapshot
   for (int attempt = 0;; ++attempt) {
     TableAudit audit(context, *txn, plan, eval, faults_max);
-    const Status status = audit.Run();
+    const Status status = audit.Run(only);
     if (status.ok()) return audit.Take();
     if (!IsRetryable(status) || attempt == kAttemptsMax) return ToSqlError(status, insert.table.get());
     RETURN_IF_ERROR(txn->Restart(context, status));
   }
+}
+
+}  // namespace
+
+StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& context, kv::Database& database,
+                                                  const PhysicalPlan& plan, EvalContext& eval, size_t faults_max) {
+  return AuditAtSnapshot(context, database, plan, eval, faults_max, std::nullopt);
+}
+
+StatusOr<std::optional<IndexFault>> FindFaultOfIndex(const runtime::Context& context, kv::Database& database,
+                                                     const PhysicalPlan& plan, EvalContext& eval, uint32_t index) {
+  ASSIGN_OR_RETURN(std::vector<IndexFault> faults, AuditAtSnapshot(context, database, plan, eval, 1, index));
+  return faults.empty() ? std::nullopt : std::optional(std::move(faults[0]));
 }
 
 StatusOr<std::vector<IndexFault>> FindIndexFaultsInPage(const runtime::Context& context, kv::Txn& txn,

@@ -2,6 +2,7 @@
 // (docs/design/indexes.md, "Audit").
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,9 @@ enum class ComputedEntries : uint8_t { kCheck, kRecompute };
 // itself (Binder::BindJob), for the expressions of its indexes. The table's descriptor stays as it is meanwhile.
 StatusOr<std::vector<IndexFault>> FindIndexFaults(const runtime::Context& context, kv::Database& database,
                                                   const PhysicalPlan& plan, EvalContext& eval, size_t faults_max);
+// The same for one index, by its position in Table::indexes. For position 0, it checks that all rows can be read.
+StatusOr<std::optional<IndexFault>> FindFaultOfIndex(const runtime::Context& context, kv::Database& database,
+                                                     const PhysicalPlan& plan, EvalContext& eval, uint32_t index);
 
 // The same for one page of an index or of the rows, which the caller has read in `txn` without its large values.
 struct AuditedPage {

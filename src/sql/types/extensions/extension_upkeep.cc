@@ -84,7 +84,7 @@ Status CheckBtreeIndex(EvalContext& context, Args a, Datum* out) {
     return {Code::kUnimplemented, "0A000", "only B-Tree indexes are supported as targets for verification"};
   if (context.volatile_source == nullptr) return UnsupportedError("this function without a session");
   *out = Datum::Bytes("");  // void
-  const std::string arguments = std::to_string(index.indexed_table) + " " + index.name;
+  const std::string arguments = std::to_string(index.indexed_table) + " " + std::to_string(a[0].as_int());
   return context.volatile_source->Administer("check_index", arguments).status();
 }
 
