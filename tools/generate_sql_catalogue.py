@@ -81,7 +81,7 @@ EXTENSION_TYPES = """\
      14701, 46, 47, 2414, 2415, false, 0},
     {14701, "_hstore", "hstore[]", -1, false, 'i', 'b', 'A', false,
      0, 750, 751, 2400, 2401, false, 14700},
-    {14800, "vector", "vector", -1, false, 'i', 'b', 'U', false,
+    {14800, "vector", "vector", -1, false, 'i', 'b', 'U', true,
      14801, 46, 47, 2414, 2415, false, 0},
     {14801, "_vector", "vector[]", -1, false, 'i', 'b', 'A', false,
      0, 750, 751, 2400, 2401, false, 14800},
@@ -93,6 +93,8 @@ EXTENSION_TYPES = """\
     {14905, "_ltxtquery", "ltxtquery[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14904},
     {15100, "query_int", "query_int", -1, false, 'i', 'b', 'U', false, 15101, 46, 47, 2414, 2415, false, 0},
     {15101, "_query_int", "query_int[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15100},
+    {15600, "halfvec", "halfvec", -1, false, 'i', 'b', 'U', false, 15601, 46, 47, 2414, 2415, false, 0},
+    {15601, "_halfvec", "halfvec[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15600},
 """
 
 

@@ -18,8 +18,8 @@ SOURCES = pathlib.Path(__file__).resolve().parent.parent / "src" / "sql" / "cata
 TYPES = (16, 17, 18, 19, 20, 21, 23, 24, 25, 26, 700, 701, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2206) + SCALARS
 PROVIDED_TYPES = TYPES + JSON + JSON_ARRAYS + SCALAR_ARRAYS + (705, 2202, 2203, 2204, 2249, 2275, 2276, 2278, 2776, 2950, 4089, 4096, 4191) + ARRAYS + (
     RANGES + RANGE_ARRAYS + ANY_RANGE + PSEUDO_TYPES + DOCUMENTS)
-# Relations about replication, statistics and large objects of a single server that mean nothing here.
-LEFT_OUT = ("^(pg_backend_memory|pg_shmem|pg_stat_progress_(analyze|basebackup|cluster|copy)|pg_stat_(wal|slru|recovery|gssapi|xact)|_pg_)")
+# The internal views of information_schema.
+LEFT_OUT = "^_pg_"
 CLASSES = (f"(opcmethod <> 2742 and opcintype in {TYPES + JSON + ANY_RANGE + (2277, 2950, 3500)} "
            "or opcmethod = 2742 and opcname in ('array_ops', 'jsonb_ops', 'jsonb_path_ops', 'tsvector_ops') "
            "or opcmethod = 783 and opcname = 'tsvector_ops')")

@@ -77,6 +77,7 @@ struct StartSettings {
   uint64_t audit_interval_min = 24 * 60;
   uint64_t max_connections = 10'000;
   std::string table_ranges = "shared";
+  std::string postgres_version = "15";
   std::string commit_ways = "both";  // over several ranges: docs/design/commits.md
   std::string test_clock;  // ThreadsRuntimeOptions::wall_offset_file
   int test_short_walks = 0;  // storage::StoreOptions::ShortWalks

@@ -67,6 +67,7 @@ void AddMonitoringCommands(CLI::App& app);
 void AddSqlCommand(CLI::App& app);
 void AddUserCommands(CLI::App& app);
 void AddSettingsCommands(CLI::App& app);
+void AddExtensionCommands(CLI::App& app);
 void AddWorkloadCommands(CLI::App& app);
 void AddFaultsCommands(CLI::App& app);
 // Appends examples to the help of the commands, which must all have been added.

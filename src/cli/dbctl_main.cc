@@ -230,6 +230,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddSqlCommand(app);
   orrery::cli::AddUserCommands(app);
   orrery::cli::AddSettingsCommands(app);
+  orrery::cli::AddExtensionCommands(app);
   orrery::cli::AddWorkloadCommands(app);
   orrery::cli::AddFaultsCommands(app);
   orrery::cli::AddExamples(app);

@@ -188,6 +188,7 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.audit_classes = settings.audit_classes;
   options.drain_wait = std::chrono::seconds(settings.drain_wait_s);
   options.holds_upgrade = settings.hold_upgrade;
+  options.default_dialect = settings.postgres_version == "17" ? sql::Dialect::k17 : sql::Dialect::k15;
   options.table_ranges = settings.table_ranges == "own" ? kv::TableRanges::kOwn : kv::TableRanges::kShared;
   options.store.joint_entries = settings.commit_ways == "joint" || settings.commit_ways == "both";
   options.parallel_commits = settings.commit_ways == "parallel" || settings.commit_ways == "both";
@@ -605,6 +606,9 @@ static void AddClusterOptions(CLI::App& app, StartSettings& s) {
   app.add_flag("--minority-logins", s.minority_logins,
                "Accept logins while this node reaches no majority. A password that was revoked meanwhile still works");
   app.add_flag("--hold-upgrade", s.hold_upgrade, "Keep an older cluster's version until dbctl upgrade finalize");
+  app.add_option("--postgres-version", s.postgres_version, "Release of PostgreSQL that new databases behave as")
+      ->check(CLI::IsMember({"15", "17"}))
+      ->capture_default_str();
   app.add_option("--table-ranges", s.table_ranges, "shared: small tables share a range; own: a range for each")
       ->check(CLI::IsMember({"shared", "own"}))->capture_default_str();
   app.add_option("--commit-ways", s.commit_ways,

@@ -31,7 +31,9 @@ Status SendCommandResult(sql::ResultSink& sink, std::string_view tag,
 // `streaming` and `messages` only permit messages, which are never sent.
 Status SetStreamOption(const std::string& name, const std::string& value, StreamOptions& options) {
   if (name == "proto_version")
-    return value == "1" || value == "2" || value == "3" ? OkStatus() : UnsupportedError("proto_version " + value);
+    return value.size() == 1 && value >= "1" && value <= "4" ? OkStatus() : UnsupportedError("proto_version " + value);
+  if (name == "origin") return value == "any" ? OkStatus() : UnsupportedError("origin = " + value);
+  if (name == "streaming" && value == "parallel") return OkStatus();
   if (name == "publication_names") {
     ASSIGN_OR_RETURN(options.publications, ParseNameList(value));
     return OkStatus();

@@ -14,7 +14,8 @@ DataServices::DataServices(const services::DataSources& sources, DataServicesOpt
       options_(std::move(options)),
       feeds_(sources_, options_.replication.metrics, options_.post),
       replication_(sources_, options_.replication),
-      cold_(sources_, options_.cold) {}
+      cold_(sources_, options_.cold),
+      cron_(sources_, options_.replication.sessions) {}
 
 services::DataSources DataServices::Completed(services::DataSources sources) {
   sources.update_conditions = [this] {
@@ -125,6 +126,7 @@ void DataServices::Maintain(const runtime::Context& context) {
   constexpr Duration kStalled = 5min;
   const bool is_short = options_.is_disk_short();
   const bool is_first = options_.is_first_node();
+  if (is_first) IgnoreError(cron_.StartIfNeeded(context), "the next round tries again");
   if (is_short) IgnoreError(feeds_.CancelStalled(context, kStalled), "the next round tries again");
   if (is_short || is_first)
     IgnoreError(replication_.Maintain(context, is_short ? kStalled : replication::Slot::kLagMax),

@@ -1,5 +1,5 @@
 // DataServices owns what moves data into and out of a node's cluster: change feeds, logical replication and cold
-// tables, and the audit of that data. Thread-safe.
+// tables, the audit of that data, and the scheduler of pg_cron. Thread-safe.
 #pragma once
 
 #include "orrery/audit/audit.h"
@@ -8,6 +8,7 @@
 #include "orrery/observability/health.h"
 #include "orrery/replication/replication.h"
 #include "orrery/services/admin_functions.h"
+#include "orrery/services/cron_scheduler.h"
 #include "orrery/sql/session/session_manager.h"
 
 namespace orrery::server {
@@ -51,6 +52,7 @@ class DataServices {
   feeds::ChangeFeeds feeds_;
   replication::Replication replication_;
   cold::ColdTables cold_;
+  services::CronScheduler cron_;
 };
 
 }  // namespace orrery::server

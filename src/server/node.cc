@@ -533,10 +533,13 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
   time_zones_ = std::make_unique<sql::TimeZoneDatabase>(
       [this](std::string_view name) { return runtime_.file_system().ReadFile(TimeZoneFile(name)); });
   // A schema change waits this long for the tables that a lost node had in use.
-  catalog_ = sql::NewCatalog(
-      context, client_->database(),
-      {.node = self_.node, .lease_duration = 20s, .version = &version_, .planted = options_.store.planted},
-      MakeViews());
+  catalog_ = sql::NewCatalog(context, client_->database(),
+                             {.node = self_.node,
+                              .lease_duration = 20s,
+                              .version = &version_,
+                              .planted = options_.store.planted,
+                              .default_dialect = options_.default_dialect},
+                             MakeViews());
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return catalog_->Start(c); }));
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return retirement_->Load(c); }));
   sql::SqlServices services{.database = client_->database(), .catalog = *catalog_, .functions = *functions_,

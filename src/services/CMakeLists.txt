@@ -1,2 +1,2 @@
 orrery_library(services
-  DEPS runtime observability kv_client jobs sql_catalog)
+  DEPS runtime observability kv_client jobs sql_catalog sql_session)

@@ -21,6 +21,7 @@
 #include "orrery/runtime/wire_compression.h"
 #include "orrery/sql/exec/memory_pool.h"
 #include "orrery/sql/session/client_session.h"
+#include "orrery/sql/types/dialect.h"
 #include "orrery/storage/engine/engine.h"
 #include "orrery/storage/engine/lsm_statistics.h"
 
@@ -63,6 +64,7 @@ struct NodeOptions {
   std::string audit_log;                // a file, or "log" for the node's own; empty: none
   std::string audit_classes;            // "login,role"
   kv::TableRanges table_ranges = kv::TableRanges::kShared;
+  sql::Dialect default_dialect = sql::Dialect::k15;  // of new databases
   bool parallel_commits = false;  // KvClientOptions
   bool holds_upgrade = false;     // kv::VersionKeeper::HoldAtStart
   Duration repair_delay = std::chrono::minutes(5);  // a node that is silent for longer has its replicas replaced

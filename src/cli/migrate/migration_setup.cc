@@ -146,35 +146,37 @@ Status CopyDatabaseProperties(Migration& migration) {
                               database, "), setconfig FROM pg_db_role_setting WHERE setdatabase = ", kOwnDatabase));
 }
 
-// Since PostgreSQL 16, a membership has its own INHERIT and SET. One that would allow more here is left out.
+// Since PostgreSQL 16, a membership has its own INHERIT and SET. The grants of several grantors become one.
 Status CopyMemberships(Migration& migration, const std::string& is_new) {
-  const bool has_options = migration.source.version() >= kPostgres16;
-  const std::string query = absl::StrCat(
-      "SELECT format('%s TO %I%s', roleid::regrole, rolname, CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END), ",
-      has_options ? "NOT set_option OR rolinherit > inherit_option, rolinherit < inherit_option" : "false, false",
-      " FROM pg_auth_members JOIN pg_roles r ON r.oid = member", is_new);
-  ASSIGN_OR_RETURN(const auto memberships, migration.source.Query(query, 3));
-  for (const auto& membership : memberships) {
-    const std::string grant = "GRANT " + membership[0];
-    if (membership[1] == "t") {
-      WarnAbout(migration, "omitted, because INHERIT FALSE and SET FALSE are not supported", grant);
-      continue;
-    }
-    if (membership[2] == "t") WarnAbout(migration, "the member is NOINHERIT, and will need SET ROLE", grant);
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, grant));
-    WarnAbout(migration, grant + " was omitted", refusal);
+  const std::string options =
+      migration.source.version() >= kPostgres16
+          ? "format('WITH ADMIN %s, INHERIT %s, SET %s', bool_or(admin_option)::text, bool_or(inherit_option)::text, "
+            "bool_or(set_option)::text)"
+          : "CASE WHEN bool_or(admin_option) THEN 'WITH ADMIN OPTION' END";
+  const std::string query =
+      absl::StrCat("SELECT concat_ws(' ', 'GRANT', roleid::regrole, 'TO', quote_ident(rolname), ", options,
+                   ") FROM pg_auth_members JOIN pg_roles r ON r.oid = member", is_new, " GROUP BY roleid, rolname");
+  ASSIGN_OR_RETURN(const auto grants, migration.source.Query(query, 1));
+  for (const auto& grant : grants) {
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, grant[0]));
+    WarnAbout(migration, grant[0] + " was omitted", refusal);
   }
   return OkStatus();
 }
 
-// PostgreSQL 17 has added the privilege MAINTAIN. The result is empty if the statement names no other.
-std::string WithoutMaintain(const std::string& statement) {
-  const size_t end = statement.find(" ON TABLE");
-  const bool grants = statement.starts_with("GRANT ") || statement.starts_with("REVOKE ") ||
-                      statement.starts_with("ALTER DEFAULT PRIVILEGES ");
-  if (!grants || end == std::string::npos) return statement;
-  const std::string head = absl::StrReplaceAll(statement.substr(0, end), {{",MAINTAIN", ""}, {" MAINTAIN,", " "}});
-  return head.ends_with(" MAINTAIN") ? "" : head + statement.substr(end);
+// A target that already has definitions is checked by the switch, and may refuse it.
+Status FollowSourceVersion(Migration& migration) {
+  const std::string version = migration.source.version() >= kPostgres16 ? "17" : "15";
+  ASSIGN_OR_RETURN(
+      const std::string statement,
+      migration.target.Value(absl::StrCat(
+          "SELECT format('ALTER DATABASE %I SET orrery.postgres_version = ", version,
+          "', current_database()) WHERE current_setting('orrery.postgres_version', true) <> '", version, "'")));
+  if (statement.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, statement));
+  WarnAbout(migration, "the target was not switched to PostgreSQL " + version, refusal);
+  if (refusal.empty()) ReportStep("The target behaves as PostgreSQL " + version);
+  return OkStatus();
 }
 
 // PostgreSQL 18 dumps NOT NULL of an inherited column as a table constraint, in a separate line.
@@ -242,10 +244,16 @@ Status CreateRoles(Migration& migration) {
       "CASE WHEN rolbypassrls THEN 'BYPASSRLS' END, 'VALID UNTIL ' || quote_literal(rolvaliduntil), "
       "CASE WHEN rolpassword LIKE 'SCRAM%' THEN 'PASSWORD ' || quote_literal(rolpassword) END)";
   RETURN_IF_ERROR(migration.target.RunGenerated(migration.source, create + roles));
-  if (migration.source.version() >= kPostgres16) {
+  // A role could connect to a database of PostgreSQL 15, whose rules for CREATEROLE are laxer.
+  ASSIGN_OR_RETURN(const std::string laxer,
+                   migration.target.Value("SELECT min(datname) FROM pg_database d WHERE datallowconn AND NOT EXISTS "
+                                          "(SELECT FROM pg_db_role_setting WHERE setdatabase = d.oid AND setrole = 0 "
+                                          "AND 'orrery.postgres_version=17' = ANY (setconfig))"));
+  if (migration.source.version() >= kPostgres16 && !laxer.empty()) {
     const std::string creators = roles + " AND rolcreaterole AND NOT rolsuper";
     ASSIGN_OR_RETURN(const std::string names, migration.source.Value("SELECT string_agg(rolname, ', ')" + creators));
-    WarnAbout(migration, "CREATEROLE was omitted, because here it allows joining any role but a superuser", names);
+    WarnAbout(migration, "CREATEROLE was omitted, because in database " + laxer + " it allows joining other roles",
+              names);
     RETURN_IF_ERROR(migration.target.RunGenerated(migration.source,
                                                   "SELECT format('ALTER ROLE %I NOCREATEROLE', rolname)" + creators));
   }
@@ -259,8 +267,7 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
     if (IsPartOfFence(statement->text)) continue;
-    ASSIGN_OR_RETURN(const std::string refusal,
-                     TryStatement(target, WithoutNotNullConstraints(WithoutMaintain(statement->text))));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, WithoutNotNullConstraints(statement->text)));
     if (refusal.empty()) continue;
     ReportStep(absl::StrCat(refusal, "\n", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
@@ -360,6 +367,7 @@ Status CreateSchema(Migration& migration) {
   const MigrationOptions& options = migration.options;
   MigrationSide& target = migration.target;
   RETURN_IF_ERROR(target.Run("BEGIN"));
+  RETURN_IF_ERROR(FollowSourceVersion(migration));
   if (!options.has_schema) {
     if (options.only_checks) ReportStep("Trying the roles and the schema");
     ASSIGN_OR_RETURN(const std::string dump, DumpSchema(options));

@@ -10,8 +10,10 @@
 #include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/call_syntax.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/routine_caller.h"
+#include "orrery/sql/types/server_additions.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/version_19.h"
 #include "orrery/sql/types/version_22.h"
@@ -50,11 +52,12 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
 
 static bool IsFunctionOfVersion26(const Function& function) {
   if (function.oid >= kFirstUserOid) return false;
+  if (IsLaterVectorFunction(function.oid)) return true;
   const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
   const bool is_at_local = function.name == "timezone" && function.arguments.size() == 1;
   const bool is_of_pgp = function.name.starts_with("pgp_") || function.name.ends_with("armor");
   if (is_at_local || is_of_pgp || function.name == "pg_control_system") return true;
-  if (function.name == "pg_last_xact_replay_timestamp") return true;
+  if (function.name == "pg_last_xact_replay_timestamp" || IsServerAddition(function)) return true;
   return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
          FindCallSyntax(function.name) != nullptr;
 }

@@ -139,6 +139,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_24 == false)
     uses->needs_version_24 = IsSnapshotType(info->oid) || IsSnapshotType(ElementTypeOf(info->oid));
   if (info && (info->oid == oid::kRegcollation || info->element == oid::kRegcollation)) context_.NeedVersion26();
+  if (info && (info->oid == kHalfVector || info->element == kHalfVector)) context_.NeedVersion26();
   if (!info) {
     ASSIGN_OR_RETURN(const Oid made, MadeType(name));
     info = FindType(made);
@@ -163,7 +164,7 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   }
   if (!info) {
     // PostgreSQL types that are not supported.
-    static constexpr std::string_view kLater[] = {"halfvec", "sparsevec", "oidvector", "int2vector"};
+    static constexpr std::string_view kLater[] = {"sparsevec", "oidvector", "int2vector"};
     for (const std::string_view later : kLater)
       if (later == last) return context_.At(UnsupportedError("type " + last), name.position);
 
@@ -229,6 +230,11 @@ StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>
   const std::string schema = names.size() > 1 ? names[names.size() - 2] : "";
   if (schema.empty() || schema == "pg_catalog") {
     if (const Collation* const found = FindSystemCollation(name)) return found->oid;
+    const Collation* const later = FindLaterCollation(name);
+    if (later != nullptr && (!schema.empty() || context_.options().format.dialect == Dialect::k17)) {
+      context_.NeedVersion26();
+      return later->oid;
+    }
   } else if (schema != kCollationsByOid && !context_.options().catalog.FindSchema(schema)) {
     return context_.Error("3F000", "schema \"" + schema + "\" does not exist", position);
   }

@@ -14,7 +14,9 @@
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/clearing.h"
+#include "sql/catalog/ddl/database_dialect.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/system_views/later_catalogs.h"
 
 namespace orrery::sql {
 
@@ -34,10 +36,12 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
       relations_(runtime_, db, access_),
       temporaries_(runtime_, db, options.node,
                    [this](const runtime::Context& c, DescriptorId schema) { return DropSchemaOfSession(c, schema); }),
-      virtual_tables_(BuildVirtualTables(views)),
+      default_dialect_(options.default_dialect),
       scope_(context.WithCancel()) {
-  for (const TablePtr& table : virtual_tables_)
-    virtual_by_name_.emplace(table->schema_name + "." + table->name(), table);
+  virtual_[size_t(Dialect::k15)].tables = BuildVirtualTables(views);
+  virtual_[size_t(Dialect::k17)].tables = LaterCatalogs(virtual_tables(Dialect::k15));
+  for (VirtualTables& set : virtual_)
+    for (const TablePtr& table : set.tables) set.by_name.emplace(table->schema_name + "." + table->name(), table);
   leases_.set_on_released([this](const runtime::Context& released, const Table& table) {
     if (table.is_sequence()) sequences_.GiveBack(released, table.descriptor.storage);
   });
@@ -69,6 +73,10 @@ Status CatalogImpl::Bootstrap(const runtime::Context& context) {
   RETURN_IF_ERROR(db_.Read(context, read));
   if (std::get<kv::GetResponse>(read.responses[0]).value) return OkStatus();
   if (has_database_catalogs()) IgnoreError(DivideCatalog(context, db_), "RenewAccess retries");
+  if (default_dialect_ != Dialect::k15 && has_version_26()) {
+    RETURN_IF_ERROR(RunChange(context, "set the dialect", nullptr,
+                              [&](const DdlContext& ddl) { return SetInitialDialect(ddl, default_dialect_); }));
+  }
   return db_.RunTxn(context, "create schemas", [&](kv::Txn& txn) {
     kv::Batch write;
     for (const Schema& schema : kFirst)
@@ -134,11 +142,12 @@ void CatalogImpl::Stop() {
 
 std::unique_ptr<CatalogTxn> CatalogImpl::BeginTxn() { return std::make_unique<CatalogTxnImpl>(*this); }
 
-TablePtr CatalogImpl::FindVirtual(std::string_view schema, std::string_view name) const {
+TablePtr CatalogImpl::FindVirtual(Dialect dialect, std::string_view schema, std::string_view name) const {
   std::string key(schema);
   key.append(".").append(name);
-  auto it = virtual_by_name_.find(key);
-  return it == virtual_by_name_.end() ? nullptr : it->second;
+  const auto& by_name = virtual_[size_t(dialect)].by_name;
+  auto it = by_name.find(key);
+  return it == by_name.end() ? nullptr : it->second;
 }
 
 void CatalogImpl::Enqueue(Job job) {

@@ -466,7 +466,8 @@ class CatalogInfoImpl final : public CatalogInfo {
   StatusOr<bool> HasRole(Oid member, Oid role, RoleRight right) override {
     ASSIGN_OR_RETURN(const Access* const access, FindAccess());
     switch (right) {
-      case RoleRight::kMember: return access->IsMember(member, role);
+      case RoleRight::kMember: return access->IsSuperuser(member) || access->IsMemberByGrant(member, role);
+      case RoleRight::kSet: return access->IsMember(member, role);
       case RoleRight::kUsage: return access->Inherits(member, role);
       case RoleRight::kAdmin: return access->IsAdmin(member, role);
     }

@@ -2,6 +2,7 @@
 // gives new tables their range and clears data nobody can address any more. Thread-safe.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -99,9 +100,10 @@ class CatalogImpl final : public Catalog {
   bool hears_of_relations() const { return version_ == nullptr || version_->IsActive(kv::Feature::kParallelCommits); }
   // For work that no caller waits for by a context of his own.
   const runtime::Context& context() const { return scope_.context; }
-  const std::vector<TablePtr>& virtual_tables() const { return virtual_tables_; }
+  const std::vector<TablePtr>& virtual_tables(Dialect dialect) const { return virtual_[size_t(dialect)].tables; }
   // Null if there is none.
-  TablePtr FindVirtual(std::string_view schema, std::string_view name) const;
+  TablePtr FindVirtual(Dialect dialect, std::string_view schema, std::string_view name) const;
+  Dialect default_dialect() const { return default_dialect_; }
 
   // Work for the background task: `key` becomes the start of a range; a storage is emptied.
   void SplitLater(DescriptorId storage);
@@ -138,8 +140,12 @@ class CatalogImpl final : public Catalog {
   AccessCache access_;
   RelationCache relations_;
   TemporarySchemas temporaries_;
-  std::vector<TablePtr> virtual_tables_;
-  absl::flat_hash_map<std::string, TablePtr, StringHash, StringEq> virtual_by_name_;  // "schema.name"
+  const Dialect default_dialect_;
+  struct VirtualTables {
+    std::vector<TablePtr> tables;
+    absl::flat_hash_map<std::string, TablePtr, StringHash, StringEq> by_name;  // "schema.name"
+  };
+  std::array<VirtualTables, 2> virtual_;  // by Dialect
 
   runtime::Mutex mutex_{"catalog_jobs"};
   runtime::CondVar wake_;

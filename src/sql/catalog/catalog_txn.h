@@ -95,7 +95,7 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
     return lookup_.LockTableById(context, id, role, any);
   }
   bool Use(const std::vector<TableUse>& uses) override { return lookup_.Use(uses); }
-  std::vector<TablePtr> VirtualTables() const override { return scope_.catalog().virtual_tables(); }
+  std::vector<TablePtr> VirtualTables() const override { return schemas_.virtual_tables(); }
   StatusOr<std::vector<Comment>> ListComments(const runtime::Context& context) override;
   StatusOr<std::vector<Dependency>> ListDependencies(const runtime::Context& context) override;
 

@@ -13,7 +13,6 @@ namespace orrery::sql {
 
 // Table ids stay below this; hashed OIDs lie in [kHashedOids, kIndexOids), indexes above.
 inline constexpr Oid kHashedOids = 0x4000'0000;
-inline constexpr Oid kIndexOids = 0x8000'0000;
 
 inline Oid TableOid(const Table& table) { return Oid(table.id().value()); }
 // The index of the primary key, and the constraint (another catalog, hence the same number).

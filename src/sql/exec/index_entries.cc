@@ -156,7 +156,7 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
   } else if (indexed->is_null()) {
     parts = {KeyOfVectorList(kListOfNulls)};
   } else {
-    const IndexedVector vector(*metric, *indexed);
+    const IndexedVector vector(*metric, VectorFor(index_.descriptor, *indexed));
     parts = {KeyOfVectorList(VectorLists(index_.descriptor.centroids).ListOf(vector))};
     code = vector.Code();
   }

@@ -72,7 +72,7 @@ StatusOr<std::string> TrainVectorIndex(const runtime::Context& context, const Ph
     for (auto at = page.rows.Begin(); at.Next();) {
       RETURN_IF_ERROR(reader.Read(at.key(), at.value(), row));
       ASSIGN_OR_RETURN(const std::optional<Datum> vector, entries.InvertedValue(expr, row));
-      if (vector && !vector->is_null()) sample.Add(*vector);
+      if (vector && !vector->is_null()) sample.Add(VectorFor(index, *vector));
     }
     rest = page.resume;
   }

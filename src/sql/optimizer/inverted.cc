@@ -152,7 +152,9 @@ std::optional<KeyMatch> MatchSearch(const Relation& scan, const std::vector<Expr
 }
 
 bool IsVectorDistance(const ExprPtr& e) {
-  return e->op && e->op->left == kVector && e->op->result == oid::kFloat8 && IsSteady(e) && SubqueryReads(e).empty();
+  if (!e->op || e->op->result != oid::kFloat8) return false;
+  const Oid type = e->op->left;
+  return (type == kVector || type == kHalfVector || type == oid::kBit) && IsSteady(e) && SubqueryReads(e).empty();
 }
 
 ExprPtr MatchNearest(const Relation& scan, const std::vector<ExprPtr>& conjuncts, uint32_t index,

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/parser/text_tokens.h"
 
@@ -68,7 +69,7 @@ PlProgram::Found PlProgram::Find(int scope, std::span<const std::string> name) c
   return {};
 }
 
-PlReader::PlReader(std::string_view body, const PlSignature& signature) : body_(body) {
+PlReader::PlReader(std::string_view body, const PlSignature& signature) : body_(body), dialect_(signature.dialect) {
   int line = 1;
   if (body.size() > kPlLargeBodyBytes) budget_ = signature.budget;
   Status charged;
@@ -171,7 +172,7 @@ int PlReader::AddQuery(const std::string& text, std::string_view prefix) {
   program_.queries.push_back({.text = text, .parsed = nullptr, .scope = scope_});
   if (const Status charged = budget_ ? budget_(kPlQueryBytes) : OkStatus(); !charged.ok()) Fail(charged);
   if (ok()) {
-    auto parsed = Parse(std::string(prefix) + text, {.in_routine = true});
+    auto parsed = Parse(std::string(prefix) + text, {.in_routine = true}, dialect_);
     if (!parsed.ok()) Fail(parsed.status());
     else if (parsed->size() != 1) FailHere();
     else program_.queries.back().parsed = std::make_shared<ParsedStatement>(std::move(parsed->front()));
@@ -238,7 +239,7 @@ StatusOr<PlProgram> ParseSqlBody(std::string_view body, const PlSignature& signa
     if (is_atomic && in.AtEnd()) blank(token);
     starts = token.Is(";");
   }
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(text, {.in_routine = true}));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> statements, Parse(text, {.in_routine = true}, signature.dialect));
   PlProgram program = std::move(in.program());
   program.conflict = VariableConflict::kUseColumn;
   const bool has_result = signature.has_outputs || signature.returns == PlSignature::Returns::kValue ||

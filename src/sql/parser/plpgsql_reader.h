@@ -61,6 +61,7 @@ class PlReader {
 
  private:
   std::string_view body_;
+  Dialect dialect_;
   std::vector<PlToken> tokens_;  // the last one is kEnd
   size_t next_ = 0;
   PlProgram program_;

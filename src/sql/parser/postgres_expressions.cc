@@ -284,7 +284,6 @@ ParsedExprPtr PostgresQueryTree::Function(const ::FuncCall* node) {
   out->variadic = node->func_variadic;
   out->names = Strings(node->funcname);
   out->integer = node->funcformat == COERCE_SQL_SYNTAX ? 1 : 0;  // whether it was written with keywords
-  if (out->integer == 1 && out->names.back() == "system_user") return state_.Unsupported("SYSTEM_USER", node->location);
   out->star = node->agg_star;
   out->distinct = node->agg_distinct;
   out->within_group = node->agg_within_group;

@@ -2,7 +2,7 @@
 #include <array>
 #include <iterator>
 
-#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/parser/dialect.h"
 #include "sql/parser/later_keywords.h"
 
 namespace orrery::sql {
@@ -33,5 +33,7 @@ static_assert(kKeywordsOf15.size() == 460 && kKeywordsOf15.back().word == "zone"
 }  // namespace
 
 std::span<const Keyword> Keywords() { return kKeywordsOf15; }
+
+std::span<const Keyword> Keywords(Dialect dialect) { return dialect == Dialect::k17 ? kKeywords : Keywords(); }
 
 }  // namespace orrery::sql

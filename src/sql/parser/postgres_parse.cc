@@ -65,6 +65,7 @@ void ShareSource(ParsedStatement& statement) {
   const auto share = [&](const ParsedStatement& nested) {
     auto& target = const_cast<ParsedStatement&>(nested);  // not yet published
     target.source = statement.source;
+    target.dialect = statement.dialect;
     target.begin = statement.begin;
     target.size = statement.size;
     ShareSource(target);
@@ -122,6 +123,7 @@ StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, c
     const auto* statement = static_cast<const ::RawStmt*>(list_nth(raw.statements(), i));
     ParsedStatement& parsed = out.emplace_back();
     parsed.source = source;
+    parsed.dialect = dialect;
     SetSpan(statement, parsed);
     PostgresTree tree(*source, std::string_view(*source).substr(parsed.begin, parsed.size), limits);
     parsed.node = tree.Statement(statement->stmt);

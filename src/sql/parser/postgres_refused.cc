@@ -15,7 +15,6 @@ struct StatementName {
 };
 constexpr StatementName kStatementNames[] = {
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE … REFRESH COLLATION VERSION"},
-    {T_AlterExtensionContentsStmt, "ALTER EXTENSION … ADD"},
     {T_AlterFdwStmt, "ALTER FOREIGN DATA WRAPPER"},
     {T_AlterForeignServerStmt, "ALTER SERVER"},
     {T_AlterObjectDependsStmt, "ALTER … DEPENDS ON EXTENSION"},

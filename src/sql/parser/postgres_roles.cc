@@ -80,27 +80,22 @@ RoleStatementPtr NewStatement(std::string_view command, decltype(RoleStatement::
   return std::make_shared<const RoleStatement>(RoleStatement{.command = command, .action = std::move(action)});
 }
 
-// A membership has only the ADMIN option, which GRANT can only set.
-Status CheckMembershipOption(const ::DefElem* option, bool is_grant) {
-  const std::string name = Text(option->defname);
-  if (name == "inherit") return UnsupportedError("the INHERIT option of a role membership");
-  if (name == "set") return UnsupportedError("the SET option of a role membership");
-  if (name != "admin") return {Code::kInvalidArgument, "42601", "unrecognized role option \"" + name + "\""};
-  return is_grant && !boolVal(option->arg) ? UnsupportedError("WITH ADMIN FALSE") : OkStatus();
-}
-
 ParsedNode Grant(const ::GrantRoleStmt* node) {
   GrantRoles out;
   for (int i = 0; i < list_length(node->opt); ++i) {
-    const Status status = CheckMembershipOption(Element<::DefElem>(node->opt, i), node->is_grant);
-    if (!status.ok()) return ParsedUnsupported{status};
-    out.admin = true;
+    const auto* const option = Element<::DefElem>(node->opt, i);
+    const std::string name = Text(option->defname);
+    if (name != "admin" && name != "inherit" && name != "set")
+      return ParsedUnsupported{Status(Code::kInvalidArgument, "42601", "unrecognized role option \"" + name + "\"")};
+    (name == "admin" ? out.options.admin
+     : name == "set" ? out.options.set
+                     : out.options.inherit) = boolVal(option->arg);
   }
   for (int i = 0; i < list_length(node->granted_roles); ++i)
     out.roles.push_back(Text(Element<::AccessPriv>(node->granted_roles, i)->priv_name));
   out.members = RolesOf(reinterpret_cast<const ::Node*>(node->grantee_roles));
-  // As in PostgreSQL 15, a membership has one grantor, and REVOKE removes it whatever GRANTED BY says.
-  if (node->grantor != nullptr && node->is_grant) out.grantor = RoleOf(node->grantor);
+  out.cascade = node->behavior == DROP_CASCADE;
+  if (node->grantor != nullptr) out.grantor = RoleOf(node->grantor);
   out.revokes = !node->is_grant;
   return NewStatement(out.revokes ? "REVOKE ROLE" : "GRANT ROLE", std::move(out));
 }

@@ -10,6 +10,53 @@ ParsedNode StatementOf(std::string_view command, decltype(SessionStatement::acti
   return std::make_shared<const SessionStatement>(SessionStatement{command, std::move(action)});
 }
 
+std::string DottedName(const ::List* names) {
+  std::string out;
+  for (int i = 0; i < list_length(names); ++i)
+    out += (i > 0 ? "." : "") + QuoteIdentifier(Text(strVal(list_nth(names, i))));
+  return out;
+}
+
+std::string InputOfType(const ::TypeName* type) {
+  return DottedName(type->names) + (type->arrayBounds != nullptr ? "[]" : "");
+}
+
+ParsedNode ExtensionMemberChange(const ::AlterExtensionContentsStmt* node) {
+  using Kind = AlterExtensionMember::Kind;
+  AlterExtensionMember out{.name = Text(node->extname), .adds = node->action > 0, .object = {}};
+  switch (node->objtype) {
+    case OBJECT_TABLE:
+    case OBJECT_VIEW:
+    case OBJECT_MATVIEW:
+    case OBJECT_SEQUENCE: out.object = DottedName(As<::List>(node->object)); break;
+    case OBJECT_TYPE:
+    case OBJECT_DOMAIN:
+      out.kind = Kind::kType;
+      out.object = InputOfType(As<::TypeName>(node->object));
+      break;
+    case OBJECT_SCHEMA:
+      out.kind = Kind::kSchema;
+      out.object = QuoteIdentifier(ValueText(node->object));
+      break;
+    case OBJECT_FUNCTION:
+    case OBJECT_PROCEDURE:
+    case OBJECT_ROUTINE:
+    case OBJECT_AGGREGATE: {
+      const auto* const routine = As<::ObjectWithArgs>(node->object);
+      std::string types;
+      for (int i = 0; i < list_length(routine->objargs); ++i)
+        types += (i > 0 ? "," : "") + InputOfType(Element<::TypeName>(routine->objargs, i));
+      out.kind = Kind::kRoutine;
+      out.object = DottedName(routine->objname) + (routine->args_unspecified ? "" : "(" + types + ")");
+      break;
+    }
+    default:
+      return ParsedUnsupported{
+          UnsupportedError(WithKind(out.adds ? "ALTER EXTENSION … ADD" : "ALTER EXTENSION … DROP", node->objtype))};
+  }
+  return StatementOf("ALTER EXTENSION", std::move(out));
+}
+
 }  // namespace
 
 ParsedNode PostgresTree::LockTable(const ::LockStmt* node) {
@@ -67,6 +114,7 @@ ParsedNode PostgresTree::AboutSessions(const ::Node* node) {
       return StatementOf("NOTIFY", Notify{Text(notify->conditionname), Text(notify->payload)});
     }
     case T_CreateExtensionStmt: return ExtensionToCreate(As<::CreateExtensionStmt>(node));
+    case T_AlterExtensionContentsStmt: return ExtensionMemberChange(As<::AlterExtensionContentsStmt>(node));
     case T_AlterExtensionStmt: {
       const auto* alter = As<::AlterExtensionStmt>(node);
       AlterExtension out{.name = Text(alter->extname), .version = "", .schema = ""};

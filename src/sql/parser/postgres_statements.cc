@@ -145,6 +145,7 @@ ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
     case T_UnlistenStmt:
     case T_NotifyStmt:
     case T_CreateExtensionStmt:
+    case T_AlterExtensionContentsStmt:
     case T_AlterExtensionStmt: return AboutSessions(node);
     case T_ConstraintsSetStmt: return SetConstraints(As<::ConstraintsSetStmt>(node));
     case T_ViewStmt: return CreateView(As<::ViewStmt>(node));

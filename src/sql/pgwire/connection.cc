@@ -230,6 +230,7 @@ void Connection::Impl::GoOn(const runtime::Context& context, const StatusOr<Logi
   if (!step.ok()) return EndLogin(step.status());
   if (*step != Login::Step::kDone) return;
   start_.role = login_->role();  // another role may have been given the name while the client delayed its password
+  start_.system_user = login_->SystemUser();
   OpenSession(context);
 }
 

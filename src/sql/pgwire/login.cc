@@ -165,6 +165,11 @@ StatusOr<Login::Step> Login::Enter() {
   return Step::kDone;  // whether the role may come in at all, its session says
 }
 
+std::string Login::SystemUser() const {
+  if (rule_->method == AuthenticationMethod::kTrust) return {};
+  return rule_->method_name + ":" + (rule_->method == AuthenticationMethod::kCert ? start_.tls->subject : start_.user);
+}
+
 void Login::Tell(const Status& outcome) const {
   std::string_view application;
   for (const auto& [name, value] : start_.parameters) {

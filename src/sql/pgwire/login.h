@@ -31,6 +31,8 @@ class Login {
     const RoleDescriptor* const found = access_ ? access_->Find(start_.user) : nullptr;
     return found != nullptr ? found->id : 0;
   }
+  // SessionInfo::system_user. Precondition: kDone.
+  std::string SystemUser() const;
   // For log and audit; once, when it is over.
   void Tell(const Status& outcome) const;
 

@@ -18,6 +18,7 @@
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/memory.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/long_identifiers.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -270,7 +271,8 @@ StatusOr<Progress> Session::Query(const runtime::Context&, std::string_view text
     queue_.push_back(queue_compiled_->parsed);
   } else {
     const Status valid = CheckText(text);
-    auto parsed = valid.ok() ? sql::Parse(text) : StatusOr<std::vector<ParsedStatement>>(valid);
+    const Dialect dialect = state_.eval.format.dialect;
+    auto parsed = valid.ok() ? sql::Parse(text, {}, dialect) : StatusOr<std::vector<ParsedStatement>>(valid);
     if (!parsed.ok()) {
       Fail();
       state_.in_query = false;

@@ -13,8 +13,10 @@
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/cluster_settings.h"
+#include "orrery/sql/types/server_additions.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/session/commands/check_one_index.h"
+#include "sql/session/commands/extension_scripts.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/routines/routine_host.h"
 #include "sql/session/session_audit.h"
@@ -160,6 +162,7 @@ StatusOr<std::string> SessionFunctions::ChangeSetting(std::string_view name, std
 
 StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std::string_view arguments) {
   if (command == "redis") return state_.routines->CallRedis(arguments);
+  if (command == kDumpConfiguration) return NoteConfigurationTable(state_, arguments);
   RETURN_IF_ERROR(state_.replay.NoteEffect());
   ASSIGN_OR_RETURN(const AccessPtr access, state_.shared.services.catalog.FindAccess(state_.context));
   const RoleDescriptor* const role = access->Find(info_.current_user());
@@ -198,6 +201,7 @@ StatusOr<std::string> SessionFunctions::Administer(std::string_view command, std
     RETURN_IF_ERROR(CheckOneIndex(state_, *transaction_.catalog, arguments));
     return std::string();
   }
+  if (command == kPutExtensionFile) return PutExtensionFile(state_, transaction_, arguments);
   if (command == "audit_step") return state_.routines->CallAuditStep(arguments);
   if (command.starts_with("cold.") && access->cluster().is_standby)
     return Status(Code::kFailedPrecondition, "25006", "cannot move the tables of a standby");

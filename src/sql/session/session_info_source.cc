@@ -78,6 +78,8 @@ std::string_view SessionInfoSource::current_user() const { return roles_.NameOf(
 
 std::string_view SessionInfoSource::session_user() const { return roles_.NameOf(roles_.session_role()); }
 
+std::string_view SessionInfoSource::system_user() const { return state_.system_user; }
+
 std::string_view SessionInfoSource::current_database() const { return state_.database; }
 
 std::string_view SessionInfoSource::current_schema() const {
@@ -117,7 +119,9 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
     if (auto found = catalog->RelationName(value); found.ok()) name = std::move(*found);
     else state_.output_failure = ToSqlError(found.status());
   }
-  return name && state_.settings.hot().quotes_all_identifiers ? WithAllIdentifiersQuoted(*name) : name;
+  if (name && state_.settings.hot().quotes_all_identifiers) return WithAllIdentifiersQuoted(*name);
+  if (!name || state_.eval.format.dialect == Dialect::k15) return name;
+  return WithLaterKeywordsQuoted(*name, reg_type == oid::kRegclass ? GeneratedText::kStatement : GeneratedText::kTypes);
 }
 
 StatusOr<Oid> SessionInfoSource::RegLookup(Oid reg_type, std::string_view name) const {

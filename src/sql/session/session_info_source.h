@@ -33,6 +33,7 @@ class SessionInfoSource final : public SessionInfo {
 
   std::string_view current_user() const override;
   std::string_view session_user() const override;
+  std::string_view system_user() const override;
   std::string_view current_database() const override;
   std::string_view current_schema() const override;
   int32_t backend_pid() const override;

@@ -45,6 +45,10 @@ std::string SessionNames::KeyOfPlan() const {
 Status SessionNames::Refresh() {
   const auto found = roles_.Find();
   const AccessPtr& known = roles_.known();
+  if (found.ok() && seen_ != known && known->DialectOf(database_) != state_.settings.hot().format.dialect) {
+    state_.settings.SetDialect(known->DialectOf(database_));
+    state_.AdoptFormat();
+  }
   const uint64_t changes = state_.settings.hot().changes;
   const bool is_same = seen_ == known && seen_changes_ == changes && seen_temporary_id_ == temporary_.id &&
                        seen_temporary_ == temporary_.relations;
@@ -68,6 +72,7 @@ Status SessionNames::Read(const Access& access) {
     return {Code::kNotFound, "3D000", "database \"" + state_.database + "\" does not exist"};
   const Settings::Hot& hot = state_.settings.hot();
   key_ = std::to_string(database_.value()) + ":" + std::to_string(access.HashOfSchemas(database_));
+  if (hot.format.dialect != Dialect::k15) key_ += "/" + std::string(DialectName(hot.format.dialect));
   current_schema_.clear();
   for (const std::string& name : hot.search_path) {
     if (name == "pg_temp" || name == temporary_.name) {

@@ -48,6 +48,7 @@ void SessionRoles::Enter(RoleId role, AccessPtr access) {
   if (const DatabaseDescriptor* const found = held->FindDatabase(database)) {
     if (!found->locale.empty()) AdoptSettings({"lc_collate=" + found->locale, "lc_ctype=" + found->locale});
     AdoptSettings(found->settings);
+    if (found->dialect != Dialect::k15) state_.settings.SetDialect(found->dialect);
   }
   AdoptSettings(descriptor.settings);
   AdoptSettings(SettingsIn(descriptor, database));
@@ -162,6 +163,8 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
     RETURN_IF_ERROR(CheckMaySet(setting->name));
     if (setting->value && !setting->role && !setting->database.empty() && IsPlacementSetting(ToLower(setting->name))) {
       RETURN_IF_ERROR(CheckPlacementValue(ToLower(setting->name), *setting->value));
+    } else if (!setting->role && !setting->database.empty() && ToLower(setting->name) == kDialectSetting) {
+      if (setting->value) RETURN_IF_ERROR(state_.settings.Check(setting->name, *setting->value));
     } else if (setting->value && IsTeamSetting(ToLower(setting->name))) {
       ASSIGN_OR_RETURN(setting->value, CheckTeamSetting(*setting));
     } else if (setting->value) {
@@ -172,6 +175,10 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
   }
   auto* const create = std::get_if<CreateRole>(&out.action);
   auto* const alter = std::get_if<AlterRole>(&out.action);
+  if (create != nullptr) {
+    create->self_grant =
+        ReadSelfGrant(state_.settings.Get("createrole_self_grant").value_or("")).value_or(MembershipOptions());
+  }
   RoleOptions* const options = create ? &create->options : alter ? &alter->options : nullptr;
   if (options != nullptr && options->valid_until) {
     const Type type{oid::kTimestamptz, -1};

@@ -33,6 +33,7 @@ SessionState::SessionState(SharedSessions& node, std::shared_ptr<CancelSlot> can
       context(first_context),
       random(NewSessionRandom(runtime.random())),
       database(start.database),
+      system_user(start.system_user),
       is_node(start.is_node),
       team(*node.teams, node.services.memory),
       memory(MemoryPool::kUnlimited, node.services.memory),

@@ -27,6 +27,7 @@
 
 namespace orrery::sql {
 
+struct ExtensionScriptState;
 class RoutineHost;
 class StatementHooks;
 struct TransitionRows;
@@ -68,6 +69,7 @@ struct SessionState {
   std::optional<orrery::runtime::Context> untimed_context;  // the same without statement_timeout, if that is set
   const std::unique_ptr<orrery::runtime::Random> random;
   const std::string database;
+  const std::string system_user;
   const bool is_node;  // the client is the node itself
   AccessPtr access;    // the latest roles and privileges that SessionRoles has found
   TeamMember team;
@@ -103,7 +105,8 @@ struct SessionState {
   int routine_depth = 0;
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them
   uint64_t routines_run = 0;
-  StatementHooks* hooks = nullptr;  // of the innermost running statement; null if there is none
+  ExtensionScriptState* extension_script = nullptr;  // null unless the script of an extension is running
+  StatementHooks* hooks = nullptr;                   // of the innermost running statement; null if there is none
   // What scans of transition tables read: the rows of the running trigger, or of the one that opened the cursor.
   std::shared_ptr<const TransitionRows> transition;
   ResultSink* client = nullptr;  // receives the notices of routines; null if the request has no results

@@ -20,10 +20,10 @@ struct AclPrivilege {
   std::string_view name;
 };
 constexpr AclPrivilege kAclPrivileges[] = {
-    {'a', "INSERT"},     {'r', "SELECT"},  {'w', "UPDATE"},  {'d', "DELETE"},      {'D', "TRUNCATE"},
-    {'x', "REFERENCES"}, {'t', "TRIGGER"}, {'X', "EXECUTE"}, {'U', "USAGE"},       {'C', "CREATE"},
-    {'T', "TEMPORARY"},  {'c', "CONNECT"}, {'s', "SET"},     {'A', "ALTER SYSTEM"}};
-constexpr std::string_view kAclLetters = "arwdDxtXUCTcsA";
+    {'a', "INSERT"},     {'r', "SELECT"},  {'w', "UPDATE"},  {'d', "DELETE"},       {'D', "TRUNCATE"},
+    {'x', "REFERENCES"}, {'t', "TRIGGER"}, {'X', "EXECUTE"}, {'U', "USAGE"},        {'C', "CREATE"},
+    {'T', "TEMPORARY"},  {'c', "CONNECT"}, {'s', "SET"},     {'A', "ALTER SYSTEM"}, {'m', "MAINTAIN"}};
+constexpr std::string_view kAclLetters = "arwdDxtXUCTcsAm";
 constexpr size_t kAclItemBytes = 16;
 constexpr size_t kRoleNameMax = 63;
 constexpr Oid kFirstRole = 10;
@@ -112,8 +112,8 @@ class AclReader {
         continue;
       }
       const size_t bit = kAclLetters.find(Next());
-      if (bit == std::string_view::npos)
-        return BadItem("invalid mode character: must be one of \"" + std::string(kAclLetters) + "\"");
+      const std::string listed(kAclLetters.substr(0, kAclLetters.size() - (context_.dialect == Dialect::k15)));
+      if (bit == std::string_view::npos) return BadItem("invalid mode character: must be one of \"" + listed + "\"");
       last = 1u << bit;
       out.privileges |= last;
     }
@@ -177,7 +177,7 @@ Status AclExplode(EvalContext&, Args a, const EmitRow& emit) {
 }
 
 // What PUBLIC and the owner may do with an object of a kind that nobody has granted anything of.
-Status AclDefault(EvalContext&, Args a, Datum* out) {
+Status AclDefault(EvalContext& context, Args a, Datum* out) {
   struct Kind {
     char kind;
     std::string_view everybody, owner;
@@ -193,7 +193,8 @@ Status AclDefault(EvalContext&, Args a, Datum* out) {
   const Oid owner = Oid(a[1].as_int());
   std::vector<Datum> items;
   if (!kind->everybody.empty()) items.push_back(AclItem{0, owner, AclBits(kind->everybody), 0}.Pack());
-  if (!kind->owner.empty()) items.push_back(AclItem{owner, owner, AclBits(kind->owner), 0}.Pack());
+  const uint32_t later = wanted == 'r' && context.format.dialect == Dialect::k17 ? AclBits("m") : 0;
+  if (!kind->owner.empty()) items.push_back(AclItem{owner, owner, AclBits(kind->owner) | later, 0}.Pack());
   *out = Array::OfList(oid::kAclitem, std::move(items)).Pack();
   return OkStatus();
 }

@@ -16,6 +16,7 @@
 #include "sql/types/extensions/extension_contents.h"
 #include "sql/types/functions/information_functions.h"
 #include "sql/types/functions/io_functions.h"
+#include "sql/types/functions/server_additions.h"
 #include "sql/types/index_properties.h"
 #include "sql/types/json/json_predicate.h"
 #include "sql/types/text/collated_functions.h"
@@ -92,6 +93,8 @@ class FunctionCatalogBuilder {
       for (const FunctionRow& row : rows) AddFunction(row);
     for (const SetFunctionRow& row : JsonSetFunctions()) AddSetFunction(row);
     for (const FunctionRow& row : JsonPredicateRows()) AddFunction(row);
+    for (const FunctionRow& row : ServerAdditionRows()) AddFunction(row);
+    for (const SetFunctionRow& row : ServerAdditionSetRows()) AddSetFunction(row);
     AddCatalogSetFunctions();
     for (const FunctionRow& row : OwnFunctionRows()) AddFunction(row);
     for (const ExtensionContents& of : contents) {
@@ -153,6 +156,7 @@ class FunctionCatalogBuilder {
     RegisterXmlFunctions(table_);
     RegisterXpathFunctions(table_);
     RegisterLargeObjectFunctions(table_);
+    RegisterServerAdditions(table_);
     RegisterLaterFunctions(table_);
     RegisterIoFunctions(table_);
     RegisterJsonPredicates(table_);

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/row_codec.h"
+#include "orrery/sql/types/vector_lists.h"
 #include "sql/types/extensions/hstore.h"
 #include "sql/types/extensions/trigrams.h"
 #include "sql/types/text_search/ts_values.h"
@@ -183,8 +184,7 @@ InvertedClass InvertedClassNamed(std::string_view operator_class) {
   if (operator_class.empty()) return InvertedClass::kNone;
   if (operator_class == "array_ops" || operator_class == "gin__int_ops") return InvertedClass::kArray;
   if (operator_class == "jsonb_ops") return InvertedClass::kJsonb;
-  for (const char* declared : {"vector_l2_ops", "vector_ip_ops", "vector_cosine_ops", "vector_l1_ops", "shape_ops"})
-    if (operator_class == declared) return InvertedClass::kDeclared;
+  if (MetricOfClass(operator_class) || operator_class == "shape_ops") return InvertedClass::kDeclared;
   if (operator_class == "tsvector_ops") return InvertedClass::kLexemes;
   if (operator_class == "gin_trgm_ops") return InvertedClass::kTrigrams;
   if (operator_class == "gin_hstore_ops") return InvertedClass::kHstore;

@@ -176,6 +176,7 @@ std::string FormatType(Type type) {
              std::to_string(ScaleOfTypmod(type.typmod)) + ")";
     case oid::kBit:
     case kVector:
+    case kHalfVector:
     case oid::kVarbit:
       return name + modifier;
     case oid::kTime:
@@ -211,8 +212,10 @@ StatusOr<int32_t> MakeTypmod(Oid oid, std::span<const int32_t> arguments) {
     case oid::kVarbit:
       return BitsTypmod("varbit", arguments);
     case kVector:
+    case kHalfVector:
       if (arguments.size() == 1 && arguments[0] >= 1 && arguments[0] <= kVectorDimensionsMax) return arguments[0];
-      return Status(Code::kInvalidArgument, "22023", "dimensions for type vector must be between 1 and 16000");
+      return Status(Code::kInvalidArgument, "22023",
+                    "dimensions for type " + FormatType({oid}) + " must be between 1 and 16000");
     case oid::kTime:
       return TimeTypmod("TIME", "", arguments);
     case oid::kTimetz:

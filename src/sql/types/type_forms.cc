@@ -51,6 +51,7 @@ const TypeForms* FindForms(Oid type) {
     case kCitext: return &kCitextForms;
     case kHstore: return &kHstoreForms;
     case kVector: return &kVectorForms;
+    case kHalfVector: return &kHalfVectorForms;
     case kCubeType: return &kCubeForms;
     case kEarthType: return &kEarthForms;
     case kLtree: return &kLtreeForms;

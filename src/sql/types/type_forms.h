@@ -47,7 +47,7 @@ extern const TypeForms kMacaddrForms, kMacaddr8Forms;                // mac_addr
 extern const TypeForms kMoneyForms;                                  // money.cc
 extern const TypeForms kCitextForms;                                 // extension_citext.cc
 extern const TypeForms kHstoreForms;                                 // hstore.cc
-extern const TypeForms kVectorForms;                                 // extension_vector.cc
+extern const TypeForms kVectorForms, kHalfVectorForms;               // extension_vector.cc
 extern const TypeForms kLtreeForms, kLqueryForms, kLtxtqueryForms;   // ltree.cc
 extern const TypeForms kIntegerQueryForms;                           // extension_intarray.cc
 extern const TypeForms kXmlForms;                                    // xml_type.cc

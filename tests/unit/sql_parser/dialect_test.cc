@@ -23,7 +23,8 @@ std::string ReadIn(Dialect dialect, const std::string& expression) {
 
 TEST(DialectTest, ChoosesTheKeywords) {
   EXPECT_EQ(ReadIn(Dialect::k15, "SYSTEM_USER"), "system_user");
-  EXPECT_EQ(ReadIn(Dialect::k17, "SYSTEM_USER"), "SYSTEM_USER is not supported");
+  EXPECT_EQ(ReadIn(Dialect::k17, "\"system_user\""), "system_user");
+  EXPECT_FALSE(Parse("CREATE TABLE t (system_user text)", {}, Dialect::k17).ok());
   EXPECT_EQ(ReadIn(Dialect::k15, "json_value(a, b)"), "json_value");
   EXPECT_EQ(ReadIn(Dialect::k17, "json_value(a, b)"), "JSON_VALUE is not supported");
   EXPECT_EQ(ReadIn(Dialect::k17, "json_scalar(1)"), "JSON_SCALAR is not supported");

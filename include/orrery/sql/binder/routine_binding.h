@@ -117,7 +117,7 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
 
 // The parameters of an SQL function are its input parameters. The implicit variables of PL/pgSQL begin with FOUND and
 // $0.
-StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget = nullptr);
+StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, Dialect dialect, PlBudget budget = nullptr);
 // What check_function_bodies asks for. The routine must already exist, because its body may call it.
 Status CheckRoutineBody(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor routine);
 // 0A000 for languages that PostgreSQL installations have, and 42704 for others.

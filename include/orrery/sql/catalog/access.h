@@ -16,10 +16,12 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "orrery/base/hash.h"
+#include "orrery/sql/catalog/extension_descriptor.h"
 #include "orrery/sql/catalog/privileges.h"
 #include "orrery/sql/catalog/replication_descriptors.h"
 #include "orrery/sql/catalog/role_descriptor.h"
 #include "orrery/sql/catalog/type_descriptor.h"
+#include "orrery/sql/types/dialect.h"
 
 namespace orrery::sql {
 
@@ -89,6 +91,8 @@ struct DatabaseDescriptor {
   bool refuses_connections = false;  // ALLOW_CONNECTIONS false
   std::string locale;                // as it was given: "en_US.UTF-8"; empty: C.UTF-8
   std::string icu_locale;            // LOCALE_PROVIDER icu; empty: libc's
+  std::string builtin_locale;        // LOCALE_PROVIDER builtin; from cluster version 26 on
+  Dialect dialect = Dialect::k15;    // derived from `settings`; not stored
   template <class V>
   void Visit(V& v) {
     v(1, id);
@@ -101,25 +105,7 @@ struct DatabaseDescriptor {
     v(8, refuses_connections);
     v(9, locale);
     v(10, icu_locale);
-  }
-};
-
-// CREATE EXTENSION. What it has comes with the server (types/extensions.h).
-struct ExtensionDescriptor {
-  uint32_t id = 0;  // pg_extension.oid
-  std::string name;
-  std::string version;
-  DescriptorId schema;
-  DescriptorId database;
-  RoleId owner = 0;
-  template <class V>
-  void Visit(V& v) {
-    v(1, id);
-    v(2, name);
-    v(3, version);
-    v(4, schema);
-    v(5, database);
-    v(6, owner);
+    v(11, builtin_locale);
   }
 };
 
@@ -132,6 +118,7 @@ struct CollationDescriptor {
   std::string locale;             // ICU's; empty: the collation is C
   std::string version;            // of ICU's rules, when it was made
   bool nondeterministic = false;  // from cluster version 19 on
+  std::string builtin_locale;     // PROVIDER = builtin; from cluster version 26 on
   template <class V>
   void Visit(V& v) {
     v(1, id);
@@ -141,6 +128,7 @@ struct CollationDescriptor {
     v(5, locale);
     v(6, version);
     v(7, nondeterministic);
+    v(8, builtin_locale);
   }
 };
 
@@ -259,25 +247,28 @@ class Access {
   uint64_t HashOfSchemas(DescriptorId database) const;
   // What strings of the database are sorted by unless somebody says otherwise (types/collation.h); 0: their bytes.
   uint32_t CollationOf(DescriptorId database) const;
+  Dialect DialectOf(DescriptorId database) const;
   // Null if there is none.
   const RoleDescriptor* Find(RoleId id) const;
   const RoleDescriptor* Find(std::string_view name) const;
   // The role's name; of none that exists PostgreSQL's "unknown (OID=16385)".
   std::string NameOf(RoleId id) const;
   bool IsSuperuser(RoleId id) const;
-  // Whether `member` may SET ROLE to `role`: itself, a superuser, or a member, by however many steps.
+  // Whether `member` may SET ROLE to `role`: itself, a superuser, or a member along grants with the SET option.
   bool IsMember(RoleId member, RoleId role) const;
-  // The same without what superusers may by themselves.
+  // Whether it is a member along any grants. A superuser is not one automatically.
   bool IsMemberByGrant(RoleId member, RoleId role) const;
-  // Whether `member` has the privileges of `role` without SET ROLE: as IsMember, along roles that inherit.
+  // Whether `member` has the privileges of `role` without SET ROLE: along grants that inherit.
   bool Inherits(RoleId member, RoleId role) const;
   // Whether it may make others members of `role`.
   bool IsAdmin(RoleId member, RoleId role) const;
+  // The grantor as PostgreSQL 17 requires it: the first role, unless the recorded one holds the ADMIN option.
+  RoleId GrantorOf(const Membership& membership) const;
   // The role and all whose privileges it has, by id.
   std::vector<RoleId> InheritedBy(RoleId member) const;
 
  private:
-  enum class Along : uint8_t { kAll, kInheriting };
+  enum class Along : uint8_t { kAll, kInheriting, kSettable };
   std::vector<RoleId> Reachable(RoleId from, Along along) const;
 
   ClusterCatalogPtr cluster_;

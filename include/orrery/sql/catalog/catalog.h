@@ -249,6 +249,7 @@ struct CatalogOptions {
   Duration lease_duration = 60s;      // without renewal, and so the wait for a dead node's leases
   const kv::ClusterVersion* version = nullptr;  // null: all nodes understand all that this one does
   kv::PlantedBug planted = {};
+  Dialect default_dialect = Dialect::k15;  // of the databases that this node creates
 };
 
 class Catalog {

@@ -17,5 +17,9 @@ inline bool IsInverted(const IndexDescriptor& index) { return std::ranges::any_o
 inline std::optional<VectorMetric> MetricOf(const IndexDescriptor& index) {
   return index.declared_method.empty() ? std::nullopt : MetricOfClass(index.parts[0].operator_class);
 }
+// The value of a vector index's column as a vector. Precondition: not NULL.
+inline Datum VectorFor(const IndexDescriptor& index, const Datum& value) {
+  return AsVector(TypeOfVectorClass(index.parts[0].operator_class), value);
+}
 
 }  // namespace orrery::sql

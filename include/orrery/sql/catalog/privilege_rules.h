@@ -19,17 +19,21 @@ inline constexpr RoleId kMonitor = 3373;            // pg_monitor
 inline constexpr RoleId kDatabaseOwner = 6171;      // pg_database_owner: whoever owns the database is a member
 inline constexpr RoleId kReadAllData = 6181;        // pg_read_all_data
 inline constexpr RoleId kWriteAllData = 6182;       // pg_write_all_data
+inline constexpr RoleId kMaintainer = 6337;         // pg_maintain
+// Whether PostgreSQL added the predefined role after release 15. It can be granted from cluster version 26 on.
+constexpr bool IsLaterRole(RoleId role) { return role == 4550 || role == 6304 || role == kMaintainer; }
 
 enum class ObjectKind : uint8_t { kTable, kColumn, kSequence, kSchema, kDatabase, kFunction, kLanguage, kType };
 
-// All that there are for objects of the kind.
-Privileges AllPrivileges(ObjectKind kind);
+// What ALL PRIVILEGES means for objects of the kind. Under k15 that excludes MAINTAIN, which can still be granted.
+Privileges AllPrivileges(ObjectKind kind, Dialect dialect = Dialect::k17);
 // "SELECT" of kSelect; GRANT's words in any case back to privileges, 0 for none.
 std::string_view NameOfPrivilege(Privileges one);
 Privileges FindPrivilege(std::string_view name);
 
 // The grants that are in force: PostgreSQL's defaults where nobody has changed them.
-std::vector<Grant> GrantsInForce(ObjectKind kind, RoleId owner, const std::optional<Grants>& grants);
+std::vector<Grant> GrantsInForce(ObjectKind kind, RoleId owner, const std::optional<Grants>& grants,
+                                 Dialect dialect = Dialect::k15);
 
 struct HeldPrivileges {
   Privileges held = 0;
@@ -49,6 +53,8 @@ inline ObjectKind KindOf(const TableDescriptor& table) {
 std::vector<Grant> GrantsInForce(const Table& table);  // of system catalogs too
 bool IsOwner(const Access& access, RoleId role, RoleId owner);
 HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& table);
+// Whether the role may VACUUM, ANALYZE, REINDEX or REFRESH the relation. Its owner always may.
+bool MayMaintain(const Access& access, RoleId role, const Table& table);
 // By a grant on the column itself: what the table's gives comes on top.
 HeldPrivileges ColumnPrivileges(const Access& access, RoleId role, const Table& table, const ColumnDescriptor& column);
 // Whether `role`, or who acts in its place, has all that the statement needs of the table.

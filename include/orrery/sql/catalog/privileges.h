@@ -30,6 +30,7 @@ inline constexpr Privileges kUsage = 1 << 8;
 inline constexpr Privileges kCreate = 1 << 9;
 inline constexpr Privileges kTemporary = 1 << 10;
 inline constexpr Privileges kConnect = 1 << 11;
+inline constexpr Privileges kMaintain = 1 << 14;  // from cluster version 26 on
 }  // namespace privilege
 
 // What one role has given another.

@@ -39,6 +39,8 @@ struct QueryStyle {
   std::function<std::optional<ParsedTableName>(DescriptorId)> relation = nullptr;
   // Whether the operators of an extension need no schema.
   std::function<bool(std::string_view extension)> is_visible = nullptr;
+  bool omits_sole_relation = false;  // before the columns of an outermost query that reads only that relation
+  bool spells_system_user = false;   // as a keyword, which it is since PostgreSQL 16
 };
 std::string QueryText(const ParsedSelect& query, const QueryStyle& style);
 std::string ExpressionText(const ParsedExpr& expression, const QueryStyle& style);

@@ -11,15 +11,23 @@
 
 namespace orrery::sql {
 
+// One grant of a role. Since PostgreSQL 16, a member can have one from each grantor.
 struct Membership {
-  RoleId role = 0;  // that one is a member of
+  enum class Inherit : uint8_t { kAsMember = 0, kYes = 1, kNo = 2 };  // kAsMember: by the member's INHERIT attribute
+  RoleId role = 0;                                                    // that one is a member of
   RoleId grantor = 0;
   bool admin = false;  // WITH ADMIN OPTION
+  // From cluster version 26 on.
+  Inherit inherit = Inherit::kAsMember;
+  bool no_set = false;  // WITH SET FALSE
+  friend bool operator==(const Membership&, const Membership&) = default;
   template <class V>
   void Visit(V& v) {
     v(1, role);
     v(2, grantor);
     v(3, admin);
+    v(4, inherit);
+    v(5, no_set);
   }
 };
 
@@ -54,6 +62,9 @@ struct RoleDescriptor {
   std::string comment;
   std::vector<std::string> database_settings;    // the same IN DATABASE postgres: these win
   std::vector<DatabaseSettings> other_settings;  // and in other databases
+  bool InheritsBy(const Membership& own) const {
+    return own.inherit == Membership::Inherit::kAsMember ? !no_inherit : own.inherit == Membership::Inherit::kYes;
+  }
   template <class V>
   void Visit(V& v) {
     v(1, id);

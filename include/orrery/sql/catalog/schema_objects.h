@@ -103,6 +103,9 @@ struct IndexMarks {
 // The constraint an index was made for. Its name and OID are the index's.
 enum class IndexConstraint : uint8_t { kNone = 0, kPrimaryKey = 1, kUnique = 2, kExclusion = 3 };
 
+// The index of a primary key has no descriptor. Its OID is this plus the table's.
+inline constexpr uint32_t kIndexOids = 0x8000'0000;
+
 struct IndexDescriptor {
   DescriptorId id;      // pg_class.oid
   uint64_t number = 0;  // in keys, behind the table's storage; never re-used in the table

@@ -19,6 +19,7 @@
 namespace orrery::sql {
 
 class CatalogReader;
+struct ExtensionPackage;
 class StatisticsBook;
 
 // One setting as pg_settings shows it.
@@ -52,6 +53,7 @@ struct PreparedStatementRow {
   TimestampUs created = 0;
   std::vector<Oid> parameter_types;
   bool from_sql = false;  // PREPARE, not the protocol
+  std::vector<Oid> result_types;
 };
 
 // One row of pg_prepared_xacts.
@@ -153,6 +155,8 @@ struct VirtualContext {
   uint32_t role = 10;  // RoleId of CURRENT_USER
   StatisticsBook* statistics = nullptr;  // null: none are known
   std::function<std::vector<ScanCount>(const runtime::Context&)> scans = {};  // one for each node and index
+  std::function<StatusOr<std::vector<ExtensionPackage>>()> extension_packages = {};
+  bool wants_later_columns = false;  // set while a catalog is read in the shape of PostgreSQL 17 (later_catalogs.h)
 };
 
 class VirtualTable {

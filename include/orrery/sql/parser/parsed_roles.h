@@ -36,9 +36,16 @@ struct RoleOptions {
   std::vector<ParsedRoleName> admins;      // ADMIN
   bool has_sysid = false;                  // of old: noticed, and no more
 };
+// WITH … of GRANT. REVOKE … OPTION FOR sets one to false. Absent: not mentioned.
+struct MembershipOptions {
+  std::optional<bool> admin;
+  std::optional<bool> inherit;
+  std::optional<bool> set;
+};
 struct CreateRole {
   std::string name;
   RoleOptions options;
+  MembershipOptions self_grant = {};  // createrole_self_grant: the session fills it in
 };
 // ALTER GROUP, too: its members are among the options.
 struct AlterRole {
@@ -67,7 +74,8 @@ struct GrantRoles {
   std::vector<ParsedRoleName> members;
   std::optional<ParsedRoleName> grantor;
   bool revokes = false;
-  bool admin = false;  // WITH ADMIN OPTION; REVOKE ADMIN OPTION FOR
+  bool cascade = false;
+  MembershipOptions options;
 };
 struct CommentOnRole {
   std::string name;

@@ -45,6 +45,15 @@ struct AlterExtension {
   std::string schema;   // SET SCHEMA; empty: UPDATE
 };
 
+// ALTER EXTENSION … ADD and DROP.
+struct AlterExtensionMember {
+  enum class Kind : uint8_t { kRelation, kRoutine, kType, kSchema };  // numbered as ExtensionMember::Kind
+  std::string name;
+  bool adds = false;
+  Kind kind = Kind::kRelation;
+  std::string object;  // as the input of regclass, regproc, regprocedure, regtype or regnamespace
+};
+
 // ALTER TABLE … DISABLE TRIGGER and ENABLE TRIGGER.
 struct SwitchTriggers {
   struct Switch {
@@ -70,7 +79,8 @@ struct DropAbsent {
 
 struct SessionStatement {
   std::string_view command;  // its tag
-  std::variant<LockTables, Listen, Unlisten, Notify, CreateExtension, AlterExtension, SwitchTriggers, DropAbsent>
+  std::variant<LockTables, Listen, Unlisten, Notify, CreateExtension, AlterExtension, AlterExtensionMember,
+               SwitchTriggers, DropAbsent>
       action;
 };
 

@@ -18,6 +18,7 @@
 #include "orrery/sql/parser/parsed_query.h"
 #include "orrery/sql/parser/parsed_sequence.h"
 #include "orrery/sql/parser/statement_pointers.h"
+#include "orrery/sql/types/dialect.h"
 
 namespace orrery::sql {
 
@@ -277,6 +278,7 @@ struct ParsedStatement {
   size_t size = 0;
   int parameter_count = 0;  // the highest $n
   ParsedNode node;
+  Dialect dialect = Dialect::k15;                       // by whose keywords the text was read
   std::shared_ptr<const std::string> by_ids = nullptr;  // of a standard SQL body: what the binder reads instead
 
   std::string_view text() const { return std::string_view(*source).substr(begin, size); }

@@ -153,6 +153,7 @@ struct PlSignature {
   bool has_outputs = false;
   PlBudget budget = nullptr;
   std::span<const std::string> by_ids = {};  // for each statement of an SQL body, or empty
+  Dialect dialect = Dialect::k15;
 };
 
 StatusOr<PlProgram> ParsePlpgsql(std::string_view body, const PlSignature& signature);

@@ -202,6 +202,7 @@ struct SessionStart {
   // The client is the node itself (NodeSessionStart). It must state `role`, which need not be allowed to connect.
   bool is_node = false;
   uint32_t role = 0;  // unless zero, the ID of the session's role, whatever `user` names by now
+  std::string system_user = {};  // SessionInfo::system_user
 };
 
 // pg_cancel_backend() and pg_terminate_backend(), on their way to the node that has the session.

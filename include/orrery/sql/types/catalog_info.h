@@ -159,8 +159,8 @@ class CatalogInfo {
   virtual StatusOr<std::optional<Oid>> FindRole(std::string_view name) = 0;
   virtual Text RoleName(Oid role) = 0;
   virtual Text RoleComment(Oid role) = 0;  // nullopt: it has none
-  // What pg_has_role asks: kMember may SET ROLE, kUsage has the role's privileges without that, kAdmin may grant it.
-  enum class RoleRight : uint8_t { kMember, kUsage, kAdmin };
+  // What pg_has_role asks: kSet may SET ROLE, kUsage has the role's privileges without that, kAdmin may grant it.
+  enum class RoleRight : uint8_t { kMember, kUsage, kAdmin, kSet };
   virtual StatusOr<bool> HasRole(Oid member, Oid role, RoleRight right) = 0;
 };
 

@@ -25,6 +25,9 @@ inline constexpr Oid kPosixCollation = 951;
 inline constexpr Oid kUcsBasicCollation = 12340;
 inline constexpr Oid kCUtf8Collation = 12341;
 inline constexpr Oid kFirstIcuCollation = 12342;
+// These two are as PostgreSQL 17 has them.
+inline constexpr Oid kPgCUtf8Collation = 811;
+inline constexpr Oid kUnicodeCollation = 963;
 
 // Type::collation is the OID of a collation that a value has from the columns it is made of, or with this flag one that
 // COLLATE has asked for.
@@ -37,12 +40,16 @@ struct Collation {
   std::string name;    // "de-x-icu"
   std::string locale;  // ICU's; empty: none of ICU's
   bool nondeterministic = false;
+  std::string builtin_locale = {};  // "C" or "C.UTF-8" if its provider is `builtin`
   bool is_icu() const { return !locale.empty(); }
 };
 
 // Of pg_catalog, by OID.
 std::span<const Collation> SystemCollations();
 const Collation* FindSystemCollation(std::string_view name);  // null if there is none
+// Those that PostgreSQL added after release 15. Under Dialect::k15, their names need the schema.
+std::span<const Collation> LaterCollations();
+const Collation* FindLaterCollation(std::string_view name);
 // Any of them; null for one that nobody has registered. Good for ever.
 const Collation* FindCollation(Oid oid);
 void RegisterCollation(const Collation& collation);

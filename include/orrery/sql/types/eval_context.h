@@ -13,6 +13,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/base/time.h"
+#include "orrery/sql/types/dialect.h"
 #include "orrery/sql/types/oid.h"
 #include "orrery/sql/types/time_zone.h"
 
@@ -45,6 +46,7 @@ struct FormatContext {
   IntervalStyle interval_style = IntervalStyle::kPostgres;
   int extra_float_digits = 1;  // >= 1: shortest digits that read back the same
   ByteaOutput bytea_output = ByteaOutput::kHex;
+  Dialect dialect = Dialect::k15;
   TimestampUs transaction_time = 0;  // 'now', 'today', 'tomorrow' in date and time input
   const TimeZoneDatabase* time_zones =
       nullptr;  // names in input and AT TIME ZONE; null: UTC and offsets only
@@ -57,6 +59,8 @@ class SessionInfo {
   virtual ~SessionInfo() = default;
   virtual std::string_view current_user() const { return "postgres"; }
   virtual std::string_view session_user() const { return "postgres"; }
+  // The method and the identity of the login, as in "scram-sha-256:ann". Empty if the client was trusted.
+  virtual std::string_view system_user() const { return {}; }
   virtual std::string_view current_database() const { return "postgres"; }
   // First existing schema of search_path; empty: none (NULL in SQL).
   virtual std::string_view current_schema() const { return "public"; }

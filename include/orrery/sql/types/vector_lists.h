@@ -13,12 +13,19 @@
 #include "absl/functional/function_ref.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/types/datum.h"
+#include "orrery/sql/types/oid.h"
 
 namespace orrery::sql {
 
-enum class VectorMetric : uint8_t { kEuclidean, kInnerProduct, kCosine, kTaxicab };
+enum class VectorMetric : uint8_t { kEuclidean, kInnerProduct, kCosine, kTaxicab, kHamming, kJaccard };
 std::optional<VectorMetric> MetricOfClass(std::string_view operator_class);
+Oid TypeOfVectorClass(std::string_view operator_class);  // 0 unless it is a class of vector indexes
 std::string_view OperatorOfMetric(VectorMetric metric);
+// Converts a vector, halfvec or bit string to a vector. Only the first 16,000 bits count, whose distance is a lower
+// bound of Hamming's.
+Datum AsVector(Oid type, const Datum& value);
+// Precondition: the strings have the same size.
+double DistanceOfBits(VectorMetric metric, std::string_view a, std::string_view b);
 
 inline constexpr uint16_t kListOfNulls = UINT16_MAX;
 inline constexpr uint32_t kVectorCodeColumn = 1U << 24U;  // in the value of an entry
@@ -41,6 +48,7 @@ class IndexedVector {
  private:
   VectorMetric metric_;
   std::vector<float> values_;
+  std::string bits_;  // the code, if the metric is one of bit strings
   double norm_ = 0;
 };
 

@@ -344,7 +344,7 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
     }
     for (IndexPart& part : index.parts) {
       if (column != table.columns.end() && part.column_id == column->id && IsInvertedPart(part)) {
-        if (!MetricOf(index) || BaseTypeOf(command.type.oid) != kVector)
+        if (!MetricOf(index) || BaseTypeOf(command.type.oid) != TypeOfVectorClass(part.operator_class))
           RETURN_IF_ERROR(class_again(command.type.oid, part));
         changes = true;
       } else if (column != table.columns.end() && part.column_id == column->id && !IsIndexedType(column->type)) {

@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
@@ -125,7 +126,8 @@ StatusOr<std::string> GrantBinder::PolicySql(const ParsedExprPtr& condition, con
   ASSIGN_OR_RETURN(const ExprPtr test, coercer_.CoerceBool(bound, "POLICY"));
   if (!HasSubquery(*test)) return DefinitionBinder::StoredSql(test);
   // Kept as a view's query is, with its relations by id: no reader's search path may choose others.
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> select, Parse("SELECT (" + written + "\n)"));  // not as a stored text
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> select,  // not as a stored text
+                   Parse("SELECT (" + written + "\n)", {}, context_.options().format.dialect));
   ParsedExprPtr again = std::move(std::get<ParsedSelectPtr>(select.at(0).node)->targets.at(0).expr);
   QueryNotes notes;
   context_.mode().notes = &notes;

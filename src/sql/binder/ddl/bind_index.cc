@@ -49,12 +49,12 @@ Status NoKeyOf(Oid type, std::string_view what) {
   return UnsupportedError(std::string(what) + " " + std::string(TypeName(type)));
 }
 
-// The extension's operator classes give a scalar one entry, so an ordered index serves them.
-StatusOr<bool> HasBtreeGin(const BindContext& context) {
+// The operator classes of btree_gin and bloom only compare scalars, so an ordered index serves them.
+StatusOr<bool> HasExtension(const BindContext& context, std::string_view name) {
   CatalogReader& catalog = context.options().catalog;
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context.runtime_context()));
   return std::ranges::any_of(access->descriptor().extensions, [&](const ExtensionDescriptor& extension) {
-    return extension.name == "btree_gin" && extension.database == catalog.database();
+    return extension.name == name && extension.database == catalog.database();
   });
 }
 
@@ -124,9 +124,13 @@ StatusOr<std::string> DeclaredClass(const std::string& name, std::string_view me
 bool IsVectorMethod(std::string_view method) { return method == "hnsw" || method == "ivfflat"; }
 
 StatusOr<std::string> VectorClass(const std::string& name, std::string_view method, Oid type) {
-  if (BaseTypeOf(type) != kVector || (name.empty() && method == "hnsw")) return NoDefaultClass(type, method);
+  if (name.empty() && (BaseTypeOf(type) != kVector || method == "hnsw")) return NoDefaultClass(type, method);
   if (name.empty()) return std::string("vector_l2_ops");
-  if (name.starts_with("vector_") && InvertedClassNamed(name) == InvertedClass::kDeclared) return name;
+  if (TypeOfVectorClass(name) == BaseTypeOf(type)) return name;
+  if (MetricOfClass(name)) {
+    return Status(Code::kInvalidArgument, "42804",
+                  "operator class \"" + name + "\" does not accept data type " + FormatType({type}));
+  }
   return Status(Code::kNotFound, "42704",
                 "operator class \"" + name + "\" does not exist for access method \"" + std::string(method) + "\"");
 }
@@ -222,7 +226,7 @@ StatusOr<std::vector<uint32_t>> IndexBinder::IncludedInKey(const ParsedConstrain
 StatusOr<IndexDescriptor> IndexBinder::ExclusionIndex(const ParsedConstraint& constraint,
                                                       const TableDescriptor& table) {
   const ParsedCreateIndex& create = *constraint.index;
-  if (create.method == "gin" || create.method == "brin")
+  if (create.method == "gin" || create.method == "brin" || create.method == "bloom")
     return context_.Error("0A000", "access method \"" + create.method + "\" does not support exclusion constraints");
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
   if (IsInverted(index) || BucketsOf(index.options) > 0)
@@ -390,7 +394,7 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
   }
   if (method == "gin" && DefaultInvertedClass(type).empty() && IsIndexedType(type) &&
       InvertedClassNamed(element.operator_class) == InvertedClass::kNone) {
-    ASSIGN_OR_RETURN(const bool has_classes, HasBtreeGin(context_));
+    ASSIGN_OR_RETURN(const bool has_classes, HasExtension(context_, "btree_gin"));
     if (has_classes) RETURN_IF_ERROR(OrderOfPart(element, type, part));
     if (has_classes) return part;
   }
@@ -411,9 +415,12 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
   if (IsVectorMethod(method) || is_cube || (IsDeclaredMethod(method) && IsGeometricOrXml(type) && type != kXmlType)) {
     ASSIGN_OR_RETURN(part.operator_class,
                      IsVectorMethod(method) ? VectorClass(named, method, type) : std::string("shape_ops"));
+    if (IsVectorMethod(method) && BaseTypeOf(type) != kVector) context_.NeedVersion26();
     return part;
   }
   if (!IsIndexedType(type)) return NoKeyOf(type, "an index on type");
+  if (const Oid base = ClassTypeOf(BaseTypeOf(type)); method == "bloom" && base != oid::kInt4 && base != oid::kText)
+    return NoDefaultClass(type, method);
   if (IsDeclaredMethod(method)) {
     RETURN_IF_ERROR(OrderOfPart({.collation = element.collation}, type, part));
     ASSIGN_OR_RETURN(part.operator_class, DeclaredClass(named, method));
@@ -431,7 +438,8 @@ StatusOr<IndexPart> IndexBinder::IndexPartOf(const ParsedIndexElement& element, 
 Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor& index) const {
   const std::string& method = create.method;
   if (method.empty() || method == "btree") return OkStatus();
-  if (IsDeclaredMethod(method) || IsVectorMethod(method)) index.declared_method = method;
+  ASSIGN_OR_RETURN(const bool is_bloom, method == "bloom" ? HasExtension(context_, method) : StatusOr<bool>(false));
+  if (IsDeclaredMethod(method) || IsVectorMethod(method) || is_bloom) index.declared_method = method;
   else if (method != "hash" && method != "gin")
     return context_.Error("42704", "access method \"" + method + "\" does not exist");
   const auto cannot = [&](const std::string& what) {
@@ -439,7 +447,7 @@ Status IndexBinder::IndexMethod(const ParsedCreateIndex& create, IndexDescriptor
   };
   if (create.unique) return cannot("unique indexes");
   if (!create.included.empty() && !method.ends_with("gist")) return cannot("included columns");
-  if (create.elements.size() > 1 && method != "gist" && method != "brin" && method != "gin")
+  if (create.elements.size() > 1 && method != "gist" && method != "brin" && method != "gin" && !is_bloom)
     return cannot("multicolumn indexes");
   for (const ParsedIndexElement& element : create.elements) {
     if (element.direction != ParsedDirection::kDefault) return cannot("ASC/DESC options");

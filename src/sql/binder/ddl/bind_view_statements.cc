@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/query_text.h"
 #include "orrery/sql/catalog/stored_definitions.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
@@ -53,7 +54,7 @@ ParsedSelect* QueryOf(const std::vector<ParsedStatement>& statements, const std:
 
 // Bound once more, for the notes: the statement's own tree stays as it is.
 Status ViewDdlBinder::Keep(const ParsedStatement& statement, CreateViewCommand& command) {
-  ASSIGN_OR_RETURN(const std::vector<ParsedStatement> again, Parse(statement.text()));
+  ASSIGN_OR_RETURN(const std::vector<ParsedStatement> again, Parse(statement.text(), {}, statement.dialect));
   ParsedSelect* const query = QueryOf(again, command.descriptor.name);
   if (!query) return InternalError("the query of a view is not found again");
   TableDescriptor& view = command.descriptor;

@@ -181,9 +181,19 @@ static StatusOr<std::vector<std::string>> ReadKnown(std::span<const Parameter> k
   return out;
 }
 
+static StatusOr<std::vector<std::string>> ReadBloomParameters(std::span<const ParsedOption> options) {
+  constexpr size_t kColumnsMax = 32;
+  std::vector<std::string> names;
+  for (size_t i = 1; i <= kColumnsMax; ++i) names.push_back("col" + std::to_string(i));
+  std::vector<Parameter> known = {{"length", Kind::kInt, Of::kTable, 1, 4096}};
+  for (const std::string& name : names) known.push_back({name, Kind::kInt, Of::kTable, 1, 4095});
+  return ReadKnown(known, options);
+}
+
 StatusOr<std::vector<std::string>> ReadIndexParameters(std::span<const ParsedOption> options, std::string_view method) {
   if (method == "hnsw") return ReadKnown(kHnswParameters, options);
   if (method == "ivfflat") return ReadKnown(kIvfflatParameters, options);
+  if (method == "bloom") return ReadBloomParameters(options);
   if (method == "gist") return ReadKnown(kGistParameters, options);
   if (method == "brin") return ReadKnown(kBrinParameters, options);
   return method == "gin" ? ReadKnown(kInvertedParameters, options) : ReadKnown(kIndexParameters, options);

@@ -210,7 +210,7 @@ StatusOr<uint32_t> CollationResolver::CommonCollation(std::span<const Type> pair
 uint32_t CollationResolver::Effective(uint32_t collation) const {
   collation &= ~kExplicitCollation;
   if (collation == 0 || collation == kDefaultCollation) collation = context_.options().collation;
-  return collation == kCUtf8Collation ? 0 : collation;
+  return collation == kCUtf8Collation || collation == kPgCUtf8Collation ? 0 : collation;
 }
 
 bool CollationResolver::AsksForCollation(const sql::Function& function, uint32_t effective) const {

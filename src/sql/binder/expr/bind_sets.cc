@@ -9,6 +9,7 @@
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/server_additions.h"
 #include "orrery/sql/types/text_search.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/function_resolver.h"
@@ -48,7 +49,9 @@ bool FunctionResolver::ReturnsSet(std::string_view name) const {
 
 StatusOr<ExprPtr> FunctionResolver::SetFunctionOf(const ParsedExpr& expr, std::vector<ExprPtr> args) {
   const std::string& name = expr.names.back();
+  if (name == "generate_series" && args.size() == 4) return RowsOf(kSeriesInZone, expr, std::move(args));
   if (name == "generate_series") return Series(expr, std::move(args));
+  if (name == "pg_get_publication_tables" && expr.variadic) return RowsOf(kTablesOfPublications, expr, std::move(args));
   if (name == "generate_subscripts") return Subscripts(expr, args);
   if (name == "_pg_expandarray") return ExpandedArray(expr, args);
   const auto overloads = Overloads(name);

@@ -56,10 +56,11 @@ StatusOr<ExprPtr> BindConversion(const BinderOptions& options, const runtime::Co
   return binder.expressions().coercer().Coerce(value, target, CastContext::kAssignment);
 }
 
-StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, PlBudget budget) {
+StatusOr<PlProgram> ParseRoutine(const RoutineDescriptor& routine, Dialect dialect, PlBudget budget) {
   using Returns = PlSignature::Returns;
   const bool is_sql = routine.language == RoutineLanguage::kSql;
   PlSignature signature{.name = routine.name, .budget = std::move(budget), .by_ids = routine.statements};
+  signature.dialect = dialect;
   for (const RoutineParameter& parameter : routine.parameters) {
     if (parameter.is_input() || !is_sql) signature.parameters.push_back(parameter.name);
     signature.has_outputs |= parameter.is_output();

@@ -72,7 +72,7 @@ const ParsedSelect* QueryToInline(BindContext& context, const RoutineDescriptor&
       std::ranges::count(nesting.inlined, routine.id) > 0)
     return nullptr;
   if (routine.body.size() > kPlLargeBodyBytes) return nullptr;
-  auto parsed = ParseRoutine(routine);
+  auto parsed = ParseRoutine(routine, context.options().format.dialect);
   if (!parsed.ok() || parsed->queries.size() != 1) return nullptr;
   program = std::move(*parsed);
   const auto* const select = std::get_if<ParsedSelectPtr>(&program.queries[0].parsed->node);
@@ -161,7 +161,7 @@ void FixMeaning(const RoutineUses& uses, bool has_tables, RoutineDescriptor& rou
 
 StatusOr<PlProgram> ParseToCheck(const BindContext& context, const RoutineDescriptor& routine) {
   const RoutineUses* const uses = context.options().routine_uses;
-  return ParseRoutine(routine, uses != nullptr ? uses->budget : nullptr);
+  return ParseRoutine(routine, context.options().format.dialect, uses != nullptr ? uses->budget : nullptr);
 }
 
 Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {

@@ -44,7 +44,7 @@ StatusOr<std::string> StatementByIds(const BinderOptions& options, const runtime
 }  // namespace
 
 Status StoreBodyByIds(const BinderOptions& options, const runtime::Context& context, RoutineDescriptor& routine) {
-  ASSIGN_OR_RETURN(const PlProgram program, ParseRoutine(routine));
+  ASSIGN_OR_RETURN(const PlProgram program, ParseRoutine(routine, options.format.dialect));
   std::vector<std::string> statements;
   std::vector<UsedColumn> keys;
   std::set<Oid> needs;

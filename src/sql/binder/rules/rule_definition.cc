@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/stored_statements.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_sessions.h"
 #include "orrery/sql/parser/parser.h"
@@ -102,7 +103,8 @@ StatusOr<RuleCommand> StoreRuleStatement(BindContext& outer, const CreateRule& c
 }  // namespace
 
 StatusOr<RuleDescriptor> DefineRule(BindContext& context, CatalogResolver& catalog, const ParsedStatement& statement) {
-  ASSIGN_OR_RETURN(const std::vector<ParsedStatement> own, Parse(statement.text()));  // a tree that may be consumed
+  ASSIGN_OR_RETURN(const std::vector<ParsedStatement> own,  // a tree that may be consumed
+                   Parse(statement.text(), {}, statement.dialect));
   const CreateRule* const create = own.size() == 1 ? RoutineActionOf<CreateRule>(own[0].node) : nullptr;
   if (create == nullptr) return InternalError("the text of CREATE RULE is another statement");
   ASSIGN_OR_RETURN(const TablePtr relation, catalog.FindTable(create->table));

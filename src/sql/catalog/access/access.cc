@@ -27,10 +27,21 @@ struct PredefinedRole {
 };
 // PostgreSQL's, with its OIDs.
 constexpr PredefinedRole kPredefinedRoles[] = {
-    {3373, "pg_monitor"},           {3374, "pg_read_all_settings"},  {3375, "pg_read_all_stats"},
-    {3377, "pg_stat_scan_tables"},  {4200, "pg_signal_backend"},     {4544, "pg_checkpoint"},
-    {4569, "pg_read_server_files"}, {4570, "pg_write_server_files"}, {4571, "pg_execute_server_program"},
-    {6171, "pg_database_owner"},    {6181, "pg_read_all_data"},      {6182, "pg_write_all_data"},
+    {3373, "pg_monitor"},
+    {3374, "pg_read_all_settings"},
+    {3375, "pg_read_all_stats"},
+    {3377, "pg_stat_scan_tables"},
+    {4200, "pg_signal_backend"},
+    {4544, "pg_checkpoint"},
+    {4569, "pg_read_server_files"},
+    {4570, "pg_write_server_files"},
+    {4571, "pg_execute_server_program"},
+    {6171, "pg_database_owner"},
+    {6181, "pg_read_all_data"},
+    {6182, "pg_write_all_data"},
+    {4550, "pg_use_reserved_connections"},
+    {6304, "pg_create_subscription"},
+    {6337, "pg_maintain"},
 };
 
 // All that exist without a record.
@@ -111,8 +122,10 @@ std::vector<RoleId> Access::Reachable(RoleId from, Along along) const {
   std::vector<RoleId> found{from};
   for (size_t i = 0; i < found.size(); ++i) {
     const RoleDescriptor* const role = Find(found[i]);
-    if (role == nullptr || (along == Along::kInheriting && role->no_inherit)) continue;
+    if (role == nullptr) continue;
     for (const Membership& membership : role->member_of) {
+      if (along == Along::kInheriting ? !role->InheritsBy(membership) : along == Along::kSettable && membership.no_set)
+        continue;
       if (std::find(found.begin(), found.end(), membership.role) == found.end()) found.push_back(membership.role);
     }
   }
@@ -122,7 +135,9 @@ std::vector<RoleId> Access::Reachable(RoleId from, Along along) const {
 
 std::vector<RoleId> Access::InheritedBy(RoleId member) const { return Reachable(member, Along::kInheriting); }
 
-bool Access::IsMember(RoleId member, RoleId role) const { return IsSuperuser(member) || IsMemberByGrant(member, role); }
+bool Access::IsMember(RoleId member, RoleId role) const {
+  return member == role || IsSuperuser(member) || std::ranges::binary_search(Reachable(member, Along::kSettable), role);
+}
 
 bool Access::IsMemberByGrant(RoleId member, RoleId role) const {
   if (member == role) return true;
@@ -146,6 +161,12 @@ bool Access::IsAdmin(RoleId member, RoleId role) const {
     }
   }
   return false;
+}
+
+RoleId Access::GrantorOf(const Membership& membership) const {
+  const RoleDescriptor* const grantor = Find(membership.grantor);
+  const auto administers = [&](const Membership& own) { return own.role == membership.role && own.admin; };
+  return grantor != nullptr && std::ranges::any_of(grantor->member_of, administers) ? grantor->id : kRoleOid;
 }
 
 }  // namespace orrery::sql

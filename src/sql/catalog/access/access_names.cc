@@ -41,8 +41,18 @@ std::string IcuLocaleOf(std::string_view libc_locale) {
 uint32_t Access::CollationOf(DescriptorId database) const {
   const DatabaseDescriptor* const found = FindDatabase(database);
   if (found == nullptr) return 0;
+  if (!found->builtin_locale.empty()) return found->builtin_locale == "C" ? kCCollation : 0;
   if (!found->icu_locale.empty() || !IsBytewise(found->locale)) return uint32_t(found->id.value());
   return found->locale == "C" || found->locale == "POSIX" ? kCCollation : 0;
+}
+
+Dialect Access::DialectOf(DescriptorId database) const {
+  const DatabaseDescriptor* const found = FindDatabase(database);
+  return found != nullptr ? found->dialect : Dialect::k15;
+}
+
+std::string DialectSetting(Dialect dialect) {
+  return std::string(kDialectSetting) + "=" + std::string(DialectName(dialect));
 }
 
 std::vector<DatabaseDescriptor> DatabasesOf(const ClusterDescriptor& cluster) {
@@ -58,6 +68,9 @@ std::vector<DatabaseDescriptor> DatabasesOf(const ClusterDescriptor& cluster) {
     database.grants = cluster.database;
     database.settings = cluster.database_settings;
   }
+  const std::string later = DialectSetting(Dialect::k17);
+  for (DatabaseDescriptor& database : out)
+    database.dialect = std::ranges::count(database.settings, later) > 0 ? Dialect::k17 : Dialect::k15;
   std::ranges::sort(out, {}, &DatabaseDescriptor::id);
   return out;
 }
@@ -66,7 +79,7 @@ DatabaseCatalogPtr MakeDatabaseCatalog(DescriptorId database, AccessDescriptor d
                                        std::vector<TypeDescriptor> types) {
   auto out = std::make_shared<DatabaseCatalog>();
   for (const CollationDescriptor& made : descriptor.collations)
-    RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic});
+    RegisterCollation({Oid(made.id.value()), made.name, made.locale, made.nondeterministic, made.builtin_locale});
   const auto add = [&](DescriptorId id, std::string_view name, DescriptorId home) {
     const auto changed = std::ranges::find(descriptor.schemas, id, &SchemaDescriptor::schema);
     SchemaDescriptor schema = changed != descriptor.schemas.end() ? *changed : SchemaDescriptor{.schema = id};

@@ -23,6 +23,14 @@ Status PrivilegeChecks::CheckOwner(const runtime::Context& context, const Table&
 }
 
 // The schema's owner may drop what is in it.
+Status PrivilegeChecks::CheckMayMaintain(const runtime::Context& context, const Table& relation, std::string_view kind,
+                                         std::string_view name) {
+  ASSIGN_OR_RETURN(const AccessPtr access, schemas_.FindAccess(context));
+  if (MayMaintain(*access, scope_.role(), relation)) return OkStatus();
+  if (schemas_.dialect() == Dialect::k15) return CheckOwner(context, relation, kind, name);
+  return PermissionDenied(kind.empty() ? KindName(relation) : kind, name.empty() ? relation.name() : name);
+}
+
 Status PrivilegeChecks::CheckMayDrop(const runtime::Context& context, const Table& relation, std::string_view kind,
                                      std::string_view name) {
   const Status owner = CheckOwner(context, relation, kind, name);
@@ -87,7 +95,7 @@ StatusOr<std::optional<Grants>> PrivilegeChecks::FirstGrants(const Access& acces
                     : object == ObjectKind::kType     ? Kind::kTypes
                     : object == ObjectKind::kFunction ? Kind::kFunctions
                                                       : Kind::kTables;
-  const std::vector<Grant> built_in = GrantsInForce(object, owner, std::nullopt);
+  const std::vector<Grant> built_in = GrantsInForce(object, owner, std::nullopt, schemas_.dialect());
   std::vector<Grant> grants = built_in;
   for (const DefaultGrants& d : access.descriptor().defaults)
     if (d.role == owner && d.kind == kind && d.CoversDatabase(scope_.database())) grants = d.grants.list;

@@ -27,6 +27,8 @@ class PrivilegeChecks {
   // `kind` and `name`, if given, replace those of the relation in the message.
   Status CheckOwner(const runtime::Context& context, const Table& relation, std::string_view kind = "",
                     std::string_view name = "");
+  Status CheckMayMaintain(const runtime::Context& context, const Table& relation, std::string_view kind = "",
+                          std::string_view name = "");
   Status CheckMayDrop(const runtime::Context& context, const Table& relation, std::string_view kind = "",
                       std::string_view name = "");
   Status CheckTable(const runtime::Context& context, const Table& table, Privileges needed,

@@ -17,7 +17,7 @@ namespace {
 
 using privilege::kInsert, privilege::kSelect, privilege::kUpdate, privilege::kDelete, privilege::kTruncate,
     privilege::kReferences, privilege::kTrigger, privilege::kExecute, privilege::kUsage, privilege::kCreate,
-    privilege::kTemporary, privilege::kConnect;
+    privilege::kTemporary, privilege::kConnect, privilege::kMaintain;
 
 struct PrivilegeName {
   Privileges bit;
@@ -30,6 +30,7 @@ constexpr std::array kNames = {
     PrivilegeName{kTrigger, "TRIGGER"},     PrivilegeName{kExecute, "EXECUTE"},
     PrivilegeName{kUsage, "USAGE"},         PrivilegeName{kCreate, "CREATE"},
     PrivilegeName{kTemporary, "TEMPORARY"}, PrivilegeName{kConnect, "CONNECT"},
+    PrivilegeName{kMaintain, "MAINTAIN"},
 };
 constexpr Privileges kOfTables = kInsert | kSelect | kUpdate | kDelete | kTruncate | kReferences | kTrigger;
 constexpr Privileges kOfColumns = kInsert | kSelect | kUpdate | kReferences;
@@ -47,6 +48,7 @@ Privileges DefaultOfPublic(ObjectKind kind) {
 // System catalogs that PostgreSQL does not let everybody read, and what this server shows of its own.
 bool IsSecret(const Table& table) {
   static constexpr std::string_view kSecrets[] = {"pg_authid",
+                                                  "pg_backend_memory_contexts",
                                                   "pg_config",
                                                   "pg_file_settings",
                                                   "pg_hba_file_rules",
@@ -54,6 +56,7 @@ bool IsSecret(const Table& table) {
                                                   "pg_largeobject",
                                                   "pg_replication_origin_status",
                                                   "pg_shadow",
+                                                  "pg_shmem_allocations",
                                                   "pg_statistic",
                                                   "pg_statistic_ext_data",
                                                   "cold_tables",
@@ -73,9 +76,9 @@ bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr
 
 }  // namespace
 
-Privileges AllPrivileges(ObjectKind kind) {
+Privileges AllPrivileges(ObjectKind kind, Dialect dialect) {
   switch (kind) {
-    case ObjectKind::kTable: return kOfTables;
+    case ObjectKind::kTable: return dialect == Dialect::k17 ? kOfTables | kMaintain : kOfTables;
     case ObjectKind::kColumn: return kOfColumns;
     case ObjectKind::kSequence: return kUsage | kSelect | kUpdate;
     case ObjectKind::kSchema: return kUsage | kCreate;
@@ -103,12 +106,12 @@ Privileges FindPrivilege(std::string_view name) {
   return found == kNames.end() ? 0 : found->bit;
 }
 
-std::vector<Grant> GrantsInForce(ObjectKind kind, RoleId owner, const std::optional<Grants>& grants) {
+std::vector<Grant> GrantsInForce(ObjectKind kind, RoleId owner, const std::optional<Grants>& grants, Dialect dialect) {
   if (grants) return grants->list;
   std::vector<Grant> out;
   if (kind == ObjectKind::kColumn) return out;
   if (const Privileges all = DefaultOfPublic(kind)) out.push_back({kEverybody, owner, all, 0});
-  out.push_back({owner, owner, AllPrivileges(kind), 0});
+  out.push_back({owner, owner, AllPrivileges(kind, dialect), 0});
   return out;
 }
 
@@ -162,7 +165,13 @@ HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& t
   constexpr Privileges kWrites = kInsert | kUpdate | kDelete;
   if ((out.held & kWrites) != kWrites && !IsSystemCatalog(table) && access.Inherits(role, kWriteAllData))
     out.held |= kWrites & AllPrivileges(kind);
+  const bool maintains = kind == ObjectKind::kTable && (out.grantable == AllPrivileges(kind) || (out.held & kMaintain));
+  if (maintains || (kind == ObjectKind::kTable && access.Inherits(role, kMaintainer))) out.held |= kMaintain;
   return out;
+}
+
+bool MayMaintain(const Access& access, RoleId role, const Table& table) {
+  return IsOwner(access, role, OwnerOf(table.descriptor)) || (TablePrivileges(access, role, table).held & kMaintain);
 }
 
 HeldPrivileges ColumnPrivileges(const Access& access, RoleId role, const Table& table, const ColumnDescriptor& column) {

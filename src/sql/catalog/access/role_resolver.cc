@@ -13,7 +13,9 @@ StatusOr<RoleId> RoleResolver::Find(const ParsedRoleName& role) const {
 
 Status RoleResolver::CheckMember(RoleId role) const {
   if (access_.IsMember(current_, role)) return OkStatus();
-  return {Code::kPermissionDenied, "42501", "must be member of role \"" + access_.NameOf(role) + "\""};
+  const bool is_later = access_.DialectOf(access_.database_catalog()->database) == Dialect::k17;
+  return {Code::kPermissionDenied, "42501",
+          (is_later ? "must be able to SET ROLE \"" : "must be member of role \"") + access_.NameOf(role) + "\""};
 }
 
 }  // namespace orrery::sql

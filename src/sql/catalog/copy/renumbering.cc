@@ -128,8 +128,11 @@ void Renumbering::Apply(RoutineDescriptor& routine) const {
 void Renumbering::Apply(AccessDescriptor& objects) const {
   for (SchemaDescriptor& schema : objects.schemas) ApplyToAll(schema.schema, schema.database);
   for (DefaultGrants& rule : objects.defaults) Apply(rule.schema);
-  for (ExtensionDescriptor& extension : objects.extensions)
+  for (ExtensionDescriptor& extension : objects.extensions) {
     ApplyToAll(extension.id, extension.schema, extension.database);
+    for (ExtensionMember& member : extension.members) Apply(member.id);
+    for (ExtensionConfiguration& dumped : extension.configuration) Apply(dumped.relation);
+  }
   for (CollationDescriptor& collation : objects.collations) ApplyToAll(collation.id, collation.schema);
   for (BuiltInGrants& built_in : objects.built_ins) Apply(built_in.database);
   for (PublicationDescriptor& publication : objects.publications) {

@@ -15,6 +15,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/role_resolver.h"
+#include "sql/catalog/ddl/database_locale.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/dependencies/dependency_search.h"
 #include "sql/catalog/dependencies/drop_objects.h"
@@ -35,8 +36,9 @@ std::string FullName(const ParsedTableName& name) { return (name.schema.empty() 
 
 bool IsOfC(std::string_view locale) { return locale == "C" || locale == "POSIX"; }
 
-// ICU's locale; empty: C.
-StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, bool& nondeterministic) {
+// Returns ICU's locale, which is empty for the other providers, and sets the other fields of `made`.
+StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, CollationDescriptor& made) {
+  bool& nondeterministic = made.nondeterministic;
   std::string provider = "libc", locale;
   for (const ParsedOption& option : options) {
     if (option.name == "provider") {
@@ -48,14 +50,21 @@ StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, bool& n
       nondeterministic = value == "false" || value == "off" || value == "0";
       if (!nondeterministic && !value.empty() && value != "true" && value != "on" && value != "1")
         return Status(Code::kInvalidArgument, "42601", "deterministic requires a Boolean value");
+    } else if (option.name == "rules") {
+      return UnsupportedError("a collation with ICU rules");
     } else if (option.name != "version") {
       return Status(Code::kInvalidArgument, "42601", "collation attribute \"" + option.name + "\" not recognized");
     }
   }
-  if (provider != "icu" && provider != "libc") return BadCollation("unrecognized collation provider: " + provider);
+  if (provider != "icu" && provider != "libc" && provider != "builtin")
+    return BadCollation("unrecognized collation provider: " + provider);
   if (locale.empty()) return BadCollation("parameter \"locale\" must be specified");
-  if (provider == "libc" && nondeterministic)
+  if (provider != "icu" && nondeterministic)
     return Status(Code::kUnimplemented, "0A000", "nondeterministic collations not supported with this provider");
+  if (provider == "builtin") {
+    ASSIGN_OR_RETURN(made.builtin_locale, BuiltinLocale(locale));
+    return std::string();
+  }
   if (provider == "libc" && IsOfC(locale)) return std::string();
   if (provider == "libc") return UnsupportedError("a collation of libc's locale " + locale);
   RETURN_IF_ERROR(CheckIcuLocale(locale));
@@ -85,19 +94,23 @@ Status CollationDdl::Run(const CreateCollation& command) {
   CollationDescriptor made{
       .id = {}, .schema = ddl_.schemas.FindSchema(schema), .name = command.name.name, .owner = ddl_.scope.role()};
   if (command.from.empty()) {
-    ASSIGN_OR_RETURN(made.locale, LocaleOf(command.options, made.nondeterministic));
+    ASSIGN_OR_RETURN(made.locale, LocaleOf(command.options, made));
     if (made.nondeterministic && !ddl_.scope.catalog().has_partitions())
       return AwaitsUpgrade("a nondeterministic collation");
   } else {
     const ParsedTableName from{.schema = command.from.size() > 1 ? command.from[0] : "", .name = command.from.back()};
     const auto other = FindMade(*access, from);
-    const Collation* const known = FindSystemCollation(from.name);
+    const Collation* known = FindSystemCollation(from.name);
+    if (known == nullptr && other == access->descriptor().collations.end()) known = FindLaterCollation(from.name);
     if (known == nullptr && other == access->descriptor().collations.end()) return NoSuchCollation(FullName(from));
     if (known != nullptr && known->oid == kDefaultCollation)
       return BadCollation("collation \"default\" cannot be copied");
     made.locale = known != nullptr ? known->locale : other->locale;
     made.nondeterministic = known == nullptr && other->nondeterministic;
+    made.builtin_locale = known != nullptr ? known->builtin_locale : other->builtin_locale;
   }
+  if (!made.builtin_locale.empty() && !ddl_.scope.catalog().has_version_26())
+    return AwaitsUpgrade("the collation provider builtin");
   const auto is_taken = [&](const CollationDescriptor& c) { return c.schema == made.schema && c.name == made.name; };
   const auto& all = access->descriptor().collations;
   if (std::any_of(all.begin(), all.end(), is_taken)) {
@@ -109,7 +122,7 @@ Status CollationDdl::Run(const CreateCollation& command) {
   }
   ASSIGN_OR_RETURN(made.id, ddl_.scope.NewId(ddl_.context));
   const Oid oid = Oid(made.id.value());
-  RegisterCollation({oid, made.name, made.locale, made.nondeterministic});
+  RegisterCollation({oid, made.name, made.locale, made.nondeterministic, made.builtin_locale});
   made.version = CollationVersion(oid);
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) { after.collations.push_back(std::move(made)); });
 }

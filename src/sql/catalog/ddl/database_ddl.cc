@@ -18,6 +18,7 @@
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/copy/database_copy.h"
 #include "sql/catalog/copy/template_source.h"
+#include "sql/catalog/ddl/database_dialect.h"
 #include "sql/catalog/ddl/database_locale.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/records.h"
@@ -67,8 +68,10 @@ StatusOr<bool> IsInert(const ParsedOption& option) {
   } else if (name == "tablespace") {
     if (option.has_value && option.value != "pg_default")
       return Status(Code::kNotFound, "42704", "tablespace \"" + option.value + "\" does not exist");
+  } else if (name == "icu_rules") {
+    return UnsupportedError("a database with ICU_RULES");
   } else {
-    return name == "strategy" || name == "collation_version" || IsAboutLocale(name);
+    return name == kDialectOption || name == "strategy" || name == "collation_version" || IsAboutLocale(name);
   }
   return true;
 }
@@ -134,14 +137,18 @@ Status DatabaseDdl::Run(const CreateDatabase& command) {
   if (!from->is_template && !IsOwner(*access, ddl_.scope.role(), from->owner))
     return Forbidden("permission denied to copy database \"" + template_name + "\"");
   if (access->FindDatabase(command.name) != nullptr) return DatabaseExists(command.name);
+  RETURN_IF_ERROR(ChooseDialect(ddl_, *access, command.options, *from, database));
   RETURN_IF_ERROR(ReadLocale(command.options, *from, database));
+  if (!database.builtin_locale.empty() && !ddl_.scope.catalog().has_version_26())
+    return AwaitsUpgrade("the locale provider builtin");
   // The copy has the privileges of that time, which may have been revoked since.
   if (!command.as_of.IsZero() && !access->IsSuperuser(ddl_.scope.role()))
     return Forbidden("must be superuser to copy a database as of a past time");
   TemplateSource source(ddl_, *from, command.as_of);
   ASSIGN_OR_RETURN(const BackedUpCatalog catalog, source.ReadCatalog(*access));
   if (from->name == "template0" && !catalog.relations.empty() &&
-      (database.locale != from->locale || database.icu_locale != from->icu_locale))
+      (database.locale != from->locale || database.icu_locale != from->icu_locale ||
+       database.builtin_locale != from->builtin_locale))
     return UnsupportedError("copying tables into a database with another locale");
   RestoreResult made;
   ASSIGN_OR_RETURN(const AccessPtr present, MayShareTypes(catalog.catalogs.cluster->descriptor)

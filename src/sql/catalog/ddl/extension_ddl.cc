@@ -28,7 +28,7 @@ Status ExtensionDdl::SetExtensions(const CatalogTxn::ChangeExtensions& change) {
     if (IsExtensionOfVersion19(extension.name) && !ddl_.scope.catalog().has_partitions())
       return AwaitsUpgrade("extension " + extension.name);
   for (const ExtensionDescriptor& extension : after.extensions)
-    if (IsExtensionOfVersion26(extension.name) && !ddl_.scope.catalog().has_version_26())
+    if ((extension.has_script || IsExtensionOfVersion26(extension.name)) && !ddl_.scope.catalog().has_version_26())
       return AwaitsUpgrade("extension " + extension.name);
   if (!ddl_.scope.catalog().has_composite_keys() &&
       std::ranges::count(after.extensions, "tablefunc", &ExtensionDescriptor::name) > 0)

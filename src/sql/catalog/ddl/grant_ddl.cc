@@ -113,6 +113,8 @@ StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, Obje
     }
     out.privileges |= one;
   }
+  if ((out.privileges & privilege::kMaintain) != 0 && !ddl_.scope.catalog().has_version_26())
+    return AwaitsUpgrade("the privilege MAINTAIN");
   return out;
 }
 
@@ -245,7 +247,8 @@ Status GrantDdl::ChangeRelation(const Change& change, const TablePtr& table, Gra
   if (target == GrantTarget::kSequence && !is_sequence)
     return {Code::kInvalidArgument, "42809", "\"" + table->name() + "\" is not a sequence"};
   const ObjectKind kind = is_sequence ? ObjectKind::kSequence : ObjectKind::kTable;
-  Privileges privileges = change.all ? AllPrivileges(kind) : change.privileges;
+  const Dialect dialect = ddl_.schemas.dialect();
+  Privileges privileges = change.all ? AllPrivileges(kind, change.revoke ? Dialect::k17 : dialect) : change.privileges;
   if (const Privileges odd = privileges & ~AllPrivileges(kind)) {
     if (!is_sequence) return Invalid("invalid privilege type " + NameOfFirst(odd) + " for table");
     ddl_.Warn("0LP01", "sequence \"" + table->name() + "\" only supports USAGE, SELECT, and UPDATE privileges");
@@ -253,7 +256,7 @@ Status GrantDdl::ChangeRelation(const Change& change, const TablePtr& table, Gra
   }
   if (table->virtual_table && !is_sequence) return UnsupportedError("changing privileges of system catalogs");
   TableDescriptor after = table->descriptor;
-  const std::vector<Grant> before = GrantsInForce(*table);
+  const std::vector<Grant> before = GrantsInForce(kind, OwnerOf(after), after.grants, dialect);
   if (privileges != 0) {
     std::vector<Grant> grants = before;
     const Object object{kind, OwnerOf(after), KindName(*table), table->name(), "", table.get()};
@@ -332,7 +335,9 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
   std::vector<RoleId> roles;
   for (const ParsedRoleName& name : statement.roles) {
     ASSIGN_OR_RETURN(roles.emplace_back(), roles_.Find(name));
-    RETURN_IF_ERROR(roles_.CheckMember(roles.back()));
+    if (ddl_.schemas.dialect() == Dialect::k15) RETURN_IF_ERROR(roles_.CheckMember(roles.back()));
+    else if (!access_->Inherits(ddl_.scope.role(), roles.back()))
+      return {Code::kPermissionDenied, "42501", "permission denied to change default privileges"};
   }
   if (roles.empty()) roles.push_back(ddl_.scope.role());
   std::vector<DescriptorId> schemas;
@@ -346,7 +351,9 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
   if (schemas.empty()) schemas.emplace_back();
   const ObjectKind object = ObjectOf(target);
   ASSIGN_OR_RETURN(const Change change, Read(statement.change, object));
-  const Privileges privileges = change.all ? AllPrivileges(object) : change.privileges;
+  const Dialect dialect = ddl_.schemas.dialect();
+  const Privileges privileges =
+      change.all ? AllPrivileges(object, change.revoke ? Dialect::k17 : dialect) : change.privileges;
   if (const Privileges odd = privileges & ~AllPrivileges(object))
     return Invalid("invalid privilege type " + NameOfFirst(odd) + " for relation");
   using Kind = DefaultGrants::Kind;
@@ -364,7 +371,8 @@ Status GrantDdl::Run(const ChangeDefaultPrivileges& statement) {
         auto found = std::find_if(after.defaults.begin(), after.defaults.end(), [&](const DefaultGrants& d) {
           return d.role == role && d.schema == scope && d.kind == kind;
         });
-        const std::vector<Grant> built_in = schema ? std::vector<Grant>() : GrantsInForce(object, role, std::nullopt);
+        const std::vector<Grant> built_in =
+            schema ? std::vector<Grant>() : GrantsInForce(object, role, std::nullopt, dialect);
         std::vector<Grant> grants = found == after.defaults.end() ? built_in : found->grants.list;
         for (const RoleId grantee : change.grantees) {
           if (!change.revoke && change.option && grantee == kEverybody)

@@ -205,11 +205,12 @@ Status IndexDdl::Run(const AlterIndexCommand& command) {
 // The tables of a schema, or of the database if `schema_name` is empty. The current role must own it.
 static StatusOr<std::vector<TablePtr>> ListTablesToReindex(const DdlContext& ddl, const std::string& schema_name) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
-  if (schema_name.empty()) {
+  const bool maintains = access->Inherits(ddl.scope.role(), kMaintainer);
+  if (!maintains && schema_name.empty()) {
     const DatabaseDescriptor* const database = access->FindDatabase(ddl.scope.database());
     if (database == nullptr || !IsOwner(*access, ddl.scope.role(), database->owner))
       return NotOwner("database", database != nullptr ? database->name : "");
-  } else if (!IsSchemaOwner(*access, ddl.scope.role(), ddl.schemas.FindSchema(schema_name))) {
+  } else if (!maintains && !IsSchemaOwner(*access, ddl.scope.role(), ddl.schemas.FindSchema(schema_name))) {
     return NotOwner("schema", schema_name);
   }
   ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl.lookup.ListTables(ddl.context));
@@ -227,7 +228,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
       if (!table) return ddl_.schemas.NoTable(command.index);
       return {Code::kInvalidArgument, "42809", "\"" + command.index.name + "\" is not an index"};
     }
-    RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *found.table, "index", command.index.name));
+    RETURN_IF_ERROR(ddl_.privileges.CheckMayMaintain(ddl_.context, *found.table, "index", command.index.name));
     tables.push_back(found.table);
   } else if (!command.table.name.empty()) {
     ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, command.table));
@@ -236,7 +237,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
       if (!index.table) return ddl_.schemas.NoTable(command.table);
       return {Code::kInvalidArgument, "42809", "\"" + command.table.name + "\" is not a table or materialized view"};
     }
-    RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
+    RETURN_IF_ERROR(ddl_.privileges.CheckMayMaintain(ddl_.context, *table));
     if (table->virtual_table) return SystemCatalog(*table);
     tables.push_back(std::move(table));
   } else {

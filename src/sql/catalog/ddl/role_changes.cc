@@ -1,6 +1,7 @@
 #include "sql/catalog/ddl/role_changes.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "orrery/base/wire.h"
@@ -17,6 +18,9 @@ namespace orrery::sql {
 namespace {
 
 Status Denied(std::string_view message) { return {Code::kPermissionDenied, "42501", message}; }
+Status DeniedBecause(const std::string& action, const std::string& rule) {
+  return Denied("permission denied to " + action).WithDetail("Only roles with " + rule + ".");
+}
 std::string Quoted(std::string_view role) { return "role \"" + std::string(role) + "\""; }
 Status NoSuchRole(std::string_view name) { return {Code::kNotFound, "42704", Quoted(name) + " does not exist"}; }
 Status Exists(std::string_view name) { return {Code::kAlreadyExists, "42710", Quoted(name) + " already exists"}; }
@@ -106,9 +110,58 @@ bool RoleChanges::MayCreateRoles() const {
   return role != nullptr && (role->superuser || role->create_role);
 }
 
+Status RoleChanges::CheckAdministers(const RoleDescriptor& role, std::string_view verb) const {
+  if (IsSuperuser()) return OkStatus();
+  const std::string word(verb);
+  if (role.superuser)
+    return DeniedBecause(word + " role", "the SUPERUSER attribute may " + word + " roles with the SUPERUSER attribute");
+  if (MayCreateRoles() && access_->IsAdmin(actor_.current, role.id)) return OkStatus();
+  return DeniedBecause(word + " role", "the CREATEROLE attribute and the ADMIN option on " + Quoted(role.name) +
+                                           " may " + word + " this role");
+}
+
+// A role can give others only the attributes that it has.
+Status RoleChanges::CheckDelegated(const RoleOptions& options, std::string_view verb) const {
+  const RoleDescriptor* const own = access_->Find(actor_.current);
+  const std::tuple<std::optional<bool>, bool RoleDescriptor::*, std::string> attributes[] = {
+      {options.superuser, &RoleDescriptor::superuser, "SUPERUSER"},
+      {options.create_database, &RoleDescriptor::create_database, "CREATEDB"},
+      {options.replication, &RoleDescriptor::replication, "REPLICATION"},
+      {options.bypass_row_security, &RoleDescriptor::bypass_row_security, "BYPASSRLS"}};
+  const bool creates = verb == "create";
+  for (const auto& [wanted, field, name] : attributes) {
+    if (!(creates ? wanted.value_or(false) : wanted.has_value()) || (own != nullptr && own->*field)) continue;
+    const std::string attribute = "the " + name + " attribute";
+    return DeniedBecause(std::string(verb) + " role",
+                         attribute + (creates ? " may create roles with " : " may change ") + attribute);
+  }
+  return OkStatus();
+}
+
+Status RoleChanges::ChangeMembers(const MembershipChange& change, RoleId actor) {
+  ASSIGN_OR_RETURN(access_, ChangeMemberships(access_, {actor, access_->DialectOf(actor_.database)}, change, result_));
+  return OkStatus();
+}
+
+Status RoleChanges::Grant(const GrantRoles& command) {
+  MembershipChange change{.revokes = command.revokes, .cascade = command.cascade, .options = command.options};
+  if (command.grantor && (IsLater() || !command.revokes)) {  // PostgreSQL 15 ignores the grantor of a REVOKE
+    ASSIGN_OR_RETURN(change.grantor, Resolve(*command.grantor));
+  }
+  ASSIGN_OR_RETURN(change.members, Resolve(command.members));
+  for (const std::string& name : command.roles) {
+    ASSIGN_OR_RETURN(change.role, Resolve(ParsedRoleName{.name = name}));
+    RETURN_IF_ERROR(ChangeMembers(change));
+  }
+  return OkStatus();
+}
+
 Status RoleChanges::CheckCreate(const CreateRole& command) const {
   const RoleOptions& options = command.options;
-  if (!IsSuperuser()) {
+  if (!IsSuperuser() && IsLater()) {
+    if (!MayCreateRoles()) return DeniedBecause("create role", "the CREATEROLE attribute may create roles");
+    RETURN_IF_ERROR(CheckDelegated(options, "create"));
+  } else if (!IsSuperuser()) {
     if (options.superuser.value_or(false)) return Denied("must be superuser to create superusers");
     if (options.replication.value_or(false)) return Denied("must be superuser to create replication users");
     if (options.bypass_row_security.value_or(false)) return Denied("must be superuser to create bypassrls users");
@@ -127,7 +180,7 @@ Status RoleChanges::SetOptions(const RoleOptions& options, const Salt& salt, Rol
   set(options.login, role.login);
   set(options.replication, role.replication);
   set(options.bypass_row_security, role.bypass_row_security);
-  if (options.inherit) role.no_inherit = !*options.inherit;
+  if (options.inherit) SetInheritAttribute(role, *options.inherit, access_->DialectOf(actor_.database));
   if (options.sessions_max) {
     if (*options.sessions_max < -1) {
       return {Code::kInvalidArgument, "22023", "invalid connection limit: " + std::to_string(*options.sessions_max)};
@@ -163,12 +216,19 @@ Status RoleChanges::Create(const CreateRole& command, RoleId id, const Salt& sal
   roles.push_back(std::move(role));
   access_ = access_->WithCluster(access_->cluster(), std::move(roles));
   ASSIGN_OR_RETURN(const std::vector<RoleId> member_of, Resolve(options.member_of));
-  for (const RoleId group : member_of)
-    RETURN_IF_ERROR(AddMembers({.role = group, .members = {id}, .grantor = actor_.current}));
+  for (const RoleId group : member_of) RETURN_IF_ERROR(ChangeMembers({.role = group, .members = {id}}));
+  if (IsLater() && !IsSuperuser()) {
+    const MembershipOptions administers{.admin = true, .inherit = false, .set = false};
+    RETURN_IF_ERROR(ChangeMembers({.role = id, .members = {actor_.current}, .options = administers}, kRoleOid));
+    const MembershipOptions own{.inherit = command.self_grant.inherit.has_value(),
+                                .set = command.self_grant.set.has_value()};
+    if (*own.inherit || *own.set)
+      RETURN_IF_ERROR(ChangeMembers({.role = id, .members = {actor_.current}, .options = own}));
+  }
   ASSIGN_OR_RETURN(std::vector<RoleId> admins, Resolve(options.admins));
-  RETURN_IF_ERROR(AddMembers({.role = id, .members = std::move(admins), .grantor = actor_.current, .admin = true}));
+  RETURN_IF_ERROR(ChangeMembers({.role = id, .members = std::move(admins), .options = {.admin = true}}));
   ASSIGN_OR_RETURN(std::vector<RoleId> members, Resolve(options.members));
-  return AddMembers({.role = id, .members = std::move(members), .grantor = actor_.current});
+  return ChangeMembers({.role = id, .members = std::move(members)});
 }
 
 Status RoleChanges::CheckAlter(const RoleDescriptor& role, const AlterRole& command) const {
@@ -178,6 +238,7 @@ Status RoleChanges::CheckAlter(const RoleDescriptor& role, const AlterRole& comm
         .WithDetail("The bootstrap superuser must have the SUPERUSER attribute.");
   }
   if (IsSuperuser()) return OkStatus();
+  if (IsLater()) return CheckAlterByLaterRules(role, command);
   if (role.superuser || options.superuser) {
     return Denied("must be superuser to alter superuser roles or change superuser attribute");
   }
@@ -193,6 +254,17 @@ Status RoleChanges::CheckAlter(const RoleDescriptor& role, const AlterRole& comm
   return changes_more || !changes_password || role.id != actor_.current ? Denied("permission denied") : OkStatus();
 }
 
+Status RoleChanges::CheckAlterByLaterRules(const RoleDescriptor& role, const AlterRole& command) const {
+  const RoleOptions& options = command.options;
+  const bool changes_attributes = options.inherit || options.create_role || options.create_database || options.login ||
+                                  options.sessions_max || options.valid_until || options.replication ||
+                                  options.bypass_row_security;
+  const bool changes_password = options.password || options.clears_password;
+  if (role.superuser || changes_attributes || (changes_password && role.id != actor_.current))
+    RETURN_IF_ERROR(CheckAdministers(role, "alter"));
+  return CheckDelegated(options, "alter");
+}
+
 Status RoleChanges::Alter(const AlterRole& command, const Salt& salt) {
   if (IsReserved(command.role.name)) return Reserved(command.role.name, kReservedRoles);
   ASSIGN_OR_RETURN(const RoleId id, Resolve(command.role));
@@ -203,8 +275,7 @@ Status RoleChanges::Alter(const AlterRole& command, const Salt& salt) {
   RETURN_IF_ERROR(SetOptions(command.options, salt, after));
   ChangeRole(id, [&](RoleDescriptor& role) { role = after; });
   ASSIGN_OR_RETURN(std::vector<RoleId> members, Resolve(command.options.members));
-  const Members change{.role = id, .members = std::move(members), .grantor = actor_.current};
-  return command.drops_members ? RemoveMembers(change) : AddMembers(change);
+  return ChangeMembers({.role = id, .members = std::move(members), .revokes = command.drops_members});
 }
 
 // Every node keeps all roles and databases in memory.
@@ -221,7 +292,9 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   if (command.role) {
     if (IsReserved(command.role->name)) return Reserved(command.role->name, kReservedRoles);
     ASSIGN_OR_RETURN(id, Resolve(*command.role));
-    if (access_->IsSuperuser(id)) {
+    if (IsLater()) {
+      if (id != actor_.current) RETURN_IF_ERROR(CheckAdministers(*access_->Find(id), "alter"));
+    } else if (access_->IsSuperuser(id)) {
       if (!IsSuperuser()) return Denied("must be superuser to alter superusers");
     } else if (!MayCreateRoles() && id != actor_.current) {
       return Denied("permission denied");
@@ -243,7 +316,8 @@ Status RoleChanges::Set(const AlterRoleSetting& command) {
   const auto change = [&](std::vector<std::string>& settings) {
     if (command.name.empty()) {
       std::erase_if(settings, [&](const std::string& setting) {
-        return IsSuperuser() || !IsSuperuserSetting(std::string_view(setting).substr(0, setting.find('=')));
+        const std::string_view name = std::string_view(setting).substr(0, setting.find('='));
+        return name != kDialectSetting && (IsSuperuser() || !IsSuperuserSetting(name));
       });
       return;
     }
@@ -287,85 +361,16 @@ Status RoleChanges::Rename(const RenameRole& command) {
   for (const std::string& name : {command.name, command.new_name})
     if (IsReserved(name)) return Reserved(name, kReservedNames);
   if (access_->Find(command.new_name) != nullptr) return Exists(command.new_name);
+  if (IsLater()) RETURN_IF_ERROR(CheckAdministers(*role, "rename"));
   if (role->superuser && !IsSuperuser()) return Denied("must be superuser to rename superusers");
   if (!MayCreateRoles()) return Denied("permission denied to rename role");
   ChangeRole(role->id, [&](RoleDescriptor& renamed) { renamed.name = command.new_name; });
   return OkStatus();
 }
 
-Status RoleChanges::CheckMembers(RoleId role, RoleId grantor) const {
-  if (access_->IsSuperuser(role)) {
-    if (!IsSuperuser()) return Denied("must be superuser to alter superusers");
-  } else if (!MayCreateRoles() && !access_->IsAdmin(grantor, role)) {
-    return Denied("must have admin option on role \"" + access_->NameOf(role) + "\"");
-  }
-  return OkStatus();
-}
-
-Status RoleChanges::AddMembers(const Members& change) {
-  if (change.members.empty()) return OkStatus();
-  RETURN_IF_ERROR(CheckMembers(change.role, change.grantor));
-  const std::string role = access_->NameOf(change.role);
-  if (change.role == kDatabaseOwner) return InternalError(Quoted(role) + " cannot have explicit members");
-  if (change.grantor != actor_.current && !IsSuperuser()) return Denied("must be superuser to set grantor");
-  for (const RoleId member : change.members) {
-    const std::string name = access_->NameOf(member);
-    if (member == kDatabaseOwner) return InternalError(Quoted(name) + " cannot be a member of any role");
-    if (access_->IsMemberByGrant(change.role, member)) {
-      return {Code::kInvalidArgument, "0LP01", Quoted(role) + " is a member of " + Quoted(name)};
-    }
-    const auto& of = access_->Find(member)->member_of;
-    const auto there = std::find_if(of.begin(), of.end(), [&](const Membership& m) { return m.role == change.role; });
-    if (there != of.end() && (!change.admin || there->admin)) {
-      Notice("NOTICE", "00000", Quoted(name) + " is already a member of " + Quoted(role));
-      continue;
-    }
-    ChangeRole(member, [&](RoleDescriptor& changed) {
-      std::erase_if(changed.member_of, [&](const Membership& m) { return m.role == change.role; });
-      const auto after = std::find_if(changed.member_of.begin(), changed.member_of.end(),
-                                      [&](const Membership& m) { return m.role > change.role; });
-      changed.member_of.insert(after, {.role = change.role, .grantor = change.grantor, .admin = change.admin});
-    });
-  }
-  return OkStatus();
-}
-
-Status RoleChanges::RemoveMembers(const Members& change) {
-  if (change.members.empty()) return OkStatus();
-  RETURN_IF_ERROR(CheckMembers(change.role, change.grantor));
-  for (const RoleId member : change.members) {
-    const auto& of = access_->Find(member)->member_of;
-    const auto is_it = [&](const Membership& m) { return m.role == change.role; };
-    if (std::none_of(of.begin(), of.end(), is_it)) {
-      Notice("WARNING", "01000",
-             Quoted(access_->NameOf(member)) + " is not a member of " + Quoted(access_->NameOf(change.role)));
-      continue;
-    }
-    ChangeRole(member, [&](RoleDescriptor& changed) {
-      if (!change.admin) std::erase_if(changed.member_of, is_it);
-      for (Membership& membership : changed.member_of)
-        if (is_it(membership)) membership.admin = false;
-    });
-  }
-  return OkStatus();
-}
-
-Status RoleChanges::Grant(const GrantRoles& command) {
-  RoleId grantor = actor_.current;
-  if (command.grantor) {
-    ASSIGN_OR_RETURN(grantor, Resolve(*command.grantor));
-  }
-  ASSIGN_OR_RETURN(const std::vector<RoleId> members, Resolve(command.members));
-  for (const std::string& name : command.roles) {
-    ASSIGN_OR_RETURN(const RoleId role, Resolve(ParsedRoleName{.name = name}));
-    const Members change{.role = role, .members = members, .grantor = grantor, .admin = command.admin};
-    RETURN_IF_ERROR(command.revokes ? RemoveMembers(change) : AddMembers(change));
-  }
-  return OkStatus();
-}
-
 Status RoleChanges::Comment(const CommentOnRole& command) {
   ASSIGN_OR_RETURN(const RoleId role, Resolve(ParsedRoleName{.name = command.name}));
+  if (IsLater()) RETURN_IF_ERROR(CheckAdministers(*access_->Find(role), "comment on"));
   if (access_->IsSuperuser(role) && !IsSuperuser()) return Denied("must be superuser");
   if (!MayCreateRoles()) return Denied("must have CREATEROLE privilege");
   ChangeRole(role, [&](RoleDescriptor& changed) { changed.comment = command.comment; });
@@ -388,6 +393,7 @@ StatusOr<std::vector<RoleId>> RoleChanges::RolesToDrop(const DropRoles& command)
     }
     if (role->id == actor_.current) return in_use("current user cannot be dropped");
     if (role->id == actor_.session) return in_use("session user cannot be dropped");
+    if (IsLater()) RETURN_IF_ERROR(CheckAdministers(*role, "drop"));
     if (role->superuser && !IsSuperuser()) return Denied("must be superuser to drop superusers");
     if (role->id < kFirstUserDescriptorId) {
       return Status(Code::kFailedPrecondition, "2BP01",
@@ -407,6 +413,7 @@ void RoleChanges::Drop(RoleId id) {
 }
 
 void RoleChanges::DropRights(RoleId role) {
+  if (IsLater()) access_ = WithoutGrantsBy(access_, role);
   ClusterDescriptor cluster = access_->cluster();
   AccessDescriptor descriptor = access_->descriptor();
   ChangeRoutines(descriptor, [&](const RoutinePtr& routine) {
@@ -427,10 +434,11 @@ void RoleChanges::DropRights(RoleId role) {
   std::erase_if(descriptor.defaults, [&](const DefaultGrants& rule) { return rule.role == role && is_here(rule); });
   for (DefaultGrants& rule : descriptor.defaults)
     std::erase_if(rule.grants.list, [&](const sql::Grant& grant) { return grant.grantee == role && is_here(rule); });
+  const Dialect dialect = access_->DialectOf(actor_.database);
   std::erase_if(descriptor.defaults, [&](const DefaultGrants& rule) {
     if (!rule.CoversDatabase(actor_.database)) return is_here(rule) && rule.grants.list.empty();
     return std::ranges::is_permutation(rule.grants.list,
-                                       GrantsInForce(ObjectKindOf(rule.kind), rule.role, std::nullopt));
+                                       GrantsInForce(ObjectKindOf(rule.kind), rule.role, std::nullopt, dialect));
   });
   std::vector<TypeDescriptor> types = access_->types();
   for (TypeDescriptor& type : types) {

@@ -1,5 +1,5 @@
-// RoleChanges: what statements about roles do to them, and who may, as PostgreSQL 15 judges. Works on a copy of Access;
-// what depends on tables is the caller's. Pure. Not thread-safe.
+// RoleChanges: what statements about roles do to them, and who may, by the dialect of the actor's database. Works on
+// a copy of Access; what depends on tables is the caller's. Pure. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/catalog/descriptor.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "sql/catalog/ddl/memberships.h"
 
 namespace orrery::sql {
 
@@ -62,15 +63,13 @@ class RoleChanges {
   bool IsSuperuser() const { return access_->IsSuperuser(actor_.current); }
   bool MayCreateRoles() const;
   Status CheckAlter(const RoleDescriptor& role, const AlterRole& command) const;
-  Status CheckMembers(RoleId role, RoleId grantor) const;
-  struct Members {
-    RoleId role = 0;
-    std::vector<RoleId> members;
-    RoleId grantor = 0;
-    bool admin = false;
-  };
-  Status AddMembers(const Members& members);
-  Status RemoveMembers(const Members& members);
+  bool IsLater() const { return access_->DialectOf(actor_.database) == Dialect::k17; }
+  // PostgreSQL 17's rule: CREATEROLE applies only to the roles on which the actor holds the ADMIN option.
+  Status CheckAdministers(const RoleDescriptor& role, std::string_view verb) const;
+  Status CheckDelegated(const RoleOptions& options, std::string_view verb) const;
+  Status CheckAlterByLaterRules(const RoleDescriptor& role, const AlterRole& command) const;
+  Status ChangeMembers(const MembershipChange& change, RoleId actor);
+  Status ChangeMembers(const MembershipChange& change) { return ChangeMembers(change, actor_.current); }
   Status SetOptions(const RoleOptions& options, const Salt& salt, RoleDescriptor& role);
   void Notice(std::string_view severity, std::string_view sqlstate, const std::string& message);
 

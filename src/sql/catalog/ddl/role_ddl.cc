@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,8 +15,10 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/password.h"
+#include "sql/catalog/ddl/database_dialect.h"
 #include "sql/catalog/ddl/owned_objects.h"
 #include "sql/catalog/ddl/role_changes.h"
+#include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/dependency_locks.h"
 
@@ -109,6 +112,22 @@ Status CheckMayGiveSchemas(const Access& access, const DdlContext& ddl, const st
   return OkStatus();
 }
 
+// It locks the database's catalog and tables, which must happen before the cluster's catalog is locked.
+Status PrepareIfSwitch(const DdlContext& ddl, const RoleStatement& statement) {
+  const auto* const setting = std::get_if<AlterRoleSetting>(&statement.action);
+  if (setting == nullptr || setting->role || setting->database.empty() || setting->name != kDialectSetting)
+    return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindLatestAccess(ddl.context));
+  ASSIGN_OR_RETURN(const DatabaseDescriptor* const database,
+                   ddl.privileges.FindOwnDatabase(*access, setting->database));
+  const Dialect to = setting->value == DialectName(Dialect::k17) ? Dialect::k17 : Dialect::k15;
+  if (to == database->dialect) return OkStatus();
+  // Otherwise the owner of a database could choose the laxer rules for its own CREATEROLE.
+  if (to == Dialect::k15 && !access->IsSuperuser(ddl.scope.role()))
+    return {Code::kPermissionDenied, "42501", "must be superuser to switch a database to PostgreSQL 15"};
+  return PrepareDialectSwitch(ddl, *database, to);
+}
+
 }  // namespace
 
 Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
@@ -135,7 +154,9 @@ Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes
         if (!schema.database && database != ddl_.scope.database() && Mentions(schema.grants, role)) ++counts[database];
     }
     std::string detail;
-    const std::vector<std::string> dependents = DependentTables(tables, role, described);
+    std::vector<std::string> dependents = DependentTables(tables, role, described);
+    if (ddl_.schemas.dialect() == Dialect::k17)
+      std::ranges::copy(DescribeGrantsBy(*changes.access(), role), std::back_inserter(dependents));
     for (const std::string& dependent : all.DependentsOf(role, dependents, std::move(counts)))
       detail += (detail.empty() ? "" : "\n") + dependent;
     if (!detail.empty()) {
@@ -195,6 +216,7 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
   }
   if (std::holds_alternative<ReassignOwned>(statement->action))
     RETURN_IF_ERROR(AccessWriter(ddl_).FindAccessForChange().status());
+  RETURN_IF_ERROR(PrepareIfSwitch(ddl_, *statement));
   ASSIGN_OR_RETURN(const AccessPtr before, AccessWriter(ddl_).FindClusterForChange());
   RoleChanges changes(
       before, {.current = ddl_.scope.role(), .session = statement->session_role, .database = ddl_.scope.database()},
@@ -232,6 +254,8 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
   }
   if (changes.access() == before) return OkStatus();
   const Access& after = *changes.access();
+  if (!ddl_.scope.catalog().has_version_26() && HasLaterMemberships(after))
+    return AwaitsUpgrade("a role membership of PostgreSQL 16 or later");
   if (after.database_catalog() != before->database_catalog())
     RETURN_IF_ERROR(AccessWriter(ddl_).PublishAccess(*before, after.descriptor(), after.types()));
   return AccessWriter(ddl_).Publish({after.cluster_catalog(), {}});

@@ -204,7 +204,7 @@ Status ViewDdl::CheckConcurrentRefresh(const TableName& name) {
   const Table& view = *use.table;
   if (view.descriptor.kind != RelationKind::kMaterializedView)
     return {Code::kUnimplemented, "0A000", "\"" + view.name() + "\" is not a materialized view"};
-  RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, view));
+  RETURN_IF_ERROR(ddl_.privileges.CheckMayMaintain(ddl_.context, view));
   if (view.descriptor.view.awaits_refresh) {
     return {Code::kUnimplemented, "0A000", "CONCURRENTLY cannot be used when the materialized view is not populated"};
   }
@@ -226,7 +226,7 @@ Status ViewDdl::Run(const RefreshViewCommand& command) {
   if (!view) return ddl_.schemas.NoTable(command.view);
   if (view->descriptor.kind != RelationKind::kMaterializedView)
     return {Code::kUnimplemented, "0A000", "\"" + view->name() + "\" is not a materialized view"};
-  RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *view));
+  RETURN_IF_ERROR(ddl_.privileges.CheckMayMaintain(ddl_.context, *view));
   RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *view));
   TableDescriptor after = view->descriptor;
   ++after.version;

@@ -67,7 +67,7 @@ RelationLookup DefinitionForms::LookupWith(const TableDescriptor& relation) cons
   return [self = *this, known = std::make_shared<const TableDescriptor>(relation)](
              const ParsedTableName& name) -> StatusOr<DescriptorPtr> {
     const DescriptorId id = IdOfRelation(name);
-    if (!id) return DescriptorOf(self.ddl_.scope.catalog().FindVirtual(name.schema, name.name));
+    if (!id) return DescriptorOf(self.ddl_.schemas.FindVirtual(name.schema, name.name));
     if (id == known->id) return known;
     ASSIGN_OR_RETURN(const std::optional<std::string> bytes, self.Read(id));
     if (!bytes) return DescriptorPtr();

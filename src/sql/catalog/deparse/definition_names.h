@@ -28,6 +28,7 @@ class DefinitionNames {
   std::string ExtensionQualifier(std::string_view extension) const;
 
   const Relations& relations() const { return relations_(); }
+  Dialect dialect() const { return access_->DialectOf(catalog_.database()); }
   const std::vector<std::string>& path() const { return path_; }
 
  private:

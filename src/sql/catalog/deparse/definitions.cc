@@ -182,7 +182,8 @@ RelationLookup LookupAmong(const Relations& relations) {
 
 QueryStyle StyleFor(const DefinitionNames& names) {
   return {.relation = ShownOnPath(names.relations(), names.path()),
-          .is_visible = [&](std::string_view extension) { return names.ExtensionQualifier(extension).empty(); }};
+          .is_visible = [&](std::string_view extension) { return names.ExtensionQualifier(extension).empty(); },
+          .spells_system_user = names.dialect() == Dialect::k17};
 }
 
 // Outside subqueries there is one table, which PostgreSQL does not name.
@@ -232,6 +233,7 @@ std::string ViewDefinition(const Table& view, Parentheses parentheses, int line_
   QueryStyle style = StyleFor(names);
   style.parentheses = parentheses;
   style.line_size = line_size;
+  style.omits_sole_relation = names.dialect() == Dialect::k17;
   for (const ColumnDescriptor& column : view.columns())
     if (!column.hidden) style.columns.push_back(column.name);
   return names.Apply(QueryText(**query, style) + ";");

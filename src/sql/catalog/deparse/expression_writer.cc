@@ -173,7 +173,8 @@ void QueryWriter::Expression(const P& e) {
     case ExprKind::kParameter:
     case ExprKind::kColumn:
       if (e.names.empty()) out_ += "$" + std::to_string(e.integer);
-      for (size_t i = 0; i < e.names.size(); ++i) out_ += (i > 0 ? "." : "") + QuoteIdentifier(e.names[i]);
+      for (size_t first = omits_relation_ && e.names.size() == 2 ? 1 : 0, i = first; i < e.names.size(); ++i)
+        out_ += (i > first ? "." : "") + QuoteIdentifier(e.names[i]);
       return;
     case ExprKind::kStar:
       for (const std::string& name : e.names) out_ += QuoteIdentifier(name) + ".";
@@ -462,6 +463,10 @@ void QueryWriter::Function(const P& e) {
     return;
   }
   const bool is_built_in = e.names.size() == 1 || e.names[0] == "pg_catalog";
+  if (style_.spells_system_user && is_built_in && e.names.back() == "system_user" && e.args.empty()) {
+    out_ += "SYSTEM_USER";
+    return;
+  }
   if (!is_built_in) out_ += QuoteIdentifier(e.names[0]) + ".";
   out_ += QuoteIdentifier(e.names.back()) + "(";
   if (e.distinct) out_ += "DISTINCT ";

@@ -58,10 +58,14 @@ void QueryWriter::Line(std::string_view word, int before, int after, int more) {
 
 void QueryWriter::Query(const ParsedSelect& query, const std::vector<std::string>& columns, Names names) {
   const int saved = indent_;
+  const bool is_nested = std::exchange(is_in_query_, true), outer_omits = std::exchange(omits_relation_, false);
   With(query.ctes);
+  omits_relation_ = style_.omits_sole_relation && !is_nested && query.from.size() == 1 && !query.from[0]->left;
   if (query.set_operation != SetOperation::kNone) SetTree(query, columns, names);
   else Block(query, columns, names);
   Tail(query);
+  is_in_query_ = is_nested;
+  omits_relation_ = outer_omits;
   indent_ = saved;
 }
 
@@ -195,7 +199,8 @@ void QueryWriter::Block(const ParsedSelect& query, const std::vector<std::string
       const std::string column = "column" + std::to_string(i + 1);
       const std::string as = columns[i] == column ? "" : " AS " + QuoteIdentifier(columns[i]);
       out_ += i == 0 ? " " : ", ";
-      Part("\"*VALUES*\"." + column + as, was_long, i == 0);
+      Part((style_.omits_sole_relation && &columns == &style_.columns ? "" : "\"*VALUES*\".") + column + as, was_long,
+           i == 0);
     }
     Line(" FROM ", -kStandardIndent, kStandardIndent, 2);
     out_ += "(";
@@ -208,7 +213,7 @@ void QueryWriter::Block(const ParsedSelect& query, const std::vector<std::string
     out_ += " DISTINCT ON (";
     for (size_t i = 0; i < query.distinct_on.size(); ++i) {
       if (i > 0) out_ += ", ";
-      ResultKey(query, *query.distinct_on[i]);
+      SortKey(query, *query.distinct_on[i]);
     }
     out_ += ")";
   } else if (query.distinct) {
@@ -356,11 +361,25 @@ void QueryWriter::ResultKey(const ParsedSelect& query, const P& key) {
   if (result.kind == P::Kind::kBoolean) out_ += "::boolean";
 }
 
+// Here a bare name means a result, so a column keeps its relation if another result has its name.
+void QueryWriter::SortKey(const ParsedSelect& query, const P& key) {
+  const bool is_number = key.kind == P::Kind::kInteger && size_t(key.integer - 1) < query.targets.size();
+  const P& column = is_number ? *query.targets[size_t(key.integer - 1)].expr : key;
+  const bool omitted = omits_relation_;
+  for (size_t i = 0; omitted && column.kind == P::Kind::kColumn && i < query.targets.size(); ++i) {
+    const P& result = *query.targets[i].expr;
+    const bool is_namesake = i < style_.columns.size() && style_.columns[i] == column.names.back();
+    if (is_namesake && (result.kind != P::Kind::kColumn || result.names != column.names)) omits_relation_ = false;
+  }
+  ResultKey(query, key);
+  omits_relation_ = omitted;
+}
+
 void QueryWriter::OrderBy(const std::vector<ParsedSortItem>& items, const ParsedSelect* of) {
   for (size_t i = 0; i < items.size(); ++i) {
     const ParsedSortItem& item = items[i];
     if (i > 0) out_ += ", ";
-    if (of) ResultKey(*of, *item.expr);
+    if (of) SortKey(*of, *item.expr);
     else Key(*item.expr);
     const bool descending = item.direction == ParsedDirection::kDescending;
     if (descending) out_ += " DESC";

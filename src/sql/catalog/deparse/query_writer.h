@@ -42,6 +42,7 @@ class QueryWriter {
   void Targets(const std::vector<ParsedTarget>& targets, const std::vector<std::string>& columns, Names names);
   void GroupBy(const ParsedSelect& query);
   void ResultKey(const ParsedSelect& query, const P& key);
+  void SortKey(const ParsedSelect& query, const P& key);
   void Windows(const ParsedSelect& query);
   void Window(const ParsedWindow& window);
   void Frame(const ParsedWindow& window);
@@ -95,6 +96,8 @@ class QueryWriter {
   const QueryStyle& style_;
   const bool pretty_;
   int indent_ = 0;
+  bool is_in_query_ = false;
+  bool omits_relation_ = false;  // QueryStyle::omits_sole_relation applies to what is being written
   std::string out_;
 };
 

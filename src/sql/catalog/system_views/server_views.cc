@@ -39,9 +39,11 @@ class AuthenticationRulesView final : public VirtualTable {
     ASSIGN_OR_RETURN(const AccessPtr access, source.catalog.FindAccess(context));
     const std::string& own = access->cluster().authentication_rules;
     std::vector<Row> rows;
+    int64_t number = 0;
     for (const AuthenticationRule& rule :
          ParseAuthenticationRules(own.empty() ? BuiltInAuthenticationRules(built_in_) : own)) {
       rows.push_back(RowOf(rule));
+      if (source.wants_later_columns) rows.back().push_back(rule.error.empty() ? Datum::Int(++number) : Datum());
     }
     return rows;
   }

@@ -167,6 +167,7 @@ class ComputedTable final : public FindingTable {
                      {},
                      {}};
     view.temporary = source.catalog.temporary();
+    view.wants_later_columns = source.wants_later_columns;
     if (const DatabaseDescriptor* const database = view.access->FindDatabase(view.database))
       view.database_name = database->name;
     if (maker_.reads == RowMaker::Reads::kDependencies) {
@@ -196,9 +197,7 @@ class ComputedTable final : public FindingTable {
         (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {
       ASSIGN_OR_RETURN(view.summaries, source.statistics->List(context));
     }
-    if (source.prepared_transactions && maker_.relation.ends_with("pg_prepared_xacts")) {
-      ASSIGN_OR_RETURN(view.prepared_transactions, source.prepared_transactions());
-    }
+    RETURN_IF_ERROR(SetClusterLists(source, view));
     SetScans(context, source, view);
     view.statistics = source.statistics;
     view.statistics_of = [&](const Table& table) {
@@ -211,6 +210,16 @@ class ComputedTable final : public FindingTable {
     maker_.make(view, rows);
     RETURN_IF_ERROR(status);
     return rows;
+  }
+
+  Status SetClusterLists(const VirtualContext& source, CatalogView& view) const {
+    if (source.prepared_transactions && maker_.relation.ends_with("pg_prepared_xacts")) {
+      ASSIGN_OR_RETURN(view.prepared_transactions, source.prepared_transactions());
+    }
+    if (source.extension_packages && maker_.relation.starts_with("pg_catalog.pg_available_ext")) {
+      ASSIGN_OR_RETURN(view.extension_packages, source.extension_packages());
+    }
+    return OkStatus();
   }
 
   void SetScans(const runtime::Context& context, const VirtualContext& source, CatalogView& view) const {

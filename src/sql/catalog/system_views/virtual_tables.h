@@ -11,6 +11,7 @@
 
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/extension_files.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/virtual_table.h"
@@ -95,6 +96,9 @@ struct CatalogView {
   std::map<uint64_t, uint64_t> sequential_scans = {}, index_scans = {};  // the same; by the ID of a table or an index
   std::span<const Datum> wanted = {};  // OIDs or names, if a few rows are found by FindingColumn::By::kBuiltIn
   std::span<const Datum> wanted_kinds = {};  // if rows are filtered by FindingColumn::By::kKind
+  bool wants_later_columns = false;          // see later_catalogs.h
+  std::vector<ExtensionPackage> extension_packages = {};  // for makers that show them
+  Dialect dialect() const { return access->DialectOf(database); }
 };
 // Whether the reader may want rows of this kind.
 inline bool IsWantedKind(const CatalogView& view, char kind) {
@@ -214,5 +218,6 @@ inline constexpr Oid kBtreeOid = 403;
 inline constexpr Oid kHashOid = 405;
 inline constexpr Oid kIvfflatOid = 15978;  // of the extension vector
 inline constexpr Oid kHnswOid = 15979;
+inline constexpr Oid kBloomOid = 15981;  // of the extension bloom
 
 }  // namespace orrery::sql

@@ -8,35 +8,37 @@ namespace {
 
 constexpr int64_t kUtf8 = 6;
 
-Row CollationRow(const Collation& collation, DescriptorId schema, RoleId owner) {
-  const bool is_default = collation.oid == kDefaultCollation;
-  const bool for_utf8_alone = collation.oid == kUcsBasicCollation || collation.oid == kCUtf8Collation;
-  const std::string libc = collation.oid == kUcsBasicCollation ? "C" : collation.name;
-  const bool is_libc = !is_default && !collation.is_icu();
-  const std::string version = CollationVersion(collation.oid);
+Row CollationRow(const CatalogView& view, const Collation& collation, DescriptorId schema, RoleId owner) {
+  const bool is_default = collation.oid == kDefaultCollation, is_basic = collation.oid == kUcsBasicCollation;
+  const std::string builtin = !view.wants_later_columns ? "" : is_basic ? "C" : collation.builtin_locale;
+  const bool for_utf8_alone = is_basic || collation.oid == kCUtf8Collation || !collation.builtin_locale.empty();
+  const std::string libc = !collation.builtin_locale.empty()            ? collation.builtin_locale
+                           : is_basic || collation.oid >= kFirstUserOid ? "C"
+                                                                        : collation.name;
+  const char provider = is_default ? 'd' : collation.is_icu() ? 'i' : builtin.empty() ? 'c' : 'b';
+  const std::string version = provider == 'b' ? "1" : CollationVersion(collation.oid);
+  const std::string& locale = provider == 'b' ? builtin : collation.locale;
   return {Datum::Int(collation.oid),
           Text(collation.name),
           Datum::Int(int64_t(schema.value())),
           Datum::Int(owner),
-          Char(is_default ? 'd'
-               : is_libc  ? 'c'
-                          : 'i'),
+          Char(provider),
           Datum::Bool(!collation.nondeterministic),
           Datum::Int(for_utf8_alone ? kUtf8 : -1),
-          is_libc ? Text(libc) : Datum(),
-          is_libc ? Text(libc) : Datum(),
-          is_libc || is_default ? Datum() : Text(collation.locale),
+          provider == 'c' ? Text(libc) : Datum(),
+          provider == 'c' ? Text(libc) : Datum(),
+          locale.empty() ? Datum() : Text(locale),
           version.empty() ? Datum() : Text(version)};
 }
 
 void Collations(const CatalogView& view, std::vector<Row>& rows) {
-  for (const Collation& collation : SystemCollations())
-    rows.push_back(CollationRow(collation, kPgCatalogSchemaId, kRoleOid));
+  for (const auto all : {SystemCollations(), view.wants_later_columns ? LaterCollations() : std::span<Collation>()})
+    for (const Collation& collation : all) rows.push_back(CollationRow(view, collation, kPgCatalogSchemaId, kRoleOid));
   for (const CollationDescriptor& made : view.access->descriptor().collations) {
     const SchemaDescriptor* const schema = view.access->FindSchema(made.schema);
     if (schema == nullptr || (schema->database && schema->database != view.database)) continue;
-    Row& row = rows.emplace_back(
-        CollationRow({Oid(made.id.value()), made.name, made.locale, made.nondeterministic}, made.schema, made.owner));
+    const Collation collation{Oid(made.id.value()), made.name, made.locale, made.nondeterministic, made.builtin_locale};
+    Row& row = rows.emplace_back(CollationRow(view, collation, made.schema, made.owner));
     if (!made.locale.empty()) row.back() = Text(made.version);
   }
 }

@@ -56,7 +56,8 @@ void ForShownGrants(const CatalogView& view, RoleId owner, const std::vector<Gra
                           IsOwner(access, view.role, grant.grantor);
     if (!concerns) continue;
     const std::string grantee = grant.grantee == kEverybody ? "PUBLIC" : access.NameOf(grant.grantee);
-    for (Privileges rest = grant.privileges; rest != 0; rest &= rest - 1) {
+    // The standard does not know MAINTAIN.
+    for (Privileges rest = grant.privileges & ~privilege::kMaintain; rest != 0; rest &= rest - 1) {
       const Privileges one = rest & (~rest + 1);
       const bool grantable = (grant.grantable & one) != 0 || grant.grantee == owner;
       visit(access.NameOf(grant.grantor), grantee, NameOfPrivilege(one), grantable);

@@ -77,6 +77,7 @@ struct ClassRow {
 Oid MethodOf(const IndexDescriptor& index) {
   constexpr Oid kGinOid = 2742, kGistOid = 783, kSpGistOid = 4000, kBrinOid = 3580;
   if (index.declared_method == "hnsw") return kHnswOid;
+  if (index.declared_method == "bloom") return kBloomOid;
   if (index.declared_method == "ivfflat") return kIvfflatOid;
   if (const std::string& method = index.declared_method; !method.empty())
     return method == "gist" ? kGistOid : method == "brin" ? kBrinOid : method == "spgist" ? kSpGistOid : kGinOid;

@@ -1,6 +1,7 @@
 // Roles, memberships and the settings of roles. A password's verifier is shown to superusers alone.
 #include <algorithm>
 
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 #include "sql/catalog/writers/comments.h"
@@ -31,8 +32,17 @@ Datum Password(const CatalogView& view, const RoleDescriptor& role) {
   return role.password.empty() || !view.access->IsSuperuser(view.role) ? Datum() : Text(role.password);
 }
 
+// Under PostgreSQL 15, a predefined role of a later release appears once it has a member.
+bool IsListed(const CatalogView& view, const RoleDescriptor& role) {
+  if (!IsLaterRole(role.id) || view.dialect() == Dialect::k17) return true;
+  return std::ranges::any_of(view.access->roles(), [&](const RoleDescriptor& member) {
+    return std::ranges::count(member.member_of, role.id, &Membership::role) > 0;
+  });
+}
+
 void Authid(const CatalogView& view, std::vector<Row>& rows) {
   for (const RoleDescriptor& role : view.access->roles()) {
+    if (!IsListed(view, role)) continue;
     rows.push_back({Datum::Int(role.id), Text(role.name), Datum::Bool(role.superuser), Datum::Bool(!role.no_inherit),
                     Datum::Bool(role.create_role), Datum::Bool(role.create_database), Datum::Bool(role.login),
                     Datum::Bool(role.replication), Datum::Bool(role.bypass_row_security), SessionsMax(role),
@@ -42,6 +52,7 @@ void Authid(const CatalogView& view, std::vector<Row>& rows) {
 
 void Roles(const CatalogView& view, std::vector<Row>& rows) {
   for (const RoleDescriptor& role : view.access->roles()) {
+    if (!IsListed(view, role)) continue;
     rows.push_back({Text(role.name), Datum::Bool(role.superuser), Datum::Bool(!role.no_inherit),
                     Datum::Bool(role.create_role), Datum::Bool(role.create_database), Datum::Bool(role.login),
                     Datum::Bool(role.replication), SessionsMax(role), Text(kHiddenPassword), ValidUntil(role),
@@ -69,7 +80,7 @@ void ForMemberships(const CatalogView& view, const Visit& visit) {
 
 void Group(const CatalogView& view, std::vector<Row>& rows) {
   for (const RoleDescriptor& role : view.access->roles()) {
-    if (role.login) continue;
+    if (role.login || !IsListed(view, role)) continue;
     std::vector<Datum> members;
     ForMemberships(view, [&](const RoleDescriptor& member, const Membership& membership) {
       if (membership.role == role.id) members.push_back(Datum::Int(member.id));
@@ -80,8 +91,14 @@ void Group(const CatalogView& view, std::vector<Row>& rows) {
 
 void Members(const CatalogView& view, std::vector<Row>& rows) {
   ForMemberships(view, [&](const RoleDescriptor& member, const Membership& membership) {
-    rows.push_back({Datum::Int(membership.role), Datum::Int(member.id), Datum::Int(membership.grantor),
-                    Datum::Bool(membership.admin)});
+    const RoleId grantor = view.wants_later_columns ? view.access->GrantorOf(membership) : membership.grantor;
+    Row& row = rows.emplace_back(MakeRow(Datum::Int(membership.role), Datum::Int(member.id), Datum::Int(grantor),
+                                         Datum::Bool(membership.admin)));
+    if (!view.wants_later_columns) return;
+    const RoleId key[] = {membership.role, member.id, membership.grantor};  // a grant has no stored OID
+    row.push_back(Datum::Int(uint32_t(Hash64({reinterpret_cast<const char*>(key), sizeof key})) | 0x40000000));
+    row.push_back(Datum::Bool(member.InheritsBy(membership)));
+    row.push_back(Datum::Bool(!membership.no_set));
   });
 }
 
@@ -111,7 +128,7 @@ void Comments(const CatalogView& view, std::vector<Row>& rows) {
 
 void EnabledRoles(const CatalogView& view, std::vector<Row>& rows) {
   for (const RoleDescriptor& role : view.access->roles())
-    if (view.access->Inherits(view.role, role.id)) rows.push_back({Text(role.name)});
+    if (view.access->Inherits(view.role, role.id) && IsListed(view, role)) rows.push_back({Text(role.name)});
 }
 
 void AddApplicableRoles(const CatalogView& view, bool grantable_only, std::vector<Row>& rows) {

@@ -7,7 +7,7 @@
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/catalog/table_locks.h"
-#include "orrery/sql/parser/parser.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
@@ -36,14 +36,16 @@ void Namespace(const CatalogView& view, std::vector<Row>& rows) {
 void Database(const CatalogView& view, std::vector<Row>& rows) {
   for (const DatabaseDescriptor& database : view.access->databases()) {
     const Datum locale = Text(database.locale.empty() ? "C.UTF-8" : database.locale);
-    const std::string version = CollationVersion(view.access->CollationOf(database.id));
-    rows.push_back({Datum::Int(int64_t(database.id.value())), Text(database.name), Datum::Int(database.owner),
-                    Datum::Int(kUtf8), Char(database.icu_locale.empty() ? 'c' : 'i'), Datum::Bool(database.is_template),
-                    Datum::Bool(!database.refuses_connections),
-                    Datum::Int(database.sessions_max ? int64_t(*database.sessions_max) : -1), Datum::Int(0),
-                    Datum::Int(0), Datum::Int(kDefaultTablespace), locale, locale,
-                    database.icu_locale.empty() ? Datum() : Text(database.icu_locale),
-                    version.empty() ? Datum() : Text(version), GrantItems(database.grants)});
+    const bool is_builtin = view.wants_later_columns && !database.builtin_locale.empty();
+    const std::string version = is_builtin ? "1" : CollationVersion(view.access->CollationOf(database.id));
+    const std::string& provided = is_builtin ? database.builtin_locale : database.icu_locale;
+    const char provider = is_builtin ? 'b' : provided.empty() ? 'c' : 'i';
+    rows.push_back(
+        {Datum::Int(int64_t(database.id.value())), Text(database.name), Datum::Int(database.owner), Datum::Int(kUtf8),
+         Char(provider), Datum::Bool(database.is_template), Datum::Bool(!database.refuses_connections),
+         Datum::Int(database.sessions_max ? int64_t(*database.sessions_max) : -1), Datum::Int(0), Datum::Int(0),
+         Datum::Int(kDefaultTablespace), locale, locale, provided.empty() ? Datum() : Text(provided),
+         version.empty() ? Datum() : Text(version), GrantItems(database.grants)});
   }
 }
 
@@ -240,8 +242,8 @@ std::string_view CategoryText(char category) {
   }
 }
 
-void KeywordRows(const CatalogView&, std::vector<Row>& rows) {
-  for (const Keyword& keyword : Keywords()) {
+void KeywordRows(const CatalogView& view, std::vector<Row>& rows) {
+  for (const Keyword& keyword : Keywords(view.dialect())) {
     const std::string_view label = keyword.is_bare_label ? "can be bare label" : "requires AS";
     rows.push_back({Text(keyword.word), Char(keyword.category), Datum::Bool(keyword.is_bare_label),
                     Text(CategoryText(keyword.category)), Text(label)});
@@ -263,6 +265,10 @@ void PreparedStatements(const CatalogView& view, std::vector<Row>& rows) {
     rows.push_back({Text(statement.name), Text(statement.statement), Datum::Int(statement.created),
                     Array::OfList(oid::kRegtype, std::move(types)).Pack(), Datum::Bool(statement.from_sql), never,
                     never});
+    if (!view.wants_later_columns || statement.result_types.empty()) continue;
+    std::vector<Datum> results;
+    for (const Oid type : statement.result_types) results.push_back(Datum::Int(type));
+    rows.back().push_back(Array::OfList(oid::kRegtype, std::move(results)).Pack());
   }
 }
 

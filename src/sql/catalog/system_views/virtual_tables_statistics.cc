@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/value_access.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/bounded_text.h"
+#include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/object_oids.h"
@@ -122,12 +123,19 @@ void BackgroundWriter(const CatalogView&, std::vector<Row>& rows) {
   row[2] = row[3] = Datum::Float(0);
 }
 
+// Nor is there a write-ahead log of PostgreSQL's kind.
+void WalStatistics(const CatalogView&, std::vector<Row>& rows) {
+  const Datum zero = Datum::Int(0), no_time = Datum::Float(0);
+  rows.push_back({zero, zero, Numeric().ToDatum(), zero, zero, zero, no_time, no_time, Datum()});
+}
+
 constexpr FindingColumn kByTableOfObject[] = {{"stxrelid"}};
 constexpr FindingColumn kByAnalyzedTable[] = {{"relid"}, {"relname", FindingColumn::By::kName}};
 constexpr FindingColumn kByDescribedTable[] = {{"tablename", FindingColumn::By::kName}};
 
 constexpr RowMaker kStatisticsMakers[] = {
     {"pg_catalog.pg_stat_all_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_wal", kNoTables, &WalStatistics},
     {"pg_catalog.pg_stat_bgwriter", kNoTables, &BackgroundWriter},
     {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
     {"pg_catalog.pg_statistic_ext", kTables, &StatisticsObjects, kByTableOfObject},

@@ -77,7 +77,7 @@ StatusOr<TableLeasePtr> DescriptorLookup::Lease(const runtime::Context& context,
 
 StatusOr<TableUse> DescriptorLookup::FindIn(const runtime::Context& context, std::string_view schema,
                                             std::string_view name, TableLockMode mode) {
-  if (TablePtr table = scope_.catalog().FindVirtual(schema, name)) return TableUse{table, nullptr};
+  if (TablePtr table = schemas_.FindVirtual(schema, name)) return TableUse{table, nullptr};
   const DescriptorId id = schemas_.FindSchema(schema);
   if (!id || IsSystemSchema(id)) return TableUse{};
   if (scope_.IsTemporary(schema)) schema = scope_.temporary()->name;  // a lease remembers the name of the schema
@@ -125,7 +125,7 @@ StatusOr<TableUse> DescriptorLookup::FindTable(const runtime::Context& context, 
     if (use.table) return use;
   }
   if (std::find(scope_.search_path().begin(), scope_.search_path().end(), "pg_catalog") == scope_.search_path().end())
-    if (TablePtr table = scope_.catalog().FindVirtual("pg_catalog", name)) return TableUse{table, nullptr};
+    if (TablePtr table = schemas_.FindVirtual("pg_catalog", name)) return TableUse{table, nullptr};
   DescriptorId searched;  // an earlier schema, in which such a relation may be created later
   for (const std::string& candidate : scope_.search_path()) {
     ASSIGN_OR_RETURN(const bool may_use, privileges_.MayUseSchema(context, candidate));
@@ -201,7 +201,7 @@ RelationsPtr DescriptorLookup::UpdatedRelations(const RelationScope& scope) cons
   }
   StoredRelations stored;
   for (const auto& [id, table] : by_id) stored.entries.push_back({.table = table});
-  return SelectRelations(stored, scope, scope_.catalog().virtual_tables());
+  return SelectRelations(stored, scope, schemas_.virtual_tables());
 }
 
 StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& context) {
@@ -220,7 +220,7 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
   Timestamp quiet_since;
   if (changes_.empty() && (!scope_.txn() || scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted)) {
     ASSIGN_OR_RETURN(found, scope_.catalog().relations().Find(context, scope, scope_.catalog().hears_of_relations(),
-                                                              scope_.catalog().virtual_tables()));
+                                                              schemas_.virtual_tables()));
   } else if (scope_.txn()->isolation() == kv::IsolationLevel::kReadCommitted && scope_.catalog().hears_of_relations()) {
     quiet_ = scope_.catalog().relations().Continue(quiet_);
     if (relations_.quiet_since == quiet_.start) found = UpdatedRelations(scope);
@@ -231,7 +231,7 @@ StatusOr<RelationsPtr> DescriptorLookup::FindRelations(const runtime::Context& c
   if (!found) {
     const auto run = [&](kv::Batch& read) { return scope_.txn()->Run(context, read); };
     ASSIGN_OR_RETURN(const StoredRelationsPtr stored, scope_.catalog().relations().Read(context, run, scope.name_of));
-    found = SelectRelations(*stored, scope, scope_.catalog().virtual_tables());
+    found = SelectRelations(*stored, scope, schemas_.virtual_tables());
   }
   relations_ = {.found = found,
                 .at = at,
@@ -272,7 +272,7 @@ bool DescriptorLookup::Use(const std::vector<TableUse>& uses) {
 
 StatusOr<NamespaceRecord> DescriptorLookup::FindRelation(const runtime::Context& context, std::string_view schema,
                                                          std::string_view name) {
-  if (const TablePtr table = scope_.catalog().FindVirtual(schema, name)) return NamespaceRecord{table->id(), {}};
+  if (const TablePtr table = schemas_.FindVirtual(schema, name)) return NamespaceRecord{table->id(), {}};
   kv::Batch lookup;
   lookup.Get(NamespaceKey(schemas_.FindSchema(schema), name));
   RETURN_IF_ERROR(scope_.txn()->Run(context, lookup));
@@ -284,7 +284,7 @@ StatusOr<NamespaceRecord> DescriptorLookup::FindRelation(const runtime::Context&
 
 StatusOr<TablePtr> DescriptorLookup::LoadFrom(const runtime::Context& context, std::string_view schema,
                                               std::string_view name) {
-  if (TablePtr table = scope_.catalog().FindVirtual(schema, name)) return table;
+  if (TablePtr table = schemas_.FindVirtual(schema, name)) return table;
   const DescriptorId schema_id = schemas_.FindSchema(schema);
   TablePtr own;
   if (changes_.OwnChange(schema_id, name, own)) return own;

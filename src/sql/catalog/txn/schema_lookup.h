@@ -25,6 +25,12 @@ class SchemaLookup {
   SchemaLookup(const CatalogScope& scope, DescriptorChanges& changes) : scope_(scope), changes_(changes) {}
 
   const Access& Names() const { return changes_.Names(); }
+  Dialect dialect() const { return Names().DialectOf(scope_.database()); }
+  // The system catalogs in that dialect. FindVirtual returns null if there is none.
+  const std::vector<TablePtr>& virtual_tables() const { return scope_.catalog().virtual_tables(dialect()); }
+  TablePtr FindVirtual(std::string_view schema, std::string_view name) const {
+    return scope_.catalog().FindVirtual(dialect(), schema, name);
+  }
   const TemporarySchema* temporary() const { return scope_.temporary(); }
   // FindTypeNamed for the current role; defined with it in type_names.cc.
   StatusOr<Oid> FindType(const runtime::Context& context, std::string_view schema, std::string_view name);

@@ -79,8 +79,11 @@ StatusOr<std::vector<CatalogReader::Comment>> ReadComments(const runtime::Contex
       out.push_back({kExtensionClass, DescriptorId(id), 0, std::string(builtin->comment)});
   };
   add_extension(kFirstExtensionOid, kFirstExtension);
-  for (const ExtensionDescriptor& extension : access->descriptor().extensions)
-    if (extension.database == scope.database()) add_extension(extension.id, extension.name);
+  for (const ExtensionDescriptor& extension : access->descriptor().extensions) {
+    if (extension.database != scope.database()) continue;
+    if (!extension.has_script) add_extension(extension.id, extension.name);
+    if (!extension.comment.empty()) out.push_back({kExtensionClass, DescriptorId(extension.id), 0, extension.comment});
+  }
   const auto add_own = [&](const auto& objects, uint32_t class_oid) {
     for (const ReplicationObject& object : objects) {
       if (object.database == scope.database() && !object.comment.empty())

@@ -142,9 +142,11 @@ struct FormatMessage {
   int32_t extra_float_digits = {};
   ByteaOutput bytea_output = {};
   int64_t transaction_time = {};
+  bool is_of_17 = {};  // only from cluster version 26 on
   template <class V>
   void Visit(V& v) {
-    VisitInOrder(v, zone, date_order, date_style, interval_style, extra_float_digits, bytea_output, transaction_time);
+    VisitInOrder(v, zone, date_order, date_style, interval_style, extra_float_digits, bytea_output, transaction_time,
+                 is_of_17);
   }
 };
 
@@ -442,7 +444,8 @@ Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node,
                       {},
                       {fragment.output.begin(), fragment.output.end()},
                       {format.time_zone->name(), format.date_order, format.date_style, format.interval_style,
-                       format.extra_float_digits, format.bytea_output, format.transaction_time},
+                       format.extra_float_digits, format.bytea_output, format.transaction_time,
+                       format.dialect == Dialect::k17},
                       fragment.text_bytes_max,
                       fragment.settings.uses_column_cache,
                       fragment.settings.seed,
@@ -483,7 +486,8 @@ StatusOr<Fragment> DecodeProgram(std::string_view bytes, const QueryEngineOption
                {},
                ColumnMask(message.output.begin(), message.output.end()),
                {zone, format.date_order, format.date_style, format.interval_style, format.extra_float_digits,
-                format.bytea_output, format.transaction_time, &node.time_zones},
+                format.bytea_output, format.is_of_17 ? Dialect::k17 : Dialect::k15, format.transaction_time,
+                &node.time_zones},
                message.text_bytes_max,
                {.uses_column_cache = message.uses_column_cache, .seed = message.seed},
                message.stamps_only,

@@ -29,7 +29,8 @@ class NearestScan final : public RowOperator {
     search_.wanted = uint64_t(std::clamp<int64_t>(count.value_or(INT32_MAX), 1, INT32_MAX));
     const VectorLists lists(index_.descriptor.centroids);
     if (!target.is_null()) {
-      search_.lists = lists.Ranked(search_.target.emplace(*MetricOf(index_.descriptor), target));
+      search_.target.emplace(*MetricOf(index_.descriptor), VectorFor(index_.descriptor, target));
+      search_.lists = lists.Ranked(*search_.target);
     }
     while (search_.lists.size() < lists.size()) search_.lists.push_back(uint16_t(search_.lists.size()));
     ASSIGN_OR_RETURN(const size_t probes, ProbeCount(state.env.eval.format.session));

@@ -74,9 +74,14 @@ bool ChangesSessionObjects(const ParsedNode& node) {
 }
 
 // As in PostgreSQL, any one of these privileges is sufficient.
-Privileges NeededFor(TableLockMode mode) {
+Privileges NeededFor(TableLockMode mode, Dialect dialect) {
+  Privileges changes = privilege::kUpdate | privilege::kDelete | privilege::kTruncate;
+  if (dialect == Dialect::k17) {
+    changes |= privilege::kMaintain;
+    if (mode <= TableLockMode::kRowExclusive) changes |= privilege::kInsert;
+    return mode == TableLockMode::kAccessShare ? changes | privilege::kSelect : changes;
+  }
   if (mode == TableLockMode::kAccessShare) return privilege::kSelect;
-  const Privileges changes = privilege::kUpdate | privilege::kDelete | privilege::kTruncate;
   return mode == TableLockMode::kRowExclusive ? changes | privilege::kInsert : changes;
 }
 
@@ -275,7 +280,7 @@ Status UtilityRunner::RunSessionStatement(const SessionStatement& statement, Res
 
 Status UtilityRunner::LockRelationsOf(const TablePtr& view, TableLockMode mode) {
   CatalogTxn& catalog = *transaction_.catalog;  // Get() would reset the timeout of NOWAIT
-  const Privileges any = NeededFor(mode);
+  const Privileges any = NeededFor(mode, state_.eval.format.dialect);
   const auto lock = [&](DescriptorId id, RoleId role) -> StatusOr<TablePtr> {
     if (mode > TableLockMode::kRowExclusive) return catalog.LockTableById(state_.context, id, role, any);
     ASSIGN_OR_RETURN(const TableUse use, catalog.OpenTableById(state_.context, id, mode));
@@ -308,7 +313,7 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
   }
   if (node.mode > TableLockMode::kRowExclusive && state_.shared.services.catalog.is_standby())
     return {Code::kFailedPrecondition, "25006", "cannot execute LOCK TABLE in this mode on a standby"};
-  const Privileges any = NeededFor(node.mode);
+  const Privileges any = NeededFor(node.mode, state_.eval.format.dialect);
   const auto lock = [&](const ParsedTableName& name) -> StatusOr<TablePtr> {
     CatalogTxn& catalog = catalog_.Get();
     if (node.nowait) catalog.SetLockTimeout(kNoPatience);

@@ -37,6 +37,7 @@ class PlInterpreter {
   Status Run();
 
  private:
+  Dialect dialect() const { return sql_.parts().state.eval.format.dialect; }
   enum class Flow : uint8_t { kNext, kExit, kContinue, kReturn };
   struct Caught {
     Status error;

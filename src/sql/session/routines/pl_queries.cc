@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/session/routines/pl_interpreter.h"
 #include "sql/session/runner/statement_runner.h"
@@ -90,7 +91,7 @@ StatusOr<uint64_t> PlInterpreter::RunQuery(const PlStatement& statement, Rows& r
   }
   std::vector<PlValue> arguments;
   ASSIGN_OR_RETURN(const std::string text, DynamicText(statement, arguments));
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text, {}, dialect()));
   if (all.size() != 1 && statement.kind != PlStatement::Kind::kSql)
     return PlQueryError("42P11", "cannot open multi-query plan as cursor");
   for (size_t i = 0; i < all.size(); ++i) {
@@ -256,11 +257,11 @@ Status PlInterpreter::Open(const PlStatement& statement) {
   if (statement.is_dynamic) {
     std::vector<PlValue> arguments;
     ASSIGN_OR_RETURN(const std::string text, DynamicText(statement, arguments));
-    ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text));
+    ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text, {}, dialect()));
     if (all.size() != 1) return PlQueryError("42P11", "cannot open multi-query plan as cursor");
     if (std::holds_alternative<ParsedSelectPtr>(all[0].node)) {
-      ASSIGN_OR_RETURN(
-          all, Parse("DECLARE " + QuoteIdentifier(kDynamicCursor) + " " + statement.word + " CURSOR FOR " + text));
+      const std::string declare = "DECLARE " + QuoteIdentifier(kDynamicCursor) + " " + statement.word + " CURSOR FOR ";
+      ASSIGN_OR_RETURN(all, Parse(declare + text, {}, dialect()));
     }
     parsed = std::make_shared<ParsedStatement>(std::move(all[0]));
     RETURN_IF_ERROR(frame_.PrepareDynamic(parsed, arguments, prepared));

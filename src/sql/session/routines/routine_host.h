@@ -17,6 +17,8 @@ class RoutineHost : public RoutineCaller {
   // DO or CALL. Sends the row of OUT parameters and the command tag.
   virtual Status RunStatement(CompiledStatementPtr compiled, std::span<const Datum> parameters, Commit commit,
                               ResultSink& sink) = 0;
+  // Runs the statements of the text in the current transaction, as a routine would, and discards their rows.
+  virtual Status RunScript(std::string_view text) = 0;
   // See RedisCalls::Call.
   virtual StatusOr<std::string> CallRedis(std::string_view words) = 0;
   virtual StatusOr<std::string> CallAuditStep(std::string_view step) = 0;  // audit_steps.h

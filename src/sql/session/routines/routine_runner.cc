@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/row_types.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
@@ -94,7 +95,7 @@ class RoutineRunner final : public RoutineHost {
     RETURN_IF_ERROR(CheckStackDepth());
     return AsRoutine([&]() -> Status {
       ASSIGN_OR_RETURN(const StandardText standard, WithStandardStrings(text, state_.settings.hot().strings));
-      ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, Parse(standard.sql));
+      ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, Parse(standard.sql, {}, state_.eval.format.dialect));
       if (parsed.size() != 1 || !std::holds_alternative<ParsedSelectPtr>(parsed[0].node))
         return UnsupportedError("an argument that is not a single query");
       if (emit && parsed[0].parameter_count > 0) return {Code::kNotFound, "42P02", "there is no parameter $1"};
@@ -109,6 +110,27 @@ class RoutineRunner final : public RoutineHost {
     RETURN_IF_ERROR(CheckStackDepth());  // the check of a domain can come here again
     RETURN_IF_ERROR(AsRoutine([&] { return sql_.Convert(text, {oid::kUnknown}, type); }));
     return text;
+  }
+
+  Status RunScript(std::string_view text) override {
+    RETURN_IF_ERROR(CheckStackDepth());
+    return AsRoutine([&]() -> Status {
+      sql_.Invalidate();
+      ASSIGN_OR_RETURN(std::vector<ParsedStatement> all, Parse(text, {}, state_.eval.format.dialect));
+      for (ParsedStatement& parsed : all) {
+        if (std::holds_alternative<ParsedTransaction>(parsed.node))
+          return UnsupportedError("transaction control in the script of an extension");
+        if (parsed.parameter_count > 0) return {Code::kNotFound, "42P02", "there is no parameter $1"};
+        RoutinePlan plan;
+        RETURN_IF_ERROR(sql_.Prepare(std::make_shared<const ParsedStatement>(std::move(parsed)), nullptr, {}, plan));
+        const RoutineQuery query{plan.compiled};
+        const auto discard = [](std::span<const Datum>) { return OkStatus(); };
+        const bool is_call = plan.compiled->routines.procedure != nullptr || plan.compiled->command == "DO";
+        RETURN_IF_ERROR(is_call ? RunCallOrDo(query, /*may_commit=*/false, discard)
+                                : sql_.Run(query, discard).status());
+      }
+      return OkStatus();
+    });
   }
 
   StatusOr<std::string> CallRedis(std::string_view words) override {
@@ -264,7 +286,7 @@ class RoutineRunner final : public RoutineHost {
 
   StatusOr<std::unique_ptr<PlCode>> NewCode(const RoutinePtr& routine) {
     PlBudget budget = state_.NewBudget();
-    auto program = ParseRoutine(*routine, budget);
+    auto program = ParseRoutine(*routine, state_.eval.format.dialect, budget);
     if (!program.ok())
       return WithContext(program.status(), routine->language == RoutineLanguage::kSql
                                                ? "SQL function \"" + routine->name + "\" during startup"
@@ -283,7 +305,7 @@ class RoutineRunner final : public RoutineHost {
     routine.parameters = {{}, {}, {"new"}, {"old"}};  // at the same positions as in a trigger function
     routine.result = oid::kBool;
     routine.body = "SELECT " + TriggerCondition(*call.trigger, call.table->descriptor);
-    ASSIGN_OR_RETURN(PlProgram program, ParseRoutine(routine));
+    ASSIGN_OR_RETURN(PlProgram program, ParseRoutine(routine, Dialect::k15));
     ASSIGN_OR_RETURN(std::vector<ParsedStatement> stored, Parse(routine.body, {.in_routine = true, .is_stored = true}));
     program.queries[0].parsed = std::make_shared<ParsedStatement>(std::move(stored[0]));
     return std::make_unique<PlCode>(MakeRoutine(std::move(routine)), std::move(program));

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/parser/parsed_views.h"
 #include "orrery/sql/parser/parser.h"
@@ -23,7 +24,8 @@ StatusOr<ParsedStatement> PreparedCall::SubstituteIn(const ParsedStatement& tabl
     return Status(Code::kInvalidArgument, "42809", "prepared statement is not a SELECT");
   if (!compiled_->as_of.empty()) return UnsupportedError("AS OF SYSTEM TIME in CREATE TABLE AS");
   // A tree cannot be copied, so the query is parsed again.
-  ASSIGN_OR_RETURN(std::vector<ParsedStatement> again, sql::Parse(compiled_->parsed->text()));
+  ASSIGN_OR_RETURN(std::vector<ParsedStatement> again,
+                   sql::Parse(compiled_->parsed->text(), {}, compiled_->parsed->dialect));
   if (again.size() != 1) return InternalError("a prepared statement is not one statement");
   auto* const prepare = std::get_if<ParsedPrepare>(&again[0].node);
   ParsedStatement out = std::move(prepare != nullptr ? const_cast<ParsedStatement&>(*prepare->statement) : again[0]);

@@ -20,6 +20,7 @@
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/query_engine.h"
 #include "orrery/sql/optimizer/optimizer.h"
+#include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/fingerprint.h"
 #include "orrery/sql/parser/hidden_passwords.h"
 #include "orrery/sql/parser/parsed_routines.h"
@@ -151,7 +152,8 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileText(std::string_view t
     return CompileParsed(cached->parsed, text, declared);
   }
   // The server's own statements must not call operators and functions from the caller's search path.
-  auto parse = sql::Parse(text, {.is_stored = state_.frames.top().is_server() || state_.IsTranslated()});
+  const bool is_own = state_.frames.top().is_server() || state_.IsTranslated();
+  auto parse = sql::Parse(text, {.is_stored = is_own}, is_own ? Dialect::k15 : state_.eval.format.dialect);
   if (!parse.ok()) return WithoutPasswords(parse.status(), text);
   std::vector<ParsedStatement>& parsed = *parse;
   if (parsed.size() > 1) {

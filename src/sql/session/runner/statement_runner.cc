@@ -12,6 +12,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/extension_files.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -213,6 +214,9 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
     context->locks = [this] { return state_.shared.services.list_locks(state_.context); };
   }
   context->prepared_transactions = [this] { return ListPreparedTransactions(); };
+  context->extension_packages = [this] {
+    return ExtensionFiles(state_.context, state_.shared.services.database).List();
+  };
   context->index_faults = [this] { return FindFaultsOfIndexes(); };
   const auto shows_settings = [](const TableUse& use) {
     return use.table && (use.table->name() == "pg_settings" || use.table->name() == "advice");
@@ -231,6 +235,7 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
     if (name.empty()) continue;
     PreparedStatementRow row{.name = name, .statement = prepared.text, .created = prepared.created};
     for (Type type : prepared.compiled->parameter_types) row.parameter_types.push_back(type.oid);
+    for (const ResultColumn& column : prepared.compiled->result) row.result_types.push_back(column.type.oid);
     row.from_sql = prepared.from_sql;
     context->prepared_statements.push_back(std::move(row));
   }

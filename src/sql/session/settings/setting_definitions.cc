@@ -184,6 +184,8 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
        2147483647, "MB"},
       {"orrery.weight", K::kInt, "100", "Shows the share of a role or database in a busy node.", kShown, false, "", 1,
        10000},
+      {kDialectSetting, K::kEnum, "15", "Shows the release of PostgreSQL that the database behaves as.", kShown, false,
+       "15|17"},
       {"orrery.redis_rows", K::kEnum, "auto", "Shows whether Redis keys name the rows of ordinary roles' schemas.",
        kShown, false, "auto|on|off"},
       {"orrery.certain_snapshots", K::kBool, "on", "Asks all nodes for their clocks before reads that cannot restart."},
@@ -206,6 +208,9 @@ const std::vector<SettingDefinition>& SettingDefinitions() {
     auto* const all = new std::vector<SettingDefinition>(OwnDefinitions());
     for (const SettingDefinition& d : ExecutionDefinitions()) all->push_back(d);
     for (const SettingDefinition& d : InertSettingDefinitions()) all->push_back(d);
+    for (const SettingDefinition& d : LaterSettingDefinitions()) all->push_back(d);
+    for (SettingDefinition& d : *all)
+      if (d.name == "lc_collate" || d.name == "lc_ctype" || d.name == "force_parallel_mode") d.only_in = Dialect::k15;
     std::sort(all->begin(), all->end(), [](const SettingDefinition& a, const SettingDefinition& b) {
       return ToLower(a.name) < ToLower(b.name);
     });

@@ -250,6 +250,7 @@ StatusOr<std::string> Settings::ValidateString(const SettingDefinition& d, std::
   }
   if (d.name == "search_path" && !SplitNames(value))
     return InvalidSettingValue(d.name, value).WithDetail("List syntax is invalid.");
+  if (d.name == "createrole_self_grant" && !ReadSelfGrant(value)) return InvalidSettingValue(d.name, value);
   if (d.name == "application_name") {
     std::string printable(value.substr(0, 63));
     for (char& c : printable) c = c < 32 || c > 126 ? '?' : c;
@@ -264,6 +265,7 @@ Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   static constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
       {"array_nulls", "off"},
       {"default_with_oids", "on"},
+      {"event_triggers", "off"},
       {"transform_null_equals", "on"},
   };
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
@@ -386,6 +388,15 @@ Status Settings::SetDefault(std::string_view name, std::string_view value) {
   return OkStatus();
 }
 
+void Settings::SetDialect(Dialect dialect) {
+  const bool is_later = dialect == Dialect::k17;
+  hot_.format.dialect = dialect;
+  defaults_.Put(kDialectSetting, std::string(DialectName(dialect)));
+  defaults_.Put("server_version", is_later ? std::optional<std::string>("17.10 (OrreryDB)") : std::nullopt);
+  defaults_.Put("server_version_num", is_later ? std::optional<std::string>("170010") : std::nullopt);
+  Changed();
+}
+
 Status Settings::Reset(std::string_view name) {
   std::string key = ToLower(name);
   const SettingDefinition* definition = FindDefinition(key);
@@ -463,6 +474,7 @@ std::string Settings::DisplayName(std::string_view name) {
 std::vector<Settings::Row> Settings::All() const {
   std::vector<Row> rows;
   for (const SettingDefinition& d : SettingDefinitions()) {
+    if (d.only_in && d.only_in != hot_.format.dialect) continue;
     const std::string key = ToLower(d.name);
     const auto start = defaults_.values().find(key);
     const std::string reset(start == defaults_.values().end() ? d.default_value : std::string_view(start->second));
@@ -500,7 +512,7 @@ std::vector<std::pair<std::string, std::string>> Settings::TakeReported() {
   if (!report_pending_) return changed;
   report_pending_ = false;
   for (const SettingDefinition& d : SettingDefinitions()) {
-    if (!d.reported) continue;
+    if (!d.reported || (d.only_in && d.only_in != hot_.format.dialect)) continue;
     std::string value = Get(d.name).value_or("");
     auto [it, inserted] = reported_.try_emplace(std::string(d.name), value);
     if (!inserted && it->second == value) continue;

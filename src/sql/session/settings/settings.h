@@ -18,6 +18,7 @@
 #include "orrery/sql/exec/workspace.h"
 #include "orrery/sql/optimizer/planner_controls.h"
 #include "orrery/sql/parser/escaped_strings.h"
+#include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/session/client_session.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/eval_context.h"
@@ -41,11 +42,17 @@ struct SettingDefinition {
   double min = -2147483648.0;
   double max = 2147483647.0;
   std::string_view unit = {};  // of kInt and kReal: s, 8kB …; kDuration has ms, kBytes kB
+  std::optional<Dialect> only_in = {};  // where pg_settings lists it; SET and SHOW know it everywhere
 };
 // By name, in either case.
 const std::vector<SettingDefinition>& SettingDefinitions();
 // Those of PostgreSQL's that steer parts which this server does not have: accepted, checked and shown.
 std::vector<SettingDefinition> InertSettingDefinitions();
+
+// Those that PostgreSQL 16 and 17 added.
+std::vector<SettingDefinition> LaterSettingDefinitions();
+// The options that createrole_self_grant names; nullopt if the value is invalid.
+std::optional<MembershipOptions> ReadSelfGrant(std::string_view value);
 
 // Whether EXPLAIN (SETTINGS) shows it where it is not the default: PostgreSQL's planner goes by it.
 bool IsPlannerSetting(std::string_view name);
@@ -93,6 +100,8 @@ class Settings {
   // A routine's SET clause. Leave restores what Enter has returned, unless the routine has used a plain SET.
   StatusOr<std::optional<std::string>> EnterClause(const std::string& key, std::string_view value);
   void LeaveClause(const std::string& key, const std::optional<std::string>& before);
+  // Sets the reported version and hot().format.dialect.
+  void SetDialect(Dialect dialect);
   // What RESET goes back to; no access check.
   Status SetDefault(std::string_view name, std::string_view value);
   Status Reset(std::string_view name);

@@ -108,7 +108,7 @@ Status CheckColumns(const Table& table, const std::vector<std::string>& names) {
 StatusOr<bool> TableAnalyzer::MayLookAt(const ParsedVacuum& statement, const Table& table, ResultSink& sink) {
   const std::string verb = statement.is_vacuum ? "vacuum" : "analyze";
   ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
-  if (!IsOwner(*known, roles_.acting(), OwnerOf(table.descriptor))) {
+  if (!MayMaintain(*known, roles_.acting(), table)) {
     state_.Warn(sink, Severity::kWarning, "01000",
                 "permission denied to " + verb + " \"" + table.name() + "\", skipping it");
     return false;
@@ -134,8 +134,7 @@ StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSi
     ASSIGN_OR_RETURN(const std::vector<TablePtr> all, catalog_.Get().ListTables(state_.context));
     ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
     for (const TablePtr& table : all) {
-      const bool is_ours =
-          !table->is_view() && !table->is_sequence() && IsOwner(*known, roles_.acting(), OwnerOf(table->descriptor));
+      const bool is_ours = !table->is_view() && !table->is_sequence() && MayMaintain(*known, roles_.acting(), *table);
       if (is_ours && !table->descriptor.is_partition) tables.push_back(table);
     }
   }

@@ -198,7 +198,7 @@ constexpr TypeInfo kTypes[] = {
     {14623, "_earth", "earth[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14622},
     {14700, "hstore", "hstore", -1, false, 'i', 'b', 'U', false, 14701, 46, 47, 2414, 2415, false, 0},
     {14701, "_hstore", "hstore[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14700},
-    {14800, "vector", "vector", -1, false, 'i', 'b', 'U', false, 14801, 46, 47, 2414, 2415, false, 0},
+    {14800, "vector", "vector", -1, false, 'i', 'b', 'U', true, 14801, 46, 47, 2414, 2415, false, 0},
     {14801, "_vector", "vector[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14800},
     {14900, "ltree", "ltree", -1, false, 'i', 'b', 'U', false, 14901, 46, 47, 2414, 2415, false, 0},
     {14901, "_ltree", "ltree[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14900},
@@ -208,6 +208,8 @@ constexpr TypeInfo kTypes[] = {
     {14905, "_ltxtquery", "ltxtquery[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 14904},
     {15100, "query_int", "query_int", -1, false, 'i', 'b', 'U', false, 15101, 46, 47, 2414, 2415, false, 0},
     {15101, "_query_int", "query_int[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15100},
+    {15600, "halfvec", "halfvec", -1, false, 'i', 'b', 'U', false, 15601, 46, 47, 2414, 2415, false, 0},
+    {15601, "_halfvec", "halfvec[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15600},
 };
 
 }  // namespace

@@ -46,6 +46,7 @@ ExtensionContents UuidContents();
 ExtensionContents CitextContents();
 ExtensionContents HstoreContents();
 ExtensionContents VectorContents();
+ExtensionContents HalfVectorContents();  // and the distances of bit strings
 ExtensionContents LtreeContents();
 ExtensionContents IntarrayContents();
 ExtensionContents SystemRowsContents();
@@ -55,10 +56,10 @@ ExtensionContents EarthDistanceContents();
 ExtensionContents AmcheckContents();
 ExtensionContents TupleStatisticsContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
-  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),        UnaccentContents(),
-          UuidContents(),         CitextContents(),   HstoreContents(),        VectorContents(),
-          LtreeContents(),        IntarrayContents(), SystemRowsContents(),    TablefuncContents(),
-          CubeContents(),         AmcheckContents(),  EarthDistanceContents(), TupleStatisticsContents()};
+  return {FuzzyStringsContents(),    TrigramsContents(),  CryptoContents(), UnaccentContents(), UuidContents(),
+          CitextContents(),          HstoreContents(),    VectorContents(), LtreeContents(),    IntarrayContents(),
+          SystemRowsContents(),      TablefuncContents(), CubeContents(),   AmcheckContents(),  EarthDistanceContents(),
+          TupleStatisticsContents(), HalfVectorContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

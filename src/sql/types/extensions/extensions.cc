@@ -11,6 +11,7 @@ namespace orrery::sql {
 std::span<const BuiltinExtension> BuiltinExtensions() {
   static constexpr BuiltinExtension kAll[] = {
       {"amcheck", "1.3", "compares indexes with the rows of their tables", kAmcheckExtension},
+      {"bloom", "1.0", "the access method bloom, which ordered indexes serve"},
       {"btree_gin", "1.3", "support for indexing common datatypes in GIN"},
       {"btree_gist", "1.7", "support for indexing common datatypes in GiST"},
       {"citext", "1.6", "data type for case-insensitive character strings", kCitextExtension},
@@ -46,6 +47,7 @@ std::span<const ExtensionType> ExtensionTypes() {
                                            {"earth", kEarthType, kEarthType + 1, kEarthMarkFunction, "earthdistance"},
                                            {"hstore", kHstore, kHstoreArray, 14710},
                                            {"vector", kVector, kVectorArray, 14810},
+                                           {"halfvec", kHalfVector, kHalfVector + 1, 15610, "vector"},
                                            {"ltree", kLtree, kLtree + 1, 14910},
                                            {"lquery", kLquery, kLquery + 1, 14910, "ltree"},
                                            {"ltxtquery", kLtxtquery, kLtxtquery + 1, 14910, "ltree"},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cfloat>
 #include <cmath>
 #include <cstring>
@@ -10,8 +11,25 @@
 namespace orrery::sql {
 namespace {
 
-constexpr std::array<std::string_view, 4> kMetricClasses = {"vector_l2_ops", "vector_ip_ops", "vector_cosine_ops",
-                                                            "vector_l1_ops"};
+struct VectorOperatorClass {
+  std::string_view name;
+  Oid type;
+  VectorMetric metric;
+};
+constexpr VectorOperatorClass kVectorClasses[] = {
+    {"vector_l2_ops", kVector, VectorMetric::kEuclidean},
+    {"vector_ip_ops", kVector, VectorMetric::kInnerProduct},
+    {"vector_cosine_ops", kVector, VectorMetric::kCosine},
+    {"vector_l1_ops", kVector, VectorMetric::kTaxicab},
+    {"halfvec_l2_ops", kHalfVector, VectorMetric::kEuclidean},
+    {"halfvec_ip_ops", kHalfVector, VectorMetric::kInnerProduct},
+    {"halfvec_cosine_ops", kHalfVector, VectorMetric::kCosine},
+    {"halfvec_l1_ops", kHalfVector, VectorMetric::kTaxicab},
+    {"bit_hamming_ops", oid::kBit, VectorMetric::kHamming},
+    {"bit_jaccard_ops", oid::kBit, VectorMetric::kJaccard},
+};
+bool IsMetricOfBits(VectorMetric metric) { return metric >= VectorMetric::kHamming; }
+
 constexpr size_t kCodeHeaderBytes = 2 * sizeof(float);
 constexpr size_t kListsHeaderBytes = 2 * sizeof(uint64_t);
 constexpr float kCodeMax = 127;
@@ -52,6 +70,8 @@ void AppendVectorCode(float step, double length, std::span<const int8_t> steps, 
 template <class Term>
 double SumOverCode(std::span<const float> values, std::string_view code, Term term) {
 #pragma clang fp reassociate(on)
+
+#include "orrery/sql/types/extension_types.h"
   const auto step = NumberAt<float>(code, 0);
   const char* const steps = code.data() + kCodeHeaderBytes;
   const float* const own = values.data();
@@ -92,18 +112,39 @@ std::string EncodeCentroids(const VectorSum& all, const std::vector<VectorSum>& 
 }  // namespace
 
 std::optional<VectorMetric> MetricOfClass(std::string_view operator_class) {
-  const auto* const found = std::ranges::find(kMetricClasses, operator_class);
-  return found == kMetricClasses.end() ? std::nullopt : std::optional(VectorMetric(found - kMetricClasses.begin()));
+  const auto* const found = std::ranges::find(kVectorClasses, operator_class, &VectorOperatorClass::name);
+  return found == std::end(kVectorClasses) ? std::nullopt : std::optional(found->metric);
+}
+
+Oid TypeOfVectorClass(std::string_view operator_class) {
+  const auto* const found = std::ranges::find(kVectorClasses, operator_class, &VectorOperatorClass::name);
+  return found == std::end(kVectorClasses) ? 0 : found->type;
+}
+
+double DistanceOfBits(VectorMetric metric, std::string_view a, std::string_view b) {
+  int64_t different = 0, common = 0;
+  for (size_t i = 0; i < a.size(); ++i) {
+    different += std::popcount(uint8_t(uint8_t(a[i]) ^ uint8_t(b[i])));
+    common += std::popcount(uint8_t(uint8_t(a[i]) & uint8_t(b[i])));
+  }
+  if (metric == VectorMetric::kHamming) return double(different);
+  return common == 0 ? 1 : 1 - double(common) / double(common + different);
 }
 
 std::string_view OperatorOfMetric(VectorMetric metric) {
-  constexpr std::array<std::string_view, 4> kOperators = {"<->", "<#>", "<=>", "<+>"};
+  constexpr std::array<std::string_view, 6> kOperators = {"<->", "<#>", "<=>", "<+>", "<~>", "<%>"};
   return kOperators[size_t(metric)];
 }
 
 IndexedVector::IndexedVector(VectorMetric metric, const Datum& vector)
     : metric_(metric), values_(vector.as_bytes().size() / sizeof(float)) {
+  if (values_.empty()) return;
   std::memcpy(values_.data(), vector.as_bytes().data(), values_.size() * sizeof(float));
+  if (IsMetricOfBits(metric)) {
+    bits_.resize((values_.size() + 7) / 8);
+    for (size_t i = 0; i < values_.size(); ++i)
+      bits_[i / 8] = char(uint8_t(bits_[i / 8]) | (values_[i] != 0 ? 0x80U : 0U) >> i % 8);
+  }
   for (const float value : values_) norm_ += ExactProduct(value, value);
   norm_ = std::sqrt(norm_);
   if (metric != VectorMetric::kCosine || norm_ == 0) return;
@@ -111,6 +152,7 @@ IndexedVector::IndexedVector(VectorMetric metric, const Datum& vector)
 }
 
 std::string IndexedVector::Code() const {
+  if (IsMetricOfBits(metric_)) return bits_;
   std::vector<int8_t> steps;
   const float step = Quantize(values_, kCodeMax, steps);
   const bool is_taxicab = metric_ == VectorMetric::kTaxicab;
@@ -126,6 +168,10 @@ std::string IndexedVector::Code() const {
 
 // By the triangle inequality, or that of Cauchy and Schwarz.
 double IndexedVector::LowerBound(std::string_view code) const {
+  if (IsMetricOfBits(metric_)) {
+    const bool may_be_cut = metric_ == VectorMetric::kJaccard && values_.size() == size_t{kVectorDimensionsMax};
+    return code.size() != bits_.size() || may_be_cut ? -HUGE_VAL : DistanceOfBits(metric_, code, bits_);
+  }
   constexpr double kRounding = 1e-5;                                       // of sums of floats
   if (code.size() != kCodeHeaderBytes + values_.size()) return -HUGE_VAL;  // the distance function will report it
   const double largest = ExactProduct(NumberAt<float>(code, 0), kCodeMax);

@@ -72,8 +72,18 @@ Status InStringSyntax(EvalContext& c, Args a, Datum* out) {
 template <Status (*kGenerate)(EvalContext&, Args, Datum*)>
 Status Quoting(EvalContext& c, Args a, Datum* out) {
   RETURN_IF_ERROR(InStringSyntax<kGenerate>(c, a, out));
-  if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
-  return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+  if (out->is_null()) return OkStatus();
+  if (QuotesAllIdentifiers(c.format)) return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+  if (c.format.dialect == Dialect::k15) return OkStatus();
+  return SetText(WithLaterKeywordsQuoted(out->as_bytes(), GeneratedText::kStatement), out);
+}
+
+// For a function that returns the arguments or the result of a routine.
+template <Status (*kGenerate)(EvalContext&, Args, Datum*)>
+Status QuotingTypes(EvalContext& c, Args a, Datum* out) {
+  RETURN_IF_ERROR(kGenerate(c, a, out));
+  if (out->is_null() || c.format.dialect == Dialect::k15) return OkStatus();
+  return SetText(WithLaterKeywordsQuoted(out->as_bytes(), GeneratedText::kTypes), out);
 }
 
 Status CurrentQuery(EvalContext& c, Args, Datum* out) {
@@ -280,9 +290,9 @@ Status EventTriggerRows(EvalContext& c, Args, const EmitRow& emit) {
 
 void RegisterRoutineFunctions(EvaluatorTable& table) {
   using Part = CatalogInfo::RoutinePart;
-  table.Add("pg_get_function_identity_arguments", &PartOfRoutine<Part::kIdentityArguments>);
+  table.Add("pg_get_function_identity_arguments", &QuotingTypes<PartOfRoutine<Part::kIdentityArguments>>);
   table.Add("pg_get_function_arg_default", &InStringSyntax<PartOfRoutine<Part::kArgumentDefault>>);
-  table.Add("pg_get_function_sqlbody", &InStringSyntax<PartOfRoutine<Part::kSqlBody>>);
+  table.Add("pg_get_function_sqlbody", &QuotingTypes<InStringSyntax<PartOfRoutine<Part::kSqlBody>>>);
   for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
     table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
   for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible", "pg_ts_config_is_visible"})
@@ -308,9 +318,9 @@ void RegisterDefinitions(EvaluatorTable& table) {
   table.Add("pg_get_constraintdef_ext", &Quoting<ConstraintDef>);
   table.Add("pg_get_expr", &Quoting<GetExpr>);
   table.Add("pg_get_serial_sequence", &Quoting<SerialSequence>);
-  table.Add("pg_get_function_arguments", &InStringSyntax<FunctionArguments>);
+  table.Add("pg_get_function_arguments", &QuotingTypes<InStringSyntax<FunctionArguments>>);
   RegisterRoutineFunctions(table);
-  table.Add("pg_get_function_result", &FunctionResult);
+  table.Add("pg_get_function_result", &QuotingTypes<FunctionResult>);
   table.Add("pg_get_functiondef", &FunctionDefinition);
   for (const char* symbol : {"pg_get_viewdef", "pg_get_viewdef_name", "pg_get_viewdef_ext", "pg_get_viewdef_name_ext"})
     table.Add(symbol, &Quoting<ViewDef>);

@@ -38,7 +38,7 @@ struct Kind {
 
 const Kind& KindOf(Object object) {
   static constexpr Kind kKinds[] = {
-      {"table", "|select|insert|update|delete|truncate|references|trigger|rule|"},
+      {"table", "|select|insert|update|delete|truncate|references|trigger|maintain|rule|"},
       {"column", "|select|insert|update|references|"},
       {"any_column", "|select|insert|update|references|"},
       {"sequence", "|usage|select|update|"},
@@ -151,9 +151,9 @@ class Question {
 
   // As PostgreSQL's AclMode numbers them.
   static uint32_t BitOf(std::string_view name) {
-    constexpr std::string_view kNames[] = {"insert",     "select",  "update",  "delete",      "truncate",
-                                           "references", "trigger", "execute", "usage",       "create",
-                                           "temporary",  "connect", "set",     "alter system"};
+    constexpr std::string_view kNames[] = {"insert",     "select",  "update",  "delete",       "truncate",
+                                           "references", "trigger", "execute", "usage",        "create",
+                                           "temporary",  "connect", "set",     "alter system", "maintain"};
     if (name == "temp") name = "temporary";
     const auto found = std::find(std::begin(kNames), std::end(kNames), name);
     return found == std::end(kNames) ? 0 : 1u << (found - std::begin(kNames));  // rule: of old, granted to nobody

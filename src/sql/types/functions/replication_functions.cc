@@ -1,9 +1,15 @@
 // The functions that describe publications and manage replication slots.
+#include <array>
+
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/catalog_info.h"
+#include "orrery/sql/types/routine_caller.h"
+#include "orrery/sql/types/server_additions.h"
 #include "orrery/sql/types/system_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/text/string_helpers.h"
 
 namespace orrery::sql {
 namespace {
@@ -22,6 +28,23 @@ Status GetPublicationTables(EvalContext& context, Args a, const EmitRow& emit) {
                          table.columns.empty() ? Datum() : MakeVector(oid::kInt2, table.columns),
                          table.filter_sql.empty() ? Datum() : Datum::Bytes(table.filter_sql)};
     RETURN_IF_ERROR(emit(row));
+  }
+  return OkStatus();
+}
+
+Status GetTablesOfPublications(EvalContext& context, Args a, const EmitRow& emit) {
+  ForbidUnwinding();
+  ASSIGN_OR_RETURN(RoutineCaller* const caller, RoutineCallerOf(context));
+  for (const Datum& name : Array::Unpack(a[0]).elements) {
+    if (name.is_null()) return {Code::kInvalidArgument, "22004", "the name of a publication must not be null"};
+    std::vector<Type> columns;
+    Datum id;
+    RETURN_IF_ERROR(caller->RunQuery("SELECT oid FROM pg_catalog.pg_publication WHERE pubname OPERATOR(pg_catalog.=) " +
+                                         QuoteLiteral(name.as_bytes()),
+                                     columns, [&](Args row) { return SetInt(row[0].as_int(), &id); }));
+    RETURN_IF_ERROR(GetPublicationTables(context, {&name, 1}, [&](Args row) {
+      return emit(std::array{id, row[0], row[1], row[2]});
+    }));
   }
   return OkStatus();
 }
@@ -101,6 +124,7 @@ Status ControlSystem(EvalContext& context, Args, const EmitRow& emit) {
 
 void RegisterReplicationFunctions(EvaluatorTable& table) {
   table.AddRows("pg_get_publication_tables", &GetPublicationTables);
+  table.AddRows(kTablesOfPublications, &GetTablesOfPublications);
   table.Add("pg_get_replica_identity_index", &GetIdentityIndex);
   table.Add("pg_relation_is_publishable", &GetIsPublishable);
   table.AddRows("pg_create_logical_replication_slot", &CreateLogicalSlot);

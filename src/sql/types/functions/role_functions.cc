@@ -41,10 +41,10 @@ StatusOr<std::vector<CatalogInfo::RoleRight>> RightsOf(std::string_view list) {
       is_admin = true;
       break;
     }
-    if (lower != "usage" && lower != "member") {
+    if (lower != "usage" && lower != "member" && lower != "set") {
       return Status(Code::kInvalidArgument, "22023", "unrecognized privilege type: \"" + std::string(word) + "\"");
     }
-    out.push_back(is_admin ? kAdmin : lower == "usage" ? kUsage : kMember);
+    out.push_back(is_admin ? kAdmin : lower == "usage" ? kUsage : lower == "set" ? kSet : kMember);
     if (comma == std::string_view::npos) return out;
     list.remove_prefix(comma + 1);
   }

@@ -107,8 +107,10 @@ Status FormatTypeOf(EvalContext& c, Args a, Datum* out) {
 
 Status QuotedFormatType(EvalContext& c, Args a, Datum* out) {
   RETURN_IF_ERROR(FormatTypeOf(c, a, out));
-  if (out->is_null() || !QuotesAllIdentifiers(c.format)) return OkStatus();
-  return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+  if (out->is_null()) return OkStatus();
+  if (QuotesAllIdentifiers(c.format)) return SetText(WithAllIdentifiersQuoted(out->as_bytes()), out);
+  if (c.format.dialect == Dialect::k15) return OkStatus();
+  return SetText(WithLaterKeywordsQuoted(out->as_bytes(), GeneratedText::kTypes), out);
 }
 
 // oidvectortypes: "integer, text".

@@ -46,7 +46,8 @@ class CollationRegistry {
   void Add(const Collation& collation) {
     const CollationRules* const known = Find(collation.oid);
     if (known && known->collation.locale == collation.locale && known->collation.name == collation.name &&
-        known->collation.nondeterministic == collation.nondeterministic)
+        known->collation.nondeterministic == collation.nondeterministic &&
+        known->collation.builtin_locale == collation.builtin_locale)
       return;
     std::atomic<const Entry*>& head = heads_[collation.oid % kHeads];
     auto* const entry = new Entry(collation);
@@ -69,6 +70,7 @@ CollationRegistry& Rules() {
   static CollationRegistry& registry = []() -> CollationRegistry& {
     auto* const made = new CollationRegistry;
     for (const Collation& collation : SystemList()) made->Add(collation);
+    for (const Collation& collation : LaterCollations()) made->Add(collation);
     return *made;
   }();
   return registry;
@@ -93,6 +95,17 @@ const Collation* FindSystemCollation(std::string_view name) {
   return it == list.end() ? nullptr : &*it;
 }
 
+std::span<const Collation> LaterCollations() {
+  static const auto* const kList = new std::vector<Collation>{{kPgCUtf8Collation, "pg_c_utf8", "", false, "C.UTF-8"},
+                                                              {kUnicodeCollation, "unicode", "und"}};
+  return *kList;
+}
+
+const Collation* FindLaterCollation(std::string_view name) {
+  const auto found = std::ranges::find(LaterCollations(), name, &Collation::name);
+  return found == LaterCollations().end() ? nullptr : &*found;
+}
+
 const Collation* FindCollation(Oid oid) {
   const CollationRules* const rules = FindRules(oid);
   return rules == nullptr ? nullptr : &rules->collation;
@@ -101,7 +114,7 @@ const Collation* FindCollation(Oid oid) {
 void RegisterCollation(const Collation& collation) { Rules().Add(collation); }
 
 bool SortsByRules(Oid collation) {
-  if (collation < kFirstIcuCollation) return false;
+  if (collation < kFirstIcuCollation) return collation == kUnicodeCollation;
   const CollationRules* const rules = FindRules(collation);
   return rules != nullptr && rules->collation.is_icu();
 }

@@ -155,6 +155,8 @@ std::strong_ordering CompareCollated(Oid type, const Datum& a, const Datum& b) {
 }
 
 bool KnowsAsciiAlone(Oid collation) {
+  if (const Collation* const made = collation >= kFirstUserOid ? FindCollation(collation) : nullptr)
+    return made->builtin_locale == "C";
   return collation == kCCollation || collation == kPosixCollation || collation == kUcsBasicCollation;
 }
 

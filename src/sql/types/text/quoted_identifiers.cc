@@ -24,13 +24,17 @@ bool ContinuesSyntax(std::string_view before, std::string_view word, std::string
          (before.ends_with("interval ") || before.ends_with(" to "));
 }
 
-}  // namespace
-
-bool QuotesAllIdentifiers(const FormatContext& format) {
-  return format.session != nullptr && format.session->Setting("quote_all_identifiers") == "on";
+// `json` is the type after a cast's colons, after RETURNING, and after the name that it declares.
+bool IsTypePosition(std::string_view before) {
+  if (before.ends_with("::") || before.ends_with("RETURNING ")) return true;
+  if (before.size() < 2 || before.back() != ' ') return false;
+  const char last = before[before.size() - 2];
+  return last == '"' || (IsGeneratedWordCharacter(last) && !(last >= 'A' && last <= 'Z'));
 }
 
-std::string WithAllIdentifiersQuoted(std::string_view sql) {
+// `is_quoted` receives each word outside quotes, between the text before and after it.
+template <class IsQuoted>
+std::string WithWordsQuoted(std::string_view sql, const IsQuoted& is_quoted) {
   std::string out;
   for (size_t at = 0; at < sql.size();) {
     size_t end = at + 1;
@@ -40,13 +44,37 @@ std::string WithAllIdentifiersQuoted(std::string_view sql) {
       while (end < sql.size() && IsGeneratedWordCharacter(sql[end])) ++end;
     }
     const std::string_view word = sql.substr(at, end - at);
-    const bool is_identifier = IsGeneratedWordCharacter(sql[at]) && QuoteIdent(word) == word &&
-                               !ContinuesSyntax(sql.substr(0, at), word, sql.substr(end));
-    if (is_identifier) out.append(1, '"').append(word).append(1, '"');
+    if (IsGeneratedWordCharacter(sql[at]) && is_quoted(sql.substr(0, at), word, sql.substr(end)))
+      out.append(1, '"').append(word).append(1, '"');
     else out += word;
     at = end;
   }
   return out;
+}
+
+}  // namespace
+
+bool QuotesAllIdentifiers(const FormatContext& format) {
+  return format.session != nullptr && format.session->Setting("quote_all_identifiers") == "on";
+}
+
+std::string WithAllIdentifiersQuoted(std::string_view sql) {
+  return WithWordsQuoted(sql, [](std::string_view before, std::string_view word, std::string_view after) {
+    return QuoteIdent(word) == word && !ContinuesSyntax(before, word, after);
+  });
+}
+
+bool IsLaterQuotedWord(std::string_view name) {
+  constexpr std::string_view kWords[] = {
+      "json",        "json_array",     "json_arrayagg", "json_exists", "json_object",  "json_objectagg", "json_query",
+      "json_scalar", "json_serialize", "json_table",    "json_value",  "merge_action", "system_user"};
+  return std::ranges::binary_search(kWords, name);
+}
+
+std::string WithLaterKeywordsQuoted(std::string_view sql, GeneratedText kind) {
+  return WithWordsQuoted(sql, [&](std::string_view before, std::string_view word, std::string_view) {
+    return word == "json" ? kind == GeneratedText::kStatement && !IsTypePosition(before) : IsLaterQuotedWord(word);
+  });
 }
 
 }  // namespace orrery::sql

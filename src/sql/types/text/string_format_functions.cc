@@ -18,6 +18,7 @@ namespace {
 
 std::string QuoteForSession(const EvalContext& context, std::string_view name) {
   std::string quoted = QuoteIdent(name);
+  if (context.format.dialect == Dialect::k17 && IsLaterQuotedWord(name)) return '"' + quoted + '"';
   return quoted[0] != '"' && QuotesAllIdentifiers(context.format) ? '"' + quoted + '"' : quoted;
 }
 

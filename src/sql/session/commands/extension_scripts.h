@@ -1,0 +1,58 @@
+// ExtensionScripts runs the scripts of an extension, and records the objects that they create as its members
+// (docs/design/extensions.md). It serves one attempt of one command, in that command's transaction.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "orrery/base/status_or.h"
+#include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/extension_files.h"
+
+namespace orrery::sql {
+
+class CurrentTransaction;
+class SessionCatalog;
+class SessionRoles;
+struct SessionState;
+
+// What the statements of a running script change directly, through SessionState.
+struct ExtensionScriptState {
+  uint32_t extension = 0;
+  std::set<ExtensionMember>& members;
+  std::vector<ExtensionConfiguration>& configuration;
+  std::set<ExtensionMember> released = {};  // by ALTER EXTENSION … DROP, even if the script has created them
+};
+
+class ExtensionScripts {
+ public:
+  // The arguments must outlive it.
+  ExtensionScripts(SessionState& state, SessionRoles& roles, SessionCatalog& catalog, const ExtensionPackage& package)
+      : state_(state), roles_(roles), catalog_(catalog), package_(package) {}
+
+  // 42501 unless the current role may run them.
+  Status CheckPrivileges(std::string_view verb);
+  // Brings the extension, which exists, from its version to `version`. A new one has the empty version.
+  Status Run(uint32_t extension, const std::string& version);
+
+ private:
+  StatusOr<ExtensionDescriptor> Detach(uint32_t extension);
+  StatusOr<std::string> Expanded(const std::string& script, const ExtensionDescriptor& extension);
+  Status RunScript(const std::string& script, const ExtensionDescriptor& extension);
+  StatusOr<std::vector<ExtensionMember>> ObjectsInCatalog();
+
+  SessionState& state_;
+  SessionRoles& roles_;
+  SessionCatalog& catalog_;
+  const ExtensionPackage& package_;
+  std::vector<ExtensionDescriptor> required_;
+};
+
+// pg_extension_config_dump() and orrery.put_extension_file(), as server_additions.h passes their arguments.
+StatusOr<std::string> NoteConfigurationTable(SessionState& state, std::string_view arguments);
+StatusOr<std::string> PutExtensionFile(SessionState& state, CurrentTransaction& transaction,
+                                       std::string_view arguments);
+
+}  // namespace orrery::sql
