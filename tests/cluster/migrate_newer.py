@@ -44,10 +44,12 @@ def roles(run, ports):
     done = migrate(run, ports, "staff")
     check(done.returncode == 0, done.stdout + done.stderr)
     warnings = " ".join(json.loads(done.stdout)["warnings"])
-    for text in "payroll TO deploy", "payroll TO clerk", "pg_maintain", "CREATEROLE was omitted":
-        check(text in warnings, f"no warning about {text}: {warnings}")
+    check("CREATEROLE was omitted" in warnings and "GRANT" not in warnings, warnings)
+    expect(target, "SHOW orrery.postgres_version", "17")
     for role, statement, outcome in (("reader", "TABLE wages", "1"), ("reader", "TRUNCATE wages", "42501"),
                                      ("deploy", "TABLE wages", "42501"), ("deploy", "SET ROLE payroll", "42501"),
+                                     ("clerk", "TABLE wages", "1"), ("janitor", "REINDEX TABLE wages", None),
+                                     ("reader", "REINDEX TABLE wages", None),
                                      ("creator", "GRANT payroll TO creator", "42501")):
         expect(Session(ports[1], user=role, database="staff", timeout=60), statement, outcome)
     target.close()

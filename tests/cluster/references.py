@@ -66,6 +66,8 @@ PURPOSES = {
     "unsplit_all": "`ALTER TABLE … UNSPLIT ALL`. Returns the number of boundaries unpinned.",
     "unsplit_at": "`ALTER TABLE … UNSPLIT AT` for one key, given as for `split_at`.",
     "schedule_backup": "Creates a [backup schedule](backup.md#schedules). The arguments after `keep` are optional.",
+    "put_extension_file": "Stores one file of an [extension](postgresql.md#adding-extensions); NULL removes it.",
+    "next_cron_time": "Returns the next time of a `pg_cron` schedule after the given one, for any role.",
     "audit_step": "Used by the [audit](verification.md) to check one page of a table. Its format is internal.",
     "schedule_rehearsal": "Schedules a [rehearsal](backup.md#rehearsals). The arguments after `every` are optional.",
 }

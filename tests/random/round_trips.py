@@ -2,6 +2,7 @@
 
 import difflib
 import functools
+import os
 import re
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ import subprocess
 from harness import databases, servers
 from harness.run import Failure
 
-PROGRAMS = "/usr/lib/postgresql/15/bin"
+PROGRAMS = os.environ.get("ORRERY_POSTGRES_BIN", "/usr/lib/postgresql/15/bin")
 VERSIONS = re.compile(r"^-- Dumped (from|by) .*\n", re.M)
 
 

@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""pg_cron on three nodes: a schedule runs as its role, once for each due time, also after its node is killed."""
+
+from harness import servers
+from harness.run import Run, check, main
+from harness.wire import Session
+from harness.zones import expect, outcome
+
+SETUP = """
+    CREATE EXTENSION pg_cron; CREATE USER ann; GRANT USAGE ON SCHEMA cron TO ann;
+    CREATE TABLE ticks (name text, at timestamptz DEFAULT now(), who text DEFAULT current_user);
+    GRANT INSERT ON ticks TO ann;
+    SELECT cron.schedule('minute', '* * * * *', $$INSERT INTO ticks VALUES ('minute')$$);
+    SELECT cron.schedule('1 second', $$INSERT INTO ticks VALUES ('second')$$)"""
+
+
+def await_rows(run: Run, session: Session, query: str) -> None:
+    run.wait_until(lambda: outcome(session, f"SELECT EXISTS ({query})") == "t", 150, query, 0.2)
+
+
+def own_jobs(run: Run, cluster: servers.Cluster) -> None:
+    ann = Session(cluster.nodes[2].port, user="ann", timeout=60)
+    ann.query("SELECT cron.schedule('own', '1 second', $$INSERT INTO ticks VALUES ('own')$$)")
+    ann.query("SELECT cron.schedule('denied', '1 second', 'RESET ROLE; TABLE pg_authid')")
+    admin = cluster.session(1)
+    await_rows(run, admin, "SELECT FROM ticks WHERE name = 'own' AND who = 'ann'")
+    await_rows(run, ann, "SELECT FROM cron.job_run_details WHERE return_message = 'INSERT 0 1' AND status = 'succeeded'")
+    await_rows(run, ann, "SELECT FROM cron.job_run_details WHERE return_message ~ 'denied' AND status = 'failed'")
+    admin.query("ALTER ROLE ann NOLOGIN")
+    await_rows(run, admin, "SELECT FROM cron.job_run_details WHERE return_message ~ 'not permitted to log in'")
+    ann.query("SELECT cron.unschedule(jobid) FROM cron.job")
+    expect(admin, "SELECT count(*) FROM cron.job", "2")
+
+
+def kill_scheduler(run: Run, cluster: servers.Cluster) -> None:
+    owner = int(cluster.session(1).value("SELECT node FROM orrery.jobs WHERE kind = 'cron' AND state = 'running'"))
+    victim = next(n for n in cluster.nodes if int(cluster.session(n).value("SELECT pg_backend_pid() >> 20")) == owner)
+    cluster.kill(victim)
+    survivor = cluster.session(victim % 3 + 1, 60)
+    killed = survivor.value("SELECT now()")
+    await_rows(run, survivor, f"SELECT FROM ticks WHERE name = 'minute' AND at > '{killed}'")
+    cluster.start(victim)
+    run.wait_until(lambda: cluster.readiness(victim)[0], 60, "the node is ready again")
+
+
+def test(run: Run) -> None:
+    cluster = servers.Cluster(run, 3)
+    cluster.up()
+    cluster.session(1).query(SETUP)
+    cluster.session(1).query("CREATE DATABASE copied TEMPLATE postgres")  # its jobs must not run as well
+    own_jobs(run, cluster)
+    for _ in range(2):
+        kill_scheduler(run, cluster)
+    session = cluster.session(1)
+    minutes = session.rows("SELECT date_trunc('minute', at), count(*) FROM ticks WHERE name = 'minute' GROUP BY 1")
+    check(len(minutes) >= 2 and all(count == "1" for _, count in minutes), f"runs in each minute: {minutes}")
+    session.query("DROP DATABASE copied")
+    session.query("DROP EXTENSION pg_cron")
+    await_rows(run, session, "SELECT FROM orrery.jobs WHERE kind = 'cron' HAVING bool_and(state <> 'running')")
+    cluster.down()
+
+
+main(test, "cron", 300)
