@@ -6,6 +6,7 @@
 #include <new>
 
 #include "orrery/base/work_limits.h"
+#include "orrery/runtime/disk_waits.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/runtime.h"
 #include "runtime/cancel_scope.h"
@@ -113,6 +114,9 @@ void YieldNow() {
 
 KernelWait::KernelWait() : observer_(internal::BeginBlocking()) {}
 KernelWait::~KernelWait() { internal::EndBlocking(observer_); }
+
+void NoteDiskWait() { ++internal::disk_waits; }
+uint64_t DiskWaitsOfThread() { return internal::disk_waits; }
 
 Mutex::Mutex(const char* name) : name_(name) {
   MarkInUse();

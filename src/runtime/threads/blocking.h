@@ -4,6 +4,8 @@
 // sleep takes it away from who waits.
 #pragma once
 
+#include <cstdint>
+
 #include "orrery/base/time.h"
 
 namespace orrery::runtime::internal {
@@ -38,6 +40,7 @@ class BlockingObserver {
 
 // Null on a thread that nobody observes, which is most of them.
 inline constinit thread_local BlockingObserver* blocking_observer = nullptr;
+inline constinit thread_local uint64_t disk_waits = 0;  // orrery/runtime/disk_waits.h
 
 inline PollSet* CurrentPollSet() { return blocking_observer ? blocking_observer->poll_set() : nullptr; }
 

@@ -12,14 +12,12 @@
 #include <optional>
 #include <system_error>
 
+#include "orrery/runtime/disk_waits.h"
 #include "orrery/runtime/kernel_wait.h"
-#include "orrery/storage/engine/disk_waits.h"
 #include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
-
-thread_local uint64_t disk_waits = 0;
 
 // A compaction then fails without ending the node, and the replicas in the file are replaced (B58).
 rocksdb::IOStatus AsCorruptionIfLost(const rocksdb::IOStatus& status) {
@@ -61,7 +59,7 @@ class AnnouncingFile final : public rocksdb::FSRandomAccessFile {
       if (cached < 0 && errno == EOPNOTSUPP) can_probe_ = false;
       else if (done < size) wait.emplace();
     }
-    if (wait) ++disk_waits;
+    if (wait) runtime::NoteDiskWait();
     while (done < size) {
       const ssize_t bytes = pread(descriptor_, scratch + done, size - done, off_t(offset + done));
       if (bytes == 0) break;
@@ -113,8 +111,6 @@ class AnnouncingFileSystem final : public rocksdb::FileSystemWrapper {
 };
 
 }  // namespace
-
-uint64_t DiskWaitsOfThread() { return disk_waits; }
 
 std::shared_ptr<rocksdb::FileSystem> MakeAnnouncingFileSystem() { return std::make_shared<AnnouncingFileSystem>(); }
 

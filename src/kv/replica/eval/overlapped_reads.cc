@@ -4,8 +4,8 @@
 #include <string>
 
 #include "orrery/base/knobs.h"
+#include "orrery/runtime/disk_waits.h"
 #include "orrery/runtime/scheduler.h"
-#include "orrery/storage/engine/disk_waits.h"
 #include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv::eval {
@@ -41,11 +41,11 @@ OverlappedReads::OverlappedReads(const runtime::Context& context, const storage:
     : context_(context), engine_(engine), batch_(batch) {
   if (batch.requests.size() < kRequestsMin) return;
   checked_before_ = batch.requests.size() - kRequestsMin + 1;
-  first_waits_ = storage::DiskWaitsOfThread();
+  first_waits_ = runtime::DiskWaitsOfThread();
 }
 
 Status OverlappedReads::FetchIfCold(size_t position) {
-  if (storage::DiskWaitsOfThread() - first_waits_ < Knob("eval.serial_disk_waits_max")) return OkStatus();
+  if (runtime::DiskWaitsOfThread() - first_waits_ < Knob("eval.serial_disk_waits_max")) return OkStatus();
   checked_before_ = 0;
   const size_t count = batch_.requests.size();
   const size_t task_count = std::min(kTasksMax, count - position);
