@@ -24,7 +24,8 @@ def own_jobs(run: Run, cluster: servers.Cluster) -> None:
     ann.query("SELECT cron.schedule('denied', '1 second', 'RESET ROLE; TABLE pg_authid')")
     admin = cluster.session(1)
     await_rows(run, admin, "SELECT FROM ticks WHERE name = 'own' AND who = 'ann'")
-    await_rows(run, ann, "SELECT FROM cron.job_run_details WHERE return_message = 'INSERT 0 1' AND status = 'succeeded'")
+    await_rows(run, ann,
+               "SELECT FROM cron.job_run_details WHERE return_message = 'INSERT 0 1' AND status = 'succeeded'")
     await_rows(run, ann, "SELECT FROM cron.job_run_details WHERE return_message ~ 'denied' AND status = 'failed'")
     admin.query("ALTER ROLE ann NOLOGIN")
     await_rows(run, admin, "SELECT FROM cron.job_run_details WHERE return_message ~ 'not permitted to log in'")

@@ -12,7 +12,8 @@ from harness.zones import expect
 PARTMAN = pathlib.Path("/usr/share/postgresql/15/extension/pg_partman.control")
 PROGRAMS = pathlib.Path("/usr/lib/postgresql/15/bin")
 FILES = {
-    "notes.control": "# for a test\ndefault_version = '2'\ncomment = 'it''s notes'\nschema = pad\nrequires = 'citext'\n",
+    "notes.control": "# for a test\ndefault_version = '2'\ncomment = 'it''s notes'\n"
+                     "schema = pad\nrequires = 'citext'\n",
     "notes--1.sql": r"""\echo Use CREATE EXTENSION \quit
         CREATE TABLE note (id serial PRIMARY KEY, body citext, is_own boolean DEFAULT true);
         INSERT INTO note (id, body, is_own) VALUES (0, 'welcome', false);

@@ -129,7 +129,8 @@ def compare(run: Run, ours: int) -> None:
     client_programs(run, theirs, ours)
     subscription(run, theirs, ours)
     # Seeds 3 and 13 call ts_headline, which chooses its fragments as PostgreSQL 15 does.
-    run.command([sys.executable, ROOT / "tests" / "random" / "random_schemas.py", "--seeds", "4..12", "--ours", url(ours),
+    run.command([sys.executable, ROOT / "tests" / "random" / "random_schemas.py", "--seeds", "4..12",
+                 "--ours", url(ours),
                  "--theirs", url(theirs)], 300)
     postgres.down()
 

@@ -1,4 +1,5 @@
-// runtime::Method::kMembership: dbctl node decommission and recommission (docs/formats/admin_messages.md). The response is empty.
+// Method::kMembership: dbctl node decommission and recommission (docs/formats/admin_messages.md).
+// The response is empty.
 #pragma once
 
 #include <vector>

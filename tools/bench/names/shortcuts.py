@@ -52,8 +52,8 @@ WORKLOADS = {
                               PICK + "SELECT sum(n) FROM t WHERE k BETWEEN :id AND :id + 29;", 1500),
     "appends": Workload(LOG, "INSERT INTO log (n) SELECT generate_series(1, 20);", 500),
     "random inserts": Workload(ROWS, "\\set id random(200001, 2000000000)\n"
-                               "INSERT INTO t SELECT :id + 997 * i FROM generate_series(1, 20) i ON CONFLICT DO NOTHING;",
-                               400),
+                               "INSERT INTO t SELECT :id + 997 * i FROM generate_series(1, 20) i "
+                               "ON CONFLICT DO NOTHING;", 400),
     "queue head": Workload(ROWS + "DELETE FROM t WHERE id <= 20000;", "SELECT id FROM t ORDER BY id LIMIT 1;", 50),
     "large update": Workload(ROWS + "CREATE INDEX ON t (k);", "UPDATE t SET n = n + 1; SELECT sum(n) FROM t"),
     "partitioned update": Workload(table("t", 60_000, " PARTITION BY HASH (id)"), "UPDATE t SET n = n + 1"),

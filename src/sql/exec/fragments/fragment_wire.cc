@@ -438,19 +438,19 @@ StatusOr<OutcomeMessage> DecodeResponse(std::string_view bytes) {
 
 Program EncodeFragment(const Fragment& fragment, const QueryEngineOptions& node, Remainder remainder) {
   const FormatContext& format = fragment.format;
-  FragmentMessage out{EncodeTable(fragment),
-                      fragment.index,
-                      fragment.ordinals,
-                      {},
-                      {fragment.output.begin(), fragment.output.end()},
-                      {format.time_zone->name(), format.date_order, format.date_style, format.interval_style,
-                       format.extra_float_digits, format.bytea_output, format.transaction_time,
-                       format.dialect == Dialect::k17},
-                      fragment.text_bytes_max,
-                      fragment.settings.uses_column_cache,
-                      fragment.settings.seed,
-                      fragment.stamps_only,
-                      fragment.builds_files};
+  FragmentMessage out{
+      EncodeTable(fragment),
+      fragment.index,
+      fragment.ordinals,
+      {},
+      {fragment.output.begin(), fragment.output.end()},
+      {format.time_zone->name(), format.date_order, format.date_style, format.interval_style, format.extra_float_digits,
+       format.bytea_output, format.transaction_time, format.dialect == Dialect::k17},
+      fragment.text_bytes_max,
+      fragment.settings.uses_column_cache,
+      fragment.settings.seed,
+      fragment.stamps_only,
+      fragment.builds_files};
   const auto zone = FindZone(out.format.zone, node);
   if (out.table.empty() || !zone.ok() || (*zone)->FixedOffset() != format.time_zone->FixedOffset()) return {};
   StepEncoder encoder(node.functions);
@@ -480,18 +480,18 @@ StatusOr<Fragment> DecodeProgram(std::string_view bytes, const QueryEngineOption
   RETURN_IF_ERROR(wire::Decode(message.table, table));
   const FormatMessage& format = message.format;
   ASSIGN_OR_RETURN(const auto zone, FindZone(format.zone, node));
-  Fragment out{MakeTable(std::move(table), ""),
-               message.index,
-               message.ordinals,
-               {},
-               ColumnMask(message.output.begin(), message.output.end()),
-               {zone, format.date_order, format.date_style, format.interval_style, format.extra_float_digits,
-                format.bytea_output, format.is_of_17 ? Dialect::k17 : Dialect::k15, format.transaction_time,
-                &node.time_zones},
-               message.text_bytes_max,
-               {.uses_column_cache = message.uses_column_cache, .seed = message.seed},
-               message.stamps_only,
-               message.builds_files};
+  Fragment out{
+      MakeTable(std::move(table), ""),
+      message.index,
+      message.ordinals,
+      {},
+      ColumnMask(message.output.begin(), message.output.end()),
+      {zone, format.date_order, format.date_style, format.interval_style, format.extra_float_digits,
+       format.bytea_output, format.is_of_17 ? Dialect::k17 : Dialect::k15, format.transaction_time, &node.time_zones},
+      message.text_bytes_max,
+      {.uses_column_cache = message.uses_column_cache, .seed = message.seed},
+      message.stamps_only,
+      message.builds_files};
   for (const StepMessage& step : message.steps) {
     ASSIGN_OR_RETURN(out.steps.emplace_back(), DecodeStep(step, node.functions));
   }
