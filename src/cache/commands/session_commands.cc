@@ -264,7 +264,7 @@ Status Exec(Call& call) {
   const auto body = [&]() -> Status {
     call.reply.Rewind(mark);
     connection.Select(selected);
-    if (writes) RETURN_IF_ERROR(LockKeys(call, *link, written).status());
+    if (writes) RETURN_IF_ERROR(LockKeys(call, *link, written, Duration::zero()).status());
     for (const auto& watched : transaction.watched) {
       const auto read = [&] { return Seen(call.context, connection, watched.key); };
       ASSIGN_OR_RETURN(const std::string now, connection.InDatabase(watched.database, read));
