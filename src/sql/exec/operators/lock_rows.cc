@@ -228,6 +228,7 @@ class LockRowsOperator final : public RowOperator {
       batch.requests.emplace_back(std::move(look));
     }
     RETURN_IF_ERROR(state.RunKv(batch, node_.targets[0].table.get()));
+    ASSIGN_OR_RETURN(const std::vector<bool> has_moved, FindMoved(state, batch));
     RowBatch hopeful;
     hopeful.Reset(node_.kept.size());
     for (size_t i = 0; i < batch.responses.size() && hopeful.count() < wanted; ++i) {
@@ -235,10 +236,31 @@ class LockRowsOperator final : public RowOperator {
       const auto& get = std::get<kv::GetResponse>(batch.responses[i]);
       if (!get.value && get.newer.IsZero()) continue;
       rows.push_back(seen.row);
-      if (get.newer.IsZero()) hopeful.AddRow();
+      if (get.newer.IsZero() || has_moved[i]) hopeful.AddRow();
       else if (get.value) RETURN_IF_ERROR(MakeAgain(state, seen, versions, hopeful));
     }
     return OkStatus();
+  }
+
+  // Which rows that `looks` has found gone are at another key now. A row that has left its key is not locked there.
+  StatusOr<std::vector<bool>> FindMoved(ExecState& state, const kv::Batch& looks) const {
+    kv::Batch gone;
+    gone.wait = kv::WaitPolicy::kSkip;
+    std::vector<size_t> positions;
+    for (size_t i = 0; i < looks.responses.size(); ++i) {
+      const auto& get = std::get<kv::GetResponse>(looks.responses[i]);
+      if (get.value || get.newer.IsZero()) continue;
+      const std::string& key = std::get<kv::GetRequest>(looks.requests[i]).key;
+      AppendLock(state, node_.targets[0], key, kv::LockDurability::kUnreplicated, gone);
+      positions.push_back(i);
+    }
+    if (!positions.empty()) RETURN_IF_ERROR(state.RunKv(gone, node_.targets[0].table.get()));
+    std::vector<bool> has_moved(looks.responses.size());
+    for (size_t i = 0; i < positions.size(); ++i) {
+      const auto& left = std::get<kv::GetResponse>(gone.responses[i]).left;
+      has_moved[positions[i]] = left && !left->to.empty();
+    }
+    return has_moved;
   }
 
   // Of a queue's rows one is wanted, and the first are likely to be others'.
