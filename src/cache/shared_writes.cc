@@ -24,6 +24,13 @@ std::string QueueName(const Connection& connection, char kind, std::string_view 
   return std::to_string(connection.role()) + kind + char(connection.selected()) + std::string(subject);
 }
 
+// The deadline of a context is noticed only between statements, and a row of a collection may be locked too.
+Status LimitLockWaits(const runtime::Context& context, SqlLink& link) {
+  const std::string text =
+      "SELECT pg_catalog.set_config('lock_timeout', '" + std::to_string(kLockWaitMax / 1ms) + "', true)";
+  return link.Run(context, text, {}, Rows::Form::kRaw).status();
+}
+
 Status RunAll(const runtime::Context& context, Connection& connection, std::span<SharedWrite> writes,
               Protocol protocol) {
   sql::MemoryAccount memory(sql::MemoryPool::kUnlimited, connection.memory().account());
@@ -138,12 +145,15 @@ void SharedWrites::Lead(const runtime::Context& context, Connection& connection,
   }
   const runtime::Context limited = leader->is_brief ? context.WithTimeout(kWorkTimeMax) : context;
   Call call{.context = limited, .connection = connection, .reply = connection.reply(), .words = {}};
+  const StatusOr<SqlLink*> link = connection.LinkOfKeys(context, keys);
   const auto run_all = [&]() -> Status {
-    if (leader->is_brief) RETURN_IF_ERROR(ReadIntoHand(call, keys));
+    if (leader->is_brief) {
+      RETURN_IF_ERROR(LimitLockWaits(context, **link));
+      RETURN_IF_ERROR(ReadIntoHand(call, keys));
+    }
     for (const TicketPtr& one : group) RETURN_IF_ERROR(RunAll(limited, connection, one->writes, one->protocol));
     return OkStatus();
   };
-  const StatusOr<SqlLink*> link = connection.LinkOfKeys(context, keys);
   const Status status =
       !link.ok() ? link.status() : connection.InTransaction(context, **link, SqlLink::Mode::kWrite, [&] {
         return KeepInHand(call, **link, keys, run_all, leader->is_brief ? kLockWaitMax : Duration(0));
