@@ -165,8 +165,9 @@ HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& t
   constexpr Privileges kWrites = kInsert | kUpdate | kDelete;
   if ((out.held & kWrites) != kWrites && !IsSystemCatalog(table) && access.Inherits(role, kWriteAllData))
     out.held |= kWrites & AllPrivileges(kind);
-  const bool maintains = kind == ObjectKind::kTable && (out.grantable == AllPrivileges(kind) || (out.held & kMaintain));
-  if (maintains || (kind == ObjectKind::kTable && access.Inherits(role, kMaintainer))) out.held |= kMaintain;
+  // The list of an owner that has revoked nothing may date from before MAINTAIN.
+  const bool owns_all = out.grantable == AllPrivileges(kind) && (out.held | kMaintain) == AllPrivileges(kind);
+  if (kind == ObjectKind::kTable && (owns_all || access.Inherits(role, kMaintainer))) out.held |= kMaintain;
   return out;
 }
 
