@@ -66,11 +66,9 @@ class GrpcTransport final : public Transport,
                                     std::string_view request) override;
   void Send(NodeId to, Method method, std::string message) override;
   void Serve(Method method, CallHandler handler) override {
-    ORRERY_ASSERT(!call_handlers_[Index(method)], "a method has one handler");
     call_handlers_[Index(method)] = std::move(handler);
   }
   void ServeOneWay(Method method, MessageHandler handler) override {
-    ORRERY_ASSERT(!message_handlers_[Index(method)], "a method has one handler");
     message_handlers_[Index(method)] = std::move(handler);
   }
 
