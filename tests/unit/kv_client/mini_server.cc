@@ -7,9 +7,14 @@
 namespace orrery::kv {
 namespace {
 
-constexpr const char* kNames[] = {"Get", "Scan", "Put", "CPut", "Delete", "ClearRange", "EndTxn", "Heartbeat",
-                                  "Push", "Resolve", "Refresh", "Gc", "Split", "TransferLease", "ChangeReplicas",
-                                  "InsertMany", "RecallLoan", "Export", "QueryIntent", "Recover"};
+// The short names of the tests' logs.
+std::string LoggedName(const Request& request) {
+  const std::string_view name = TraitsOf(request).name;
+  if (name == "ConditionalPut") return "CPut";
+  if (name == "ChangeMany" || name == "Backfill") return "InsertMany";
+  if (name == "ResolveIntent") return "Resolve";
+  return std::string(name != "EndTxn" && name.ends_with("Txn") ? name.substr(0, name.size() - 3) : name);
+}
 
 bool Ignored(uint32_t sequence, const std::vector<SequenceRange>& ranges) {
   for (const auto& r : ranges) {
@@ -106,7 +111,7 @@ BatchResponse MiniCluster::SendTo(const runtime::Context&, NodeId node, const Ba
       return response;
     }
     std::string line = "n" + ToString(node) + " r" + ToString(range.range);
-    for (const Request& r : request.requests) line += std::string(" ") + kNames[r.index()];
+    for (const Request& r : request.requests) line += std::string(" ") + LoggedName(r);
     log.push_back(line);
     response = Execute(range, request);
     return what == Fate::kLoseAnswer ? lost : response;
