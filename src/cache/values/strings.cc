@@ -320,7 +320,7 @@ Status ReadIntoHand(Call& call, std::span<const std::string_view> keys) {
     if (!hand.rows.contains({target->parts[0], first.table->from})) names.push_back(std::move(target->parts[0]));
   }
   std::ranges::sort(names);
-  names.erase(std::ranges::unique(names).begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
   BinaryArray array(sql::oid::kText);
   for (const std::string& name : names) array.Add(name);
   const Parameter parameters[] = {{array.Finish(), true}};
