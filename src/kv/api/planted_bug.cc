@@ -97,6 +97,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kPreparesUnconfirmed, "prepares-unconfirmed"},
     {PlantedBug::kGivesUpOnLoss, "gives-up-on-loss"},
     {PlantedBug::kNeverRelays, "never-relays"},
+    {PlantedBug::kForgetsSkippedRows, "forgets-skipped-rows"},
 };
 
 }  // namespace

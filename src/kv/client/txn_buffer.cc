@@ -270,8 +270,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
 }
 
 Status LostLock(const Status& error, const TxnMeta& txn) {
-  if (!GetError<ConditionFailedError>(error)) return error;
-  return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
+  return GetError<ConditionFailedError>(error) ? LostLockError(txn) : error;
 }
 
 // What waits, as requests.

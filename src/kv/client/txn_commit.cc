@@ -47,7 +47,10 @@ Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::str
 }
 
 Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn) {
-  if (!buffer.HasLostUnwritten()) return OkStatus();
+  return buffer.HasLostUnwritten() ? LostLockError(txn) : OkStatus();
+}
+
+Status LostLockError(const TxnMeta& txn) {
   return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
 }
 

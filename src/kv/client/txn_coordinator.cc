@@ -8,6 +8,7 @@
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/change_block.h"
+#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -282,6 +283,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   RETURN_IF_ERROR(blocks_.Drain(context, &batch));
   RETURN_IF_ERROR(CheckUsable());
   batch.responses.clear();
+  if (Planted(PlantedBug::kForgetsSkippedRows)) std::erase_if(batch.requests, KeepsExclusiveLock);
   if (batch.requests.empty()) return OkStatus();
   if (!std::all_of(batch.requests.begin(), batch.requests.end(), IsReadOrWrite)) {
     return InvalidArgumentError("a transaction's batch holds reads and writes only");
@@ -351,6 +353,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
                                   BatchResponse& response) {
   const bool is_lost = status.code() == Code::kAmbiguous;
   if (is_lost) status = LostWriteError(context, txn(), status);
+  if (status.ok() && newer_.ShowLostLock(batch.requests, response.responses)) status = LostLockError(txn().meta);
   if (!status.ok()) {
     status = Failed(batch.requests, first_sequence, status);
     if (is_lost && state_ == State::kAborted) state_ = State::kGaveUp;

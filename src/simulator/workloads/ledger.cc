@@ -27,6 +27,16 @@ constexpr std::string_view kMutexLocks[] = {
     "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = 1 WHERE false",
     "INSERT INTO mutex SELECT * FROM mutex ON CONFLICT (id) DO UPDATE SET x = 1 WHERE false",
 };
+// A trigger skips these changes. Only some runs have it, because it rules out the direct path.
+constexpr std::string_view kSkippedChanges[] = {
+    "UPDATE mutex SET x = 1 WHERE id = 1",
+    "DELETE FROM mutex",
+    "MERGE INTO mutex USING (SELECT) AS s ON id = 1 WHEN MATCHED THEN UPDATE SET x = 1",
+    "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = 1",
+};
+constexpr std::string_view kSkippingTrigger =
+    "CREATE OR REPLACE FUNCTION skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';"
+    "CREATE TRIGGER skips BEFORE UPDATE OR DELETE ON mutex FOR EACH ROW EXECUTE FUNCTION skip_row()";
 constexpr std::string_view kAdvisoryLocks[] = {"SELECT FROM pg_advisory_lock(1)",
                                                "SELECT FROM pg_advisory_xact_lock(1)"};
 
@@ -35,15 +45,18 @@ class LedgerWorkload final : public Workload {
   explicit LedgerWorkload(SimCluster& cluster)
       : report_(cluster.report()),
         is_advisory_(Rng(cluster.options().seed, "advisory").Percent(30)),
+        has_trigger_(Rng(cluster.options().seed, "trigger").Percent(30)),
         lock_kinds_(1 + Rng(cluster.options().seed, "ledger").Below(std::size(kMutexLocks))) {}
 
   Status Setup(ClientEnv& env) override {
     SqlClient client(env);
     RETURN_IF_ERROR(
-        client.Run("DROP TABLE IF EXISTS mutex, ledger;"
+        client.Run("DROP TABLE IF EXISTS mutex, ledger, visits;"
                    "CREATE TABLE mutex (id int PRIMARY KEY, x int);"
                    "CREATE TABLE ledger (n int, token int, PRIMARY KEY (n, token));"
+                   "CREATE TABLE visits (token int PRIMARY KEY);"
                    "INSERT INTO mutex VALUES (1, 0)"));
+    if (has_trigger_) RETURN_IF_ERROR(client.Run(std::string(kSkippingTrigger)));
     SqlAnswer answer;
     RETURN_IF_ERROR(
         client.Run("SELECT 'mutex'::regclass::oid::int::text UNION ALL "
@@ -103,10 +116,19 @@ class LedgerWorkload final : public Workload {
   }
 
  private:
+  std::string_view ChooseLock(Rng& rng) const {
+    if (is_advisory_) return kAdvisoryLocks[rng.Below(std::size(kAdvisoryLocks))];
+    return has_trigger_ ? kSkippedChanges[rng.Below(std::size(kSkippedChanges))] : kMutexLocks[rng.Below(lock_kinds_)];
+  }
+
   Status AppendEntry(ClientEnv& env, SqlClient& client, size_t token) const {
     RETURN_IF_ERROR(client.Run("BEGIN"));
-    RETURN_IF_ERROR(client.Run(std::string(is_advisory_ ? kAdvisoryLocks[env.rng.Below(std::size(kAdvisoryLocks))]
-                                                        : kMutexLocks[env.rng.Below(lock_kinds_)])));
+    // With a record, and perhaps on another range, the transaction keeps its ID when the row's range fails over.
+    if (env.rng.Percent(30)) {
+      RETURN_IF_ERROR(client.Run("INSERT INTO visits VALUES (" + std::to_string(token) + ");" +
+                                 "SELECT FROM visits WHERE token = " + std::to_string(token) + " FOR UPDATE"));
+    }
+    RETURN_IF_ERROR(client.Run(std::string(ChooseLock(env.rng))));
     SqlAnswer next;
     RETURN_IF_ERROR(client.Run("SELECT (coalesce(max(n), 0) + 1)::text FROM ledger", next));
     RETURN_IF_ERROR(client.Run("INSERT INTO ledger VALUES (" + next.rows.at(0) + ", " + std::to_string(token) + ")"));
@@ -117,6 +139,7 @@ class LedgerWorkload final : public Workload {
 
   RunReport& report_;
   const bool is_advisory_;
+  const bool has_trigger_;
   const uint64_t lock_kinds_;  // how many of kMutexLocks this run uses
   std::vector<DescriptorId> tables_;
   std::vector<Outcome> outcomes_;  // by token

@@ -67,6 +67,19 @@ TEST(NewerVersions, LetsAStatementReplaceOnlyWhatItHasSeen) {
   EXPECT_EQ(newer.newest().wall_ns, 30);
 }
 
+TEST(NewerVersions, ShowThatALockWasLostBeforeItWasKept) {
+  const std::vector<Request> lock = {GetRequest{"a", LockStrength::kExclusive}};
+  const std::vector<Request> keep = {KeptLock("a", LockStrength::kExclusive)};
+  const auto found_at = [](int64_t time) { return std::vector<Response>{GetResponse{"1", {time, 0}}}; };
+  NewerVersions newer;
+  EXPECT_FALSE(newer.ShowLostLock(keep, found_at(0)));
+  EXPECT_FALSE(newer.ShowLostLock(lock, found_at(20)));
+  EXPECT_TRUE(newer.ShowLostLock(keep, found_at(20)));
+  newer.Note(lock, found_at(20));
+  EXPECT_FALSE(newer.ShowLostLock(keep, found_at(20)));
+  EXPECT_TRUE(newer.ShowLostLock(keep, found_at(21)));
+}
+
 TEST(Savepoints, KnowTheLocksAfterThoseOfAClient) {
   SpanSet all(1000);
   all.Add("a", "z");

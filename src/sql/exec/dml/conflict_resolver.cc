@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -234,7 +235,7 @@ Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
   if (unwritten_.empty()) return OkStatus();
   kv::Batch locks;
   for (const std::string& key : unwritten_)
-    locks.Get(key, kv::LockStrength::kNoKeyExclusive, kv::LockDurability::kReplicated);
+    locks.requests.emplace_back(kv::KeptLock(key, kv::LockStrength::kNoKeyExclusive));
   return send(locks);
 }
 

@@ -12,6 +12,7 @@
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/dml/pending_writes.h"
+#include "sql/exec/dml/skipped_rows.h"
 #include "sql/exec/dml/update_lock.h"
 #include "sql/exec/table_rows.h"
 
@@ -72,6 +73,7 @@ class MergeOperator final : public RowOperator {
       if (in_.empty()) return writes_.Flush(state, updater_);
       status = MergeBatch(state);
       if (!status.ok()) return FirstFault(state, std::move(status));
+      RETURN_IF_ERROR(skipped_.KeepLocks(state, *node_.table));
       if (writes_.full(state.env)) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
     }
   }
@@ -195,6 +197,7 @@ class MergeOperator final : public RowOperator {
     ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
                                              .Admit(state.expr, old.first(inserts ? 0 : width_),
                                                     std::span(after).first(deletes ? 0 : width_)));
+    if (!goes_on && !inserts) skipped_.Add(updater_, old, std::span(after).first(deletes ? 0 : width_));
     if (!goes_on) return updater_.DeleteIfLost(state.expr, key, old, writes_.batch());
     if (node_.table->is_view()) return Return(state, action, std::move(after), row);  // a trigger has done it
     switch (action.kind) {
@@ -240,6 +243,7 @@ class MergeOperator final : public RowOperator {
   std::vector<UpdateLock> update_locks_;  // by action
   RowBatch in_;
   PendingWrites writes_;
+  SkippedRows skipped_;
   bool is_root_ = false;
   std::unique_ptr<RowStore> returned_;  // null before the first call of Next
   uint64_t next_returned_ = 0;

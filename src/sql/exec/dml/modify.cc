@@ -13,6 +13,7 @@
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/left_locks.h"
 #include "sql/exec/dml/pending_writes.h"
+#include "sql/exec/dml/skipped_rows.h"
 
 namespace orrery::sql {
 namespace {
@@ -183,6 +184,7 @@ class ModifyOperator : public RowOperator {
                        std::span<const Datum> returned, RowBatch& out) {
     if (state.expr.hooks == nullptr) return true;
     ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state.expr, before, after));
+    if (!goes_on && !before.empty()) skipped_.Add(writer_, before, after);
     if (!goes_on || !writer_.table().is_view()) return goes_on;
     RETURN_IF_ERROR(Return(state, returned, out));
     return false;
@@ -228,6 +230,7 @@ class ModifyOperator : public RowOperator {
       if (in_.empty()) return writes_.Flush(state, writer_);
       status = ModifyBatch(state, in_, out);
       if (!status.ok()) return FirstFault(state, std::move(status));
+      RETURN_IF_ERROR(skipped_.KeepLocks(state, writer_.table()));
       if (streams_rows() || writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
       if (!out.empty()) return OkStatus();
     }
@@ -245,6 +248,7 @@ class ModifyOperator : public RowOperator {
   const std::vector<ExprPtr>& returning_;
   ModifyInput input_;
   RowBatch in_;
+  SkippedRows skipped_;
   bool is_root_ = false;
   std::shared_ptr<ChangedRows> changed_;  // null: nobody else changes this table
   bool holds_writes_ = false;
