@@ -8,6 +8,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/block_writer.h"
 #include "orrery/kv/client/run_before.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
@@ -18,12 +19,6 @@ namespace {
 
 // Blocks that wait to be written. What a load keeps in memory is these, the writers' and the one in the making.
 constexpr size_t kWaitingMax = 1;
-
-Status DuplicateKey(std::string_view key, std::string_view value) {
-  KvError error;
-  error.detail = ConditionFailedError{std::string(key), std::string(value)};
-  return ToStatus(error);
-}
 
 }  // namespace
 
@@ -100,19 +95,13 @@ KvBlock LoadedRows::TakeUnsorted() {
 }
 
 StatusOr<KvBlock> LoadedRows::Sort() const {
-  std::vector<std::pair<std::string_view, std::string_view>> pairs;
-  pairs.reserve(rows_.count());
-  for (auto row = rows_.Begin(); row.Next();) pairs.emplace_back(row.key(), row.value());
-  std::stable_sort(pairs.begin(), pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  BlockWriter writer;
+  writer.AddAll(rows_);
+  if (const auto twice = writer.FindRepeated())
+    return ToStatus(KvError{ConditionFailedError{std::string(twice->key), std::string(twice->earlier_value)}, {}});
   KvBlock sorted;
   sorted.Reserve(rows_.bytes());
-  size_t again = 0;  // the earliest row whose key another had before it; they lie in one buffer in their order
-  for (size_t i = 0; i < pairs.size(); ++i) {
-    const bool is_again = i > 0 && pairs[i].first == pairs[i - 1].first;
-    if (is_again && (again == 0 || pairs[i].first.data() < pairs[again].first.data())) again = i;
-    sorted.Append(pairs[i].first, pairs[i].second);
-  }
-  if (again > 0) return DuplicateKey(pairs[again].first, pairs[again - 1].second);
+  for (size_t next = 0; next < writer.count();) sorted.AppendBlock(writer.BlockAt(next, {}));
   return sorted;
 }
 

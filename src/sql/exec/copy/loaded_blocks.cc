@@ -1,8 +1,8 @@
 #include "orrery/sql/exec/loaded_blocks.h"
 
-#include <string_view>
+#include <utility>
 
-#include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/client/block_writer.h"
 
 namespace orrery::sql {
 
@@ -15,14 +15,9 @@ std::vector<KvBlock> CutByIndex(const Table& table, KvBlock block) {
     pieces.push_back(std::move(block));
     return pieces;
   }
-  std::string_view prefix;
-  for (auto pair = block.Begin(); pair.Next();) {
-    if (pieces.empty() || !pair.key().starts_with(prefix) || pieces.back().bytes() >= kPieceBytesMax) {
-      prefix = kv::IndexOfKey(pair.key());
-      pieces.emplace_back();
-    }
-    pieces.back().Append(pair.key(), pair.value());
-  }
+  kv::BlockWriter writer;
+  writer.AddAll(std::exchange(block, {}));
+  for (size_t next = 0; next < writer.count();) pieces.push_back(writer.BlockAt(next, {.bytes_max = kPieceBytesMax}));
   return pieces;
 }
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/hash.h"
-#include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/client/block_writer.h"
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/table_jobs.h"
@@ -27,22 +27,19 @@ class Backfill {
   Status Fill(uint64_t rows_max, BackfillPosition& position) {
     const uint64_t rows_end = position.rows + rows_max;
     const uint64_t bytes_max = std::min(kSortedBytesMax, env_.exec.memory.free_bytes() / 2);
+    kv::BlockWriter writer;
     std::vector<Pair> pairs;
     uint64_t charged = 0;
     do {
-      const size_t known = pairs.size();
+      pairs.clear();
       RETURN_IF_ERROR(ReadRows(position, rows_end - position.rows, pairs));
-      uint64_t bytes = charged;
-      for (const Pair& pair : std::span(pairs).subspan(known))
-        bytes += sizeof pair + pair.key.size() + pair.value.size();
-      RETURN_IF_ERROR(env_.exec.memory.Resize(charged, bytes));
+      for (const Pair& pair : pairs) writer.Add(pair.key, pair.value);
+      RETURN_IF_ERROR(env_.exec.memory.Resize(charged, writer.bytes()));
     } while (!position.next_key.empty() && position.rows < rows_end && charged < bytes_max);
-    std::vector<const Pair*> sorted;
-    for (const Pair& pair : pairs) sorted.push_back(&pair);
-    std::ranges::stable_sort(sorted, {}, &Pair::key);
-    const auto collide = [](const Pair* a, const Pair* b) { return a->is_unique && a->key == b->key; };
-    if (const auto twice = std::ranges::adjacent_find(sorted, collide); twice != sorted.end()) return Mismatch(**twice);
-    return Write(sorted);
+    // A row's own key precedes its other pairs, which can repeat only if that does or if they are unique.
+    if (const auto twice = writer.FindRepeated())
+      return DuplicateInIndex(changed_, twice->key, twice->earlier_value, expr_.eval.format);
+    return Write(writer);
   }
 
   // Sums of hashes do not depend on the order, so both sides are read sequentially.
@@ -140,14 +137,10 @@ class Backfill {
   }
 
   // Clients win every conflict. The block then shrinks, so that it gets through between their transactions.
-  Status Write(std::span<const Pair* const> pairs) const {
-    for (size_t count_max = kRequestPairs; !pairs.empty();) {
-      const std::string_view index = kv::IndexOfKey(pairs[0]->key);
-      KvBlock block;
-      for (const Pair* pair : pairs.first(std::min(count_max, pairs.size()))) {
-        if (block.bytes() >= kRequestBytes || !pair->key.starts_with(index)) break;
-        block.Append(pair->key, pair->value);
-      }
+  Status Write(kv::BlockWriter& pairs) const {
+    for (size_t written = 0, count_max = kRequestPairs; written < pairs.count();) {
+      size_t next = written;
+      KvBlock block = pairs.BlockAt(next, {count_max, kRequestBytes});
       const size_t count = block.count();
       kv::Batch write;
       write.lock_timeout = kLockPatience;
@@ -160,7 +153,7 @@ class Backfill {
       const Status status = txn->RunAndCommit(context_, write);
       if (!IsRetryable(status) && kv::GetError<kv::LockConflictError>(status) == nullptr) RETURN_IF_ERROR(status);
       RETURN_IF_ERROR(txn->Rollback(context_));
-      if (status.ok()) pairs = pairs.subspan(count);
+      if (status.ok()) written = next;
       count_max = status.ok() ? std::min(2 * count_max, kRequestPairs) : (count + 1) / 2;
       RETURN_IF_ERROR(env_.pace());
     }

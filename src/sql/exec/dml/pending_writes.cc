@@ -48,23 +48,29 @@ std::optional<NewPair> NewPairOf(const kv::Request& request) {
   return inserts ? std::optional(NewPair{cput->key, cput->value}) : std::nullopt;
 }
 
-// An INSERT's many rows and their index entries as a block, unless a key occurs twice.
-std::optional<KvBlock> BlockOf(const kv::Batch& batch, const Table& table, uint64_t many_rows) {
+// An INSERT's many rows and their index entries, unless a key occurs twice.
+std::optional<kv::BlockWriter> NewPairsOf(const kv::Batch& batch, const Table& table, uint64_t many_rows) {
   if (batch.requests.size() < many_rows || table.family) return std::nullopt;
-  std::vector<NewPair> pairs;
-  pairs.reserve(batch.requests.size());
+  kv::BlockWriter pairs;
   for (const kv::Request& request : batch.requests) {
     const std::optional<NewPair> pair = NewPairOf(request);
     if (!pair) return std::nullopt;
-    pairs.push_back(*pair);
+    pairs.Add(pair->key, pair->value);
   }
-  const auto before = [](const NewPair& a, const NewPair& b) { return a.key < b.key; };
-  if (!std::is_sorted(pairs.begin(), pairs.end(), before)) std::sort(pairs.begin(), pairs.end(), before);
-  const auto is_same = [](const NewPair& a, const NewPair& b) { return a.key == b.key; };
-  if (std::adjacent_find(pairs.begin(), pairs.end(), is_same) != pairs.end()) return std::nullopt;
-  KvBlock block;
-  for (const NewPair& pair : pairs) block.Append(pair.key, pair.value);
-  return block;
+  if (pairs.FindRepeated()) return std::nullopt;
+  return pairs;
+}
+
+Status InsertBlocks(const runtime::Context& context, ExecEnv& env, const Table& table, kv::BlockWriter& pairs) {
+  constexpr size_t kBlockBytesMax = size_t{8} << 20;  // reached only with large values
+  for (size_t next = 0; next < pairs.count();) {
+    KvBlock block = pairs.BlockAt(next, {.bytes_max = kBlockBytesMax});
+    if (env.traffic != nullptr) *env.traffic += {.writes = block.count(), .bytes_written = block.bytes()};
+    kv::Batch batch;
+    batch.InsertMany(std::move(block));
+    RETURN_IF_ERROR(SendInTxn(context, *env.txn, env.lock_timeout, batch, &table));
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -96,11 +102,9 @@ void PendingWrites::SortByKey(kv::Batch& batch) {
 Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const TableWriter& writer, kv::Batch& batch) {
   if (batch.requests.empty()) return OkStatus();
   const uint64_t many_rows = SeededLimit(env.workspace, SeededChoice::kWriteBlocks, kManyRows);
-  if (std::optional<KvBlock> rows = BlockOf(batch, writer.table(), many_rows)) {
-    Traffic* const traffic = env.traffic;
-    if (traffic != nullptr) *traffic += {.writes = rows->count(), .bytes_written = rows->bytes()};
+  if (std::optional<kv::BlockWriter> pairs = NewPairsOf(batch, writer.table(), many_rows)) {
     const uint32_t before = env.txn->CreateSavepoint(kv::SavepointUse::kStatement);
-    Status status = InsertRows(context, *env.txn, env.lock_timeout, writer.table(), std::move(*rows), many_rows);
+    Status status = InsertBlocks(context, env, writer.table(), *pairs);
     // The error must name the first row with a duplicate key, so the block is undone and the rows are sent in order.
     const bool has_duplicate = kv::GetError<kv::ConditionFailedError>(status) != nullptr;
     if (has_duplicate) status = ToSqlError(env.txn->RollbackTo(context, before, kv::SavepointUse::kStatement));

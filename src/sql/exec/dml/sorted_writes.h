@@ -2,12 +2,9 @@
 // (docs/design/bulk_load.md). Of several writes to a key, the last counts. Not thread-safe.
 #pragma once
 
-#include <span>
-#include <string>
 #include <string_view>
-#include <vector>
 
-#include "orrery/kv/api/change_block.h"
+#include "orrery/kv/client/block_writer.h"
 #include "orrery/sql/exec/executor.h"
 
 namespace orrery::sql {
@@ -22,29 +19,19 @@ class SortedWrites {
 
   bool empty() const { return writes_.empty(); }
   bool has_blocks_in_flight() const { return pipeline_ != nullptr; }
-  size_t count() const { return writes_.size(); }
-  uint64_t bytes() const { return bytes_.size() + writes_.size() * sizeof(Write); }
+  size_t count() const { return writes_.count(); }
+  uint64_t bytes() const { return writes_.bytes(); }
 
-  void Add(std::string_view key, const kv::BlockChange& change);
+  void Add(std::string_view key, const kv::BlockChange& change) { writes_.AddChange(key, change); }
   // Sends all that was added. The last blocks may still be in flight, so Await must follow even after an error.
   Status Start(const runtime::Context& context, ExecEnv& env, const Table& table, LockOrder order);
   Status Await(const runtime::Context& context, const Table& table);
 
  private:
-  struct Write {
-    __uint128_t head;  // the key's first bytes, which decide most comparisons
-    size_t offset;     // in bytes_, of the key and then the change
-    uint32_t key_bytes;
-    uint32_t change_bytes;
-  };
-  std::string_view KeyOf(const Write& write) const { return {bytes_.data() + write.offset, write.key_bytes}; }
-  void Sort();
-  KvBlock TakeBlock(std::span<const Write>& rest, size_t changes_max) const;
   Status Send(const runtime::Context& context, ExecEnv& env, const Table& table, KvBlock block, LockOrder order);
 
   Of of_;
-  std::string bytes_;
-  std::vector<Write> writes_;
+  kv::BlockWriter writes_;
   kv::BlockPipeline* pipeline_ = nullptr;  // until Await
 };
 
