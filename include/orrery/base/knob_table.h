@@ -60,6 +60,7 @@ inline constexpr Row kTable[] = {
     // Fewer intents of a pushed transaction are moved, which spares other readers the conflict.
     {"locks.passed_intents_min", 8, 1, kNever},
     {"locks.widened_resolution_keys_min", 8, 2, kNever},
+    {"eval.reads_without_latches", 1, 0, 1},
     // Fewer keys are looked up singly, with the help of filters and the version cache.
     {"eval.written_together_min", 256, 2, kNever},
     {"eval.prefetched_rows_min", 3, 1, kNever},
@@ -119,6 +120,8 @@ inline constexpr Row kTable[] = {
     // With 0, the results of the caches are compared with the stored data, and a difference fails an assertion.
     {"engine.trusts_caches", 1, 0, 1},
     {"engine.caches_versions", 1, 0, 1},
+    {"engine.indexes_locks", 1, 0, 1},
+    {"engine.writes_own_tables", 1, 0, 1},
     {"engine.caches_scans", 1, 0, 1},
     {"engine.caches_gaps", 1, 0, 1},
     // With 1, a load into keys that the version cache has never held is marked as one span.

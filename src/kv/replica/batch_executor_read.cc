@@ -4,6 +4,7 @@
 
 #include "kv/replica/batch_executor.h"
 #include "kv/replica/requests/get_all.h"
+#include "orrery/base/knobs.h"
 
 namespace orrery::kv {
 
@@ -14,7 +15,7 @@ namespace orrery::kv {
 // no answer, and nothing but the note of the read has happened.
 bool BatchExecutor::ReadAtOnce(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response) {
   const BatchHeader& header = batch.header;
-  if (!IsPlainRead(batch)) return false;
+  if (!IsPlainRead(batch) || !Knob<bool>("eval.reads_without_latches")) return false;
   if (!gate_.lease().IsValidAt(host_.mono_clock().MonoNow()) || !host_.clock().Update(header.now).ok()) return false;
   const Timestamp ts = host_.clock().Now();
   if (!gate_.IsPromised(ts.wall_ns)) return false;  // B29

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "orrery/base/knobs.h"
 #include "orrery/base/ordered_encoding.h"
 #include "storage/engine/rocksdb_options.h"
 
@@ -172,6 +173,7 @@ bool KeyIndex::InRun(std::string_view user_key) const {
 }
 
 bool KeyIndex::MayHold(std::string_view prefix) const {
+  if (!Knob<bool>("engine.indexes_locks")) return true;
   const std::string_view user_key = UserKeyOf(prefix);
   if (user_key.empty()) return true;  // such entries are not noted
   if (empty()) return false;          // nearly always, of locks
@@ -188,6 +190,7 @@ bool KeyIndex::MayHold(std::string_view prefix) const {
 }
 
 bool KeyIndex::Narrow(std::string& lower, std::string& upper) const {
+  if (!Knob<bool>("engine.indexes_locks")) return true;
   if (empty()) return false;
   if (key_count_.load() > kNarrowedMax) return true;
   std::string first;

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/knobs.h"
+#include "rocksdb/sst_file_writer.h"
 #include "rocksdb/threadpool.h"
 #include "storage/engine/bulk/table_writer.h"
 #include "storage/engine/rocksdb_errors.h"
@@ -27,10 +29,23 @@ rocksdb::Status OpenLoadTable(rocksdb::DB& db, const LoadTable& table, std::opti
   return status;
 }
 
+template <class F>
+rocksdb::Status WriteWithRocksDb(rocksdb::DB& db, const WriteBatch& rows, const LoadTable& table, F&& on_key) {
+  rocksdb::SstFileWriter writer({}, db.GetOptions(table.family), table.family, /*invalidate_page_cache=*/false);
+  rocksdb::Status status = writer.Open(table.path);
+  rows.ForEach([&](const WriteBatch::Op& op) {
+    if (op.cf != table.cf || !status.ok()) return;
+    status = writer.Put(op.key, op.value);
+    on_key(op.key);
+  });
+  return status.ok() ? writer.Finish() : status;
+}
+
 // Calls on_key(key) for each entry.
 template <class F>
 rocksdb::Status WriteLoadTable(rocksdb::DB& db, const WriteBatch& rows, const LoadTable& table, F&& on_key) {
   if (table.extent.count == 0) return rocksdb::Status::OK();
+  if (!Knob<bool>("engine.writes_own_tables")) return WriteWithRocksDb(db, rows, table, on_key);
   std::optional<TableFileWriter> writer;
   rocksdb::Status opened = OpenLoadTable(db, table, writer);
   if (!writer) return opened;

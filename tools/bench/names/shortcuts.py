@@ -46,6 +46,8 @@ WORKLOADS = {
     "single updates": Workload(ROWS, PICK + "UPDATE t SET n = n + 1 WHERE id = :id;", 2000, clients=1),
     "reads on five nodes": Workload(table("t", 200), "\\set id random(1, 200)\nSELECT n FROM t WHERE id = :id;", 4000,
                                     clients=1, nodes=5),
+    "pipelined reads": Workload(ROWS, PICK + "\\startpipeline\n" + "SELECT n FROM t WHERE id = :id;\n" * 16
+                                + "\\endpipeline", 1500),
     "range reads": Workload(ROWS, "\\set id random(1, 20000)\nSELECT pad FROM t WHERE id BETWEEN :id AND :id + 99;",
                             1500),
     "index lookups": Workload(ROWS + "CREATE INDEX ON t (k);",
@@ -72,6 +74,9 @@ SHORTCUTS = {
     "scan-cache": ("range reads", "engine.caches_scans=low"),
     "absent-keys": ("appends", "engine.caches_gaps=low"),
     "deleted-runs": ("queue head", "mvcc.deleted_run_min=high"),
+    "lock-index": ("transfers", "engine.indexes_locks=low"),
+    "unlatched-reads": ("pipelined reads", "eval.reads_without_latches=low"),
+    "table-writer": ("large update", "engine.writes_own_tables=low"),
     "prefetch": ("index lookups", "eval.prefetched_rows_min=high"),
     "iterator-pool": ("random inserts", "engine.pooled_iterators_max=low"),
     "load-spans": ("index build", "engine.marks_loads_by_span=low"),
