@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "kv/store/census.h"
+#include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
@@ -67,15 +68,6 @@ StatusOr<std::string> JudgeShortfalls(const runtime::Context& context, Replica& 
   if (!followers.empty() && !digests.empty()) RETURN_IF_ERROR(care.TellDiffering(context, followers));
   if (is_own) care.NoteDamage(DataLossError("rows are missing"));
   return fault;
-}
-
-StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& snapshot, RangeId range) {
-  RangeDescriptor descriptor;
-  ASSIGN_OR_RETURN(const bool found,
-                   ReadRecord(snapshot, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
-  ASSIGN_OR_RETURN(const auto installing, snapshot.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
-  if (!found || installing) return NotFoundError("no replica of range " + ToString(range));
-  return descriptor;
 }
 
 StatusOr<RangeDigest> ReadDigest(const storage::Engine& engine, RangeId range) {
@@ -284,22 +276,12 @@ void ConsistencyQueue::RunDigests(const runtime::Context& context, runtime::Chan
 
 StatusOr<uint64_t> ConsistencyQueue::DigestSlowly(const runtime::Context& context, const AuditJob& job) {
   const RangeDescriptor& range = *job.descriptor;
-  const auto bounds = storage::BoundsOf(range.start, range.end);
-  struct Part {
-    ColumnFamily cf;
-    std::string lower;
-    std::string upper;
-  };
-  const Part parts[] = {
-      {ColumnFamily::kMvcc, bounds.lower, bounds.upper},
-      {ColumnFamily::kLock, bounds.lower, bounds.upper},
-      {ColumnFamily::kState, local_keys::TxnRecordsStart(range.start), local_keys::TxnRecordsStart(range.end)}};
   const Duration pause = Duration(int64_t(double(kBytesAtOnce) / double(options().audit_bytes_per_second) * 1e9));
   uint64_t digest = Hash64(wire::Encode(job.stats), range.generation.value());
   uint64_t bytes = 0;
   Census census;
-  for (const Part& part : parts) {
-    const auto it = job.data->NewIterator(part.cf, {.lower = part.lower, .upper = part.upper, .once = true});
+  for (const EngineSpan& part : DataSpansOf(range)) {
+    const auto it = job.data->NewIterator(part.cf, part.bounds);
     for (it->SeekToFirst(); it->Valid(); it->Next()) {
       digest = Hash64(it->value(), Hash64(it->key(), digest + uint64_t(part.cf)));
       census.Add(part.cf);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -12,15 +13,11 @@ using storage::ColumnFamily;
 
 Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
   storage::WriteBatch batch;
-  const auto it = engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kLocalReplicaPrefix),
-                                                            ordered::PrefixEnd(local_keys::kLocalReplicaPrefix)});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    LocalReplicaRecord record;
-    RETURN_IF_ERROR(ParseRecord(it->key(), it->value(), record));
+  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(engine, local_keys::kLocalReplicaPrefix));
+  for (auto [range, record] : replicas) {
     record.health = std::max(record.health, health);
-    PutRecord(batch, ColumnFamily::kState, it->key(), record);
+    PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(range), record);
   }
-  RETURN_IF_ERROR(it->status());
   return batch.empty() ? OkStatus() : engine.Write(batch, storage::SyncMode::kSync);
 }
 

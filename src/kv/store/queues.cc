@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/store/lease_drain.h"
+#include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
@@ -364,9 +365,7 @@ void StoreImpl::Bury(const ReplicaPtr& replica, ReplicaId next_replica, storage:
         deps_.engine.DropErased(ColumnFamily::kMvcc, bounds.lower, bounds.upper);
       });
     }
-    storage::MvccClearRange(batch, descriptor->start, descriptor->end);
-    batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(descriptor->start),
-                      local_keys::TxnRecordsStart(descriptor->end));
+    StageClearData(batch, *descriptor);
   }
   out.sync = true;
   Retire(replica, next_replica, batch, out);

@@ -7,6 +7,7 @@
 #include "kv/replica/local_keys.h"
 #include "kv/replica/records.h"
 #include "kv/store/offline_meta.h"
+#include "kv/store/range_state.h"
 #include "orrery/base/hash.h"
 #include "orrery/raft/types.h"
 #include "orrery/storage/mvcc.h"
@@ -20,14 +21,8 @@ using storage::ColumnFamily;
 // By first key; uninitialised replicas have none.
 StatusOr<std::map<std::string, RangeDescriptor>> ReadRanges(const storage::Engine& engine, NodeId node, StoreId store) {
   std::map<std::string, RangeDescriptor> ranges;
-  auto it = engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kLocalReplicaPrefix),
-                                                      ordered::PrefixEnd(local_keys::kLocalReplicaPrefix)});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    RangeId range;
-    LocalReplicaRecord local;
-    if (!local_keys::ParseRangeSuffix(it->key(), local_keys::kLocalReplicaPrefix.size(), range))
-      return DataLossError("malformed key of a local replica");
-    RETURN_IF_ERROR(ParseRecord(it->key(), it->value(), local));
+  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(engine, local_keys::kLocalReplicaPrefix));
+  for (const auto& [range, local] : replicas) {
     RangeDescriptor descriptor;
     ASSIGN_OR_RETURN(const bool found,
                      ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
@@ -36,7 +31,6 @@ StatusOr<std::map<std::string, RangeDescriptor>> ReadRanges(const storage::Engin
     descriptor.generation = descriptor.generation.Next();
     ranges[descriptor.start] = std::move(descriptor);
   }
-  RETURN_IF_ERROR(it->status());
   return ranges;
 }
 

@@ -36,10 +36,7 @@ Status VisitLogTail(const storage::Engine& engine, RangeId range, RaftIndex appl
 
 StatusOr<SurvivingReplica> SurveyReplica(const storage::Engine& engine, RangeId range) {
   SurvivingReplica replica;
-  ASSIGN_OR_RETURN(const bool found,
-                   ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), replica.descriptor));
-  ASSIGN_OR_RETURN(const auto installing, engine.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
-  if (!found || installing) return NotFoundError("the replica has no complete data");
+  ASSIGN_OR_RETURN(replica.descriptor, InstalledDescriptor(engine, range));
   LocalReplicaRecord local;
   RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kState, local_keys::LocalReplica(range), local).status());
   ReplicaApplier applier(range);
@@ -174,9 +171,7 @@ Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<Salv
       initial.erased_at = states[old].erased_at;
       initial.mergeable = states[old].mergeable;
     } else {
-      storage::MvccClearRange(batch, range.start, range.end);
-      batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(range.start),
-                        local_keys::TxnRecordsStart(range.end));
+      StageClearData(batch, range);
     }
     if (range.FindNode(node)) StageInitialRange(batch, initial);
   }

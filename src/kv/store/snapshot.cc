@@ -8,6 +8,7 @@
 #include "kv/store/census.h"
 #include "kv/store/queues.h"
 #include "kv/store/range_changer.h"
+#include "kv/store/range_state.h"
 #include "kv/store/snapshot_transfer.h"
 #include "kv/store/write_admission.h"
 #include "orrery/base/hash.h"
@@ -39,22 +40,18 @@ class ChunkReader {
   ChunkReader(const storage::Reader& state, const storage::Reader& rows, const RangeDescriptor& descriptor,
               uint64_t chunk_bytes)
       : state_(state), rows_(rows), range_(descriptor.range), chunk_bytes_(chunk_bytes) {
-    const RangeId range = descriptor.range;
-    const auto bounds = storage::BoundsOf(descriptor.start, descriptor.end);
-    parts_ = {{ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range)},
-              {ColumnFamily::kState, local_keys::TxnRecordsStart(descriptor.start),
-               local_keys::TxnRecordsStart(descriptor.end)},
-              {ColumnFamily::kLock, bounds.lower, bounds.upper},
-              {ColumnFamily::kMvcc, bounds.lower, bounds.upper}};
+    const auto [versions, locks, transactions] = DataSpansOf(descriptor);
+    const storage::IteratorOptions records{local_keys::RangePrefix(range_), local_keys::RangePrefixEnd(range_), true};
+    parts_ = {{ColumnFamily::kState, records}, transactions, locks, versions};
   }
   // False after the last one.
   StatusOr<bool> Next(storage::WriteBatch& chunk) {
     chunk.Clear();
     while (part_ < parts_.size()) {
-      const Part& part = parts_[part_];
+      const EngineSpan& part = parts_[part_];
       if (!iterator_) {
         const storage::Reader& reader = part_ == 0 ? state_ : rows_;
-        iterator_ = reader.NewIterator(part.cf, {part.lower, part.upper, /*once=*/true});
+        iterator_ = reader.NewIterator(part.cf, part.bounds);
         iterator_->SeekToFirst();
       }
       for (; iterator_->Valid(); iterator_->Next()) {
@@ -72,17 +69,12 @@ class ChunkReader {
   bool has_read_all() const { return part_ == parts_.size(); }
 
  private:
-  struct Part {
-    ColumnFamily cf;
-    std::string lower;
-    std::string upper;
-  };
   const storage::Reader& state_;
   const storage::Reader& rows_;
   const RangeId range_;
   const uint64_t chunk_bytes_;
   Census census_;
-  std::vector<Part> parts_;
+  std::vector<EngineSpan> parts_;
   size_t part_ = 0;
   std::unique_ptr<storage::Iterator> iterator_;
 };
@@ -92,12 +84,6 @@ class ChunkReader {
 bool CanGoOn(const Replica& replica, const SnapshotChunk& chunk) {
   return chunk.log_first && replica.id() == chunk.to.replica && replica.initialised() &&
          replica.applied_state().index.Next() >= chunk.log_first;
-}
-
-void StageClear(storage::WriteBatch& batch, const RangeDescriptor& descriptor) {
-  storage::MvccClearRange(batch, descriptor.start, descriptor.end);
-  batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(descriptor.start),
-                    local_keys::TxnRecordsStart(descriptor.end));
 }
 
 // Writes chunks to the engine. Before Feature::kStagedFiles they may hold many versions, which are ingested.
@@ -136,7 +122,7 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
   RangeDescriptor old;
   auto found = ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), old);
   if (!found.ok()) return found.status();
-  if (*found) StageClear(clear, old);
+  if (*found) StageClearData(clear, old);
   clear.DeleteRange(ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range));
   RETURN_IF_ERROR(engine.Write(clear, storage::SyncMode::kNoSync));
   storage::WriteBatch done;
@@ -177,6 +163,29 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
 }
 
 }  // namespace
+
+std::array<EngineSpan, 3> DataSpansOf(const RangeDescriptor& range) {
+  const auto rows = storage::BoundsOf(range.start, range.end);
+  return {{{ColumnFamily::kMvcc, {rows.lower, rows.upper, true}},
+           {ColumnFamily::kLock, {rows.lower, rows.upper, true}},
+           {ColumnFamily::kState,
+            {local_keys::TxnRecordsStart(range.start), local_keys::TxnRecordsStart(range.end), true}}}};
+}
+
+void StageClearData(storage::WriteBatch& batch, const RangeDescriptor& range) {
+  storage::MvccClearRange(batch, range.start, range.end);
+  batch.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(range.start),
+                    local_keys::TxnRecordsStart(range.end));
+}
+
+StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& reader, RangeId range) {
+  RangeDescriptor descriptor;
+  ASSIGN_OR_RETURN(const bool found,
+                   ReadRecord(reader, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
+  ASSIGN_OR_RETURN(const auto installing, reader.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
+  if (!found || installing) return NotFoundError("no replica of range " + ToString(range));
+  return descriptor;
+}
 
 // ---- Sending.
 
@@ -223,14 +232,10 @@ StatusOr<bool> SnapshotTransfer::SendSnapshot(const runtime::Context& context, O
   }
   const storage::Reader& state = later ? *later : *rows;
   const RangeId range = job.envelope.range;
-  RangeDescriptor descriptor;
+  ASSIGN_OR_RETURN(const RangeDescriptor descriptor, InstalledDescriptor(state, range));
   AppliedStateRecord applied;
   raft::ConfState membership;
-  ASSIGN_OR_RETURN(bool found, ReadRecord(state, ColumnFamily::kState, local_keys::Descriptor(range), descriptor));
-  if (!found) return NotFoundError("the range is gone");
-  ASSIGN_OR_RETURN(const auto marker, state.Get(ColumnFamily::kState, local_keys::InstallMarker(range)));
-  if (marker) return FailedPreconditionError("the replica is being replaced");
-  ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kState, local_keys::AppliedState(range), applied));
+  ASSIGN_OR_RETURN(bool found, ReadRecord(state, ColumnFamily::kState, local_keys::AppliedState(range), applied));
   ASSIGN_OR_RETURN(found, ReadRecord(state, ColumnFamily::kState, local_keys::Membership(range), membership));
   job.envelope.message.snapshot = raft::SnapshotMeta{applied.index, applied.term, membership};
   SnapshotChunk chunk;
@@ -504,27 +509,15 @@ void SnapshotTransfer::RunInstaller(const runtime::Context& context) {
 
 // At start: installs that a crash interrupted are completed, transfers that it interrupted are forgotten.
 Status SnapshotTransfer::FinishInstalls() {
-  std::vector<std::pair<RangeId, InstallMarkerRecord>> markers;
-  auto it = deps().engine.NewIterator(
-      ColumnFamily::kState,
-      {std::string(local_keys::kInstallMarkerPrefix), ordered::PrefixEnd(local_keys::kInstallMarkerPrefix)});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    RangeId range;
-    InstallMarkerRecord marker;
-    if (!local_keys::ParseRangeSuffix(it->key(), local_keys::kInstallMarkerPrefix.size(), range)) {
-      return DataLossError("malformed key of an install marker");
-    }
-    RETURN_IF_ERROR(ParseRecord(it->key(), it->value(), marker));
-    markers.emplace_back(range, marker);
-  }
-  RETURN_IF_ERROR(it->status());
+  ASSIGN_OR_RETURN(const auto markers,
+                   ListByRange<InstallMarkerRecord>(deps().engine, local_keys::kInstallMarkerPrefix));
   for (const auto& [range, marker] : markers) {
     RETURN_IF_ERROR(InstallChunks(deps().engine, range, marker, options().load_bytes_min));
   }
   deps().engine.DropStaged(std::nullopt);
   storage::WriteBatch waste;
-  it = deps().engine.NewIterator(ColumnFamily::kState, {std::string(local_keys::kStagedPrefix),
-                                                       ordered::PrefixEnd(local_keys::kStagedPrefix)});
+  const auto it = deps().engine.NewIterator(
+      ColumnFamily::kState, {std::string(local_keys::kStagedPrefix), ordered::PrefixEnd(local_keys::kStagedPrefix)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) waste.Delete(ColumnFamily::kState, it->key());
   RETURN_IF_ERROR(it->status());
   return waste.empty() ? OkStatus() : deps().engine.Write(waste, storage::SyncMode::kNoSync);

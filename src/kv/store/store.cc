@@ -160,22 +160,9 @@ Status StoreImpl::Start(const runtime::Context& context) {
 }
 
 Status StoreImpl::LoadReplicas() {
-  auto it = deps_.engine.NewIterator(
-      ColumnFamily::kState,
-      {std::string(local_keys::kLocalReplicaPrefix), ordered::PrefixEnd(local_keys::kLocalReplicaPrefix)});
-  std::vector<std::pair<RangeId, LocalReplicaRecord>> found;
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    RangeId range;
-    LocalReplicaRecord record;
-    if (!local_keys::ParseRangeSuffix(it->key(), local_keys::kLocalReplicaPrefix.size(), range)) {
-      return DataLossError("malformed key of a local replica");
-    }
-    RETURN_IF_ERROR(ParseRecord(it->key(), it->value(), record));
-    found.emplace_back(range, record);
-  }
-  RETURN_IF_ERROR(it->status());
+  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(deps_.engine, local_keys::kLocalReplicaPrefix));
   const Status before = DataLossError("found before this start");
-  for (const auto& [range, record] : found) {
+  for (const auto& [range, record] : replicas) {
     auto replica = std::make_shared<Replica>(*this, range, record.replica);
     ReplicaCare& care = replica->care();
     Status loaded = before;
@@ -413,9 +400,7 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
   const RangeDescriptor& right = command.split->right;
   const ReplicaDescriptor* self = right.FindNode(options_.node);
   if (!self || IsYes(IsBuried(right.range, self->replica))) {
-    storage::MvccClearRange(effects, right.start, right.end);  // B21: gone from here already
-    effects.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(right.start),
-                        local_keys::TxnRecordsStart(right.end));
+    StageClearData(effects, right);  // B21: gone from here already
     return;
   }
   InitialRange initial{.descriptor = right,
