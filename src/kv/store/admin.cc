@@ -3,6 +3,7 @@
 // win (R9).
 #include <algorithm>
 
+#include "kv/replica/own_requests.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
@@ -18,10 +19,6 @@ using runtime::MutexLock;
 namespace {
 
 constexpr uint8_t kSnapshotIsolation = 1;  // kv::IsolationLevel::kRepeatableRead: conflicts are found by writes
-
-Status StatusOf(const BatchResponse& response) {
-  return response.error ? ToStatus(*response.error) : OkStatus();
-}
 
 }  // namespace
 
@@ -50,7 +47,7 @@ class RangeChanger::AdminTxn {
       batch.requests.push_back(std::move(put));
     }
     const BatchResponse response = store_.deps().sender.Send(context, batch);
-    RETURN_IF_ERROR(StatusOf(response));
+    RETURN_IF_ERROR(ErrorIn(response));
     if (response.txn) txn_.meta.write_ts.Forward(response.txn->meta.write_ts);
     ++txn_.meta.sequence;
     return OkStatus();
@@ -59,13 +56,8 @@ class RangeChanger::AdminTxn {
   // Commits with the trigger that `end` carries, then tidies up. On an error nothing of it remains, unless the
   // outcome is ambiguous: then whoever meets the locks finds out.
   Status Commit(const runtime::Context& context, EndTxnRequest end) {
-    end.lock_spans = locks_;
-    BatchRequest batch = NewBatch();
-    batch.header.range = range_.range;
-    batch.header.generation = range_.generation;
-    batch.requests.push_back(std::move(end));
-    const BatchResponse response = replica_->Send(context, batch);
-    const Status status = StatusOf(response);
+    const BatchResponse response = End(context, std::move(end));
+    const Status status = ErrorIn(response);
     if (status.code() == Code::kAmbiguous) return status;
     if (!status.ok()) {
       Abort(context);
@@ -81,30 +73,28 @@ class RangeChanger::AdminTxn {
   }
 
   void Abort(const runtime::Context& context) {
-    EndTxnRequest end;
-    end.outcome = TxnStatus::kAborted;
+    if (!End(context, {.outcome = TxnStatus::kAborted}).error) (void)Resolve(context, TxnStatus::kAborted).ok();
+  }
+
+ private:
+  BatchRequest NewBatch() {
+    BatchRequest batch{OwnHeader(store_)};
+    batch.header.txn = txn_;
+    return batch;
+  }
+
+  BatchResponse End(const runtime::Context& context, EndTxnRequest end) {
     end.lock_spans = locks_;
     BatchRequest batch = NewBatch();
     batch.header.range = range_.range;
     batch.header.generation = range_.generation;
     batch.requests.push_back(std::move(end));
-    if (!replica_->Send(context, batch).error) (void)Resolve(context, TxnStatus::kAborted).ok();
-  }
-
- private:
-  BatchRequest NewBatch() {
-    BatchRequest batch;
-    batch.header.txn = txn_;
-    batch.header.now = store_.deps().clock.Peek();
-    batch.header.gateway = store_.options().node;
-    return batch;
+    return replica_->Send(context, batch);
   }
   Status Resolve(const runtime::Context& context, TxnStatus status) {
-    BatchRequest batch;
-    batch.header.now = store_.deps().clock.Peek();
-    batch.header.gateway = store_.options().node;
+    BatchRequest batch{OwnHeader(store_)};
     for (const Span& span : locks_) batch.requests.push_back(ResolveIntentRequest{span, txn_.meta, status, {}});
-    return StatusOf(store_.deps().sender.Send(context, batch));
+    return ErrorIn(store_.deps().sender.Send(context, batch));
   }
 
   PartHost& store_;
@@ -185,19 +175,11 @@ StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context)
       MutexLock lock(mutex_);
       if (range_ids_next_ < range_ids_end_) return RangeId(range_ids_next_++);
     }
-    BatchRequest read;
-    read.header.now = deps().clock.Peek();
-    read.requests.push_back(GetRequest{key});
-    const BatchResponse value = deps().sender.Send(context, read);
-    RETURN_IF_ERROR(StatusOf(value));
-    const auto* get = value.responses.empty() ? nullptr : std::get_if<GetResponse>(&value.responses[0]);
-    if (!get) return InternalError("a Get was answered with something else");
-    ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(get->value));
-    BatchRequest write;
-    write.header.now = deps().clock.Peek();
-    write.requests.push_back(
-        ConditionalPutRequest{key, EncodeCounter(last + Knob("store.range_ids_allocated")), get->value});
-    const Status written = StatusOf(deps().sender.Send(context, write));
+    ASSIGN_OR_RETURN(const auto counter,
+                     SendOne<GetResponse>(context, deps().sender, {.now = deps().clock.Peek()}, GetRequest{key}));
+    ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(counter.value));
+    const ConditionalPutRequest put{key, EncodeCounter(last + Knob("store.range_ids_allocated")), counter.value};
+    const Status written = ErrorIn(deps().sender.Send(context, {{.now = deps().clock.Peek()}, {put}}));
     if (written.ok()) {
       MutexLock lock(mutex_);
       range_ids_next_ = last + 2;

@@ -2,6 +2,7 @@
 // that an idle range costs no timer.
 #include <algorithm>
 
+#include "kv/replica/own_requests.h"
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
@@ -241,37 +242,17 @@ StatusOr<bool> CleanupQueue::CleanUpTransactions(const runtime::Context& context
 }
 
 Status CleanupQueue::AskAndResolve(const runtime::Context& context, const TxnMeta& txn, std::optional<Span> lock) {
-  PushTxnRequest query;
-  query.pushee = txn;
-  query.type = PushType::kQuery;
-  BatchRequest batch;
-  batch.header.now = deps().clock.Peek();
-  batch.header.gateway = options().node;
-  batch.requests.push_back(std::move(query));
-  const BatchResponse response = deps().sender.Send(context, batch);
-  if (response.error) return ToStatus(*response.error);
-  const auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
-  if (!answer || !lock) return OkStatus();
-  const TxnStatus status = answer->pushee.status;
-  if (status != TxnStatus::kCommitted && status != TxnStatus::kAborted) return OkStatus();
-  return ResolveSpans(context, answer->pushee, {*lock});
+  const PushTxnRequest query{.pushee = txn, .type = PushType::kQuery};
+  ASSIGN_OR_RETURN(const auto answer, SendOne<PushTxnResponse>(context, deps().sender, OwnHeader(store()), query));
+  const TxnStatus status = answer.pushee.status;
+  if (!lock || (status != TxnStatus::kCommitted && status != TxnStatus::kAborted)) return OkStatus();
+  return ResolveSpans(context, answer.pushee, {*lock});
 }
 
 Status CleanupQueue::ResolveSpans(const runtime::Context& context, const TxnRecord& record,
                                   const std::vector<Span>& spans) {
   for (const Span& span : spans) {
-    std::optional<Span> rest = span;
-    while (rest) {
-      BatchRequest batch;
-      batch.header.now = deps().clock.Peek();
-      batch.header.gateway = options().node;
-      batch.requests.push_back(ResolveIntentRequest{*rest, record.meta, record.status, record.ignored});
-      const BatchResponse response = deps().sender.Send(context, batch);
-      if (response.error) return ToStatus(*response.error);
-      const auto* answer =
-          response.responses.empty() ? nullptr : std::get_if<ResolveIntentResponse>(&response.responses[0]);
-      rest = answer ? answer->resume : std::nullopt;
-    }
+    RETURN_IF_ERROR(ResolveWholeSpan(context, store(), {span, record.meta, record.status, record.ignored}));
   }
   return OkStatus();
 }
@@ -309,16 +290,11 @@ void ReplicaGcQueue::Run(const runtime::Context& context) {
 
 // The range that holds the key now: the first meta record above it.
 StatusOr<std::optional<RangeDescriptor>> StoreImpl::FindRangeOf(const runtime::Context& context, std::string_view key) {
-  BatchRequest batch;
-  batch.header.now = deps_.clock.Peek();
-  batch.header.gateway = options_.node;
-  batch.header.max_keys = 1;
-  batch.requests.push_back(ScanRequest{Span{MetaKey(key).append(1, '\0'), std::string(kClusterPrefix)}});
-  const BatchResponse response = deps_.sender.Send(context, batch);
-  if (response.error) return ToStatus(*response.error);
-  const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
-  if (!scan) return InternalError("a Scan was answered with something else");
-  auto row = scan->rows.Begin();
+  BatchHeader header = OwnHeader(*this);
+  header.max_keys = 1;
+  const ScanRequest above{Span{MetaKey(key).append(1, '\0'), std::string(kClusterPrefix)}};
+  ASSIGN_OR_RETURN(const auto scan, SendOne<ScanResponse>(context, deps_.sender, header, above));
+  auto row = scan.rows.Begin();
   if (!row.Next()) return std::optional<RangeDescriptor>();
   RangeDescriptor range;
   RETURN_IF_ERROR(wire::Decode(row.value(), range));

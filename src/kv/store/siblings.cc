@@ -1,5 +1,6 @@
 #include "kv/store/siblings.h"
 
+#include "kv/replica/own_requests.h"
 #include "kv/store/range_changer.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -83,16 +84,13 @@ Status SiblingFates::AskOtherStores(const runtime::Context& context, const Sibli
   ASSIGN_OR_RETURN(const auto now,
                    peers_.find_range(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), sibling.start));
   if (!now || now->range != sibling.range) {  // it was merged, and left a summary of its log
-    BatchRequest read;
-    read.header.now = deps_.clock.Peek();
-    read.requests.emplace_back(GetRequest{MergedRangeKey(sibling.range)});
-    const BatchResponse response =
-        deps_.sender.Send(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), read);
-    const auto* record = response.responses.empty() ? nullptr : std::get_if<GetResponse>(&response.responses[0]);
-    if (!record || !record->value) return UnavailableError("the sibling's range is not known");
+    const runtime::Context limited = context.WithTimeout(KnobTime("store.sibling_lookup_timeout"));
+    const GetRequest get{MergedRangeKey(sibling.range)};
+    ASSIGN_OR_RETURN(const auto record, SendOne<GetResponse>(limited, deps_.sender, {.now = deps_.clock.Peek()}, get));
+    if (!record.value) return UnavailableError("the sibling's range is not known");
     ORRERY_PROBE(context.runtime(), "store: a part's sibling is in a merged range");
     CommittedTerms told;
-    RETURN_IF_ERROR(wire::Decode(*record->value, told));
+    RETURN_IF_ERROR(wire::Decode(*record.value, told));
     Learn(std::move(told));
     return OkStatus();
   }

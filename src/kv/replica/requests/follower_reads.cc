@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "kv/replica/own_requests.h"
 #include "kv/replica/requests/get_all.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/storage/mvcc.h"
@@ -94,11 +95,8 @@ StatusOr<Timestamp> FollowerReads::RecallFrom(const runtime::Context& context, N
   const MonoTime now = host_.mono_clock().MonoNow();
   if (now >= until && read_max <= host_.clock().Peek()) return read_max;
   host_.counters().loans_recalled.fetch_add(1, std::memory_order_relaxed);
-  BatchRequest recall;
+  BatchRequest recall{OwnHeader(host_), {RecallLoanRequest{}}};
   recall.header.range = state_.range();
-  recall.header.gateway = host_.node();
-  recall.header.now = host_.clock().Peek();
-  recall.requests.emplace_back(RecallLoanRequest{});
   const BatchResponse response = host_.Call(context.WithDeadline(std::max(until, now + kLoanMin)), node, recall);
   if (!response.error && !response.now.IsZero()) return std::min(response.now, read_max);
   host_.counters().loans_waited_out.fetch_add(1, std::memory_order_relaxed);

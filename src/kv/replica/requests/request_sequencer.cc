@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/replica/eval/late_requests.h"
+#include "kv/replica/own_requests.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -281,12 +282,11 @@ namespace {
 
 // A transaction that is STAGING may have been acknowledged: it is neither at work nor finished (T11). Who only looks
 // waits for its end, too, which is a message away: by a push, since that cannot end it.
-BatchResponse SendPush(const runtime::Context& context, Sender& sender, BatchRequest& batch) {
+StatusOr<TxnRecord> SendPush(const runtime::Context& context, Sender& sender, const BatchHeader& header,
+                             PushTxnRequest push) {
   for (;;) {
-    BatchResponse response = sender.Send(context, batch);
-    const auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
-    auto& push = std::get<PushTxnRequest>(batch.requests[0]);
-    if (!answer || answer->pushee.status != TxnStatus::kStaging) return response;
+    ASSIGN_OR_RETURN(auto answer, SendOne<PushTxnResponse>(context, sender, header, push));
+    if (answer.pushee.status != TxnStatus::kStaging) return std::move(answer.pushee);
     if (push.type == PushType::kQuery) push.type = PushType::kAbort;
   }
 }
@@ -301,26 +301,20 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   if (request.spec().txn) push.pusher = *request.spec().txn;
   push.type = target.fail_if_pending ? PushType::kQuery : target.push;
   push.push_to = target.push_to;
-  BatchRequest batch;
-  batch.header.now = host_.clock().Peek();
-  batch.header.gateway = host_.node();
-  batch.requests.push_back(std::move(push));
-
-  BatchResponse response;
-  bool answered = false;
+  const BatchHeader header = OwnHeader(host_);
+  std::optional<StatusOr<TxnRecord>> pushee;
   const auto scope = context.WithCancel();
   const auto task = context.runtime().scheduler().Spawn(
-      scope.context, {.name = "push"}, [this, &batch, &response, &answered, &request](const runtime::Context& c) {
-        BatchResponse answer = SendPush(c, host_.sender(), batch);
+      scope.context, {.name = "push"}, [this, &header, &push, &pushee, &request](const runtime::Context& c) {
+        StatusOr<TxnRecord> answer = SendPush(c, host_.sender(), header, push);
         const StateLock lock(state_);
-        response = std::move(answer);
-        answered = true;
+        pushee = std::move(answer);
         request.cv.NotifyOne();
       });
   bool outdated = false;
   {
     const StateLock lock(state_);
-    while (!answered && !outdated && context.Check().ok()) {
+    while (!pushee && !outdated && context.Check().ok()) {
       (void)lock
           .Wait(context.WithDeadline(host_.mono_clock().MonoNow() + KnobTime("replica.lock_holder_poll")), request.cv)
           .ok();
@@ -332,18 +326,11 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   task->Join();
   // Out of time: that is certain for the request, whatever became of the push.
   RETURN_IF_ERROR(context.Check());
-  if (response.error) {
-    if (outdated) return OkStatus();
-    return ToStatus(*response.error);
-  }
-  return NotePushed(request, target, response);
+  if (!pushee->ok()) return outdated ? OkStatus() : pushee->status();
+  return NotePushed(request, target, **pushee);
 }
 
-Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response) {
-  if (response.responses.size() != 1 || !std::holds_alternative<PushTxnResponse>(response.responses[0])) {
-    return InternalError("a push was answered with something else");
-  }
-  const TxnRecord& record = std::get<PushTxnResponse>(response.responses[0]).pushee;
+Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& target, const TxnRecord& record) {
   const bool finished = record.status == TxnStatus::kCommitted || record.status == TxnStatus::kAborted;
   if (target.fail_if_pending && !finished) {
     return ToStatus(KvError{LockConflictError{{LockConflict{target.key, target.holder}}}, std::nullopt});
@@ -355,23 +342,6 @@ Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& tar
   Wake(lock, woken);
   return OkStatus();
 }
-
-namespace {
-
-// Looks at the transaction's record, and waits only if it is STAGING.
-StatusOr<TxnRecord> AskRecord(const runtime::Context& context, ReplicaHost& host, const TxnMeta& txn) {
-  BatchRequest batch;
-  batch.header.now = host.clock().Peek();
-  batch.header.gateway = host.node();
-  batch.requests.emplace_back(PushTxnRequest{.pushee = txn, .type = PushType::kQuery});
-  BatchResponse response = SendPush(context, host.sender(), batch);
-  if (response.error) return ToStatus(*response.error);
-  auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
-  if (!answer) return InternalError("a push was answered with something else");
-  return std::move(answer->pushee);
-}
-
-}  // namespace
 
 // Locks that mean something only while, or only after, their holders are at work. T11: an intent in the uncertainty
 // interval is a value only if its transaction has committed; pending now, it was not committed when the reader began.
@@ -388,7 +358,8 @@ Status RequestSequencer::AskHolders(const runtime::Context& context, const std::
     auto record = records.find(lock.txn.id);
     const bool first = record == records.end();
     if (first) {
-      ASSIGN_OR_RETURN(TxnRecord asked, AskRecord(context, host_, lock.txn));
+      const PushTxnRequest query{.pushee = lock.txn, .type = PushType::kQuery};
+      ASSIGN_OR_RETURN(TxnRecord asked, SendPush(context, host_.sender(), OwnHeader(host_), query));
       record = records.emplace(lock.txn.id, std::move(asked)).first;
     }
     const auto& [id, holder] = *record;
@@ -409,9 +380,7 @@ namespace {
 
 // A resolution may be repeated (T17), so one whose outcome is not known leaves nothing unknown about the request
 // that met the locks.
-Status ResolutionStatus(const BatchResponse& response) {
-  if (!response.error) return OkStatus();
-  const Status status = ToStatus(*response.error);
+Status ResolutionStatus(const Status& status) {
   if (status.code() != Code::kAmbiguous) return status;
   return UnavailableError("locks in the way could not be resolved: " + std::string(status.message()));
 }
@@ -420,32 +389,16 @@ Status ResolutionStatus(const BatchResponse& response) {
 
 // Single keys go in one batch, as one command a range: a scan may meet very many.
 Status RequestSequencer::ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests) {
-  auto new_batch = [this] {
-    BatchRequest batch;
-    batch.header.now = host_.clock().Peek();
-    batch.header.gateway = host_.node();
-    return batch;
-  };
-  BatchRequest points = new_batch();
+  BatchRequest points{OwnHeader(host_)};
   for (auto& request : requests) {
     if (request.span.is_point()) {
       points.requests.push_back(std::move(request));
-      continue;
-    }
-    std::optional<Span> rest = request.span;
-    while (rest) {
-      BatchRequest batch = new_batch();
-      request.span = *rest;
-      batch.requests.push_back(request);
-      const BatchResponse response = host_.sender().Send(context, batch);
-      RETURN_IF_ERROR(ResolutionStatus(response));
-      const auto* answer = response.responses.empty() ? nullptr
-                                                      : std::get_if<ResolveIntentResponse>(&response.responses[0]);
-      rest = answer ? answer->resume : std::nullopt;
+    } else {
+      RETURN_IF_ERROR(ResolutionStatus(ResolveWholeSpan(context, host_, std::move(request))));
     }
   }
   if (points.requests.empty()) return OkStatus();
-  return ResolutionStatus(host_.sender().Send(context, points));
+  return ResolutionStatus(ErrorIn(host_.sender().Send(context, points)));
 }
 
 // T21. Takes over from evaluation: leaves the latches, and waits until the record has changed so that the push
@@ -500,18 +453,11 @@ KvError DeadlockError(const std::string& victim, const std::vector<TxnMeta>& mem
 }  // namespace
 
 Status RequestSequencer::AskPusher(const runtime::Context& context, WaitingPush& waiter) {
-  PushTxnRequest query;
-  query.pushee = *waiter.pusher();
-  query.type = PushType::kQuery;
-  BatchRequest batch;
-  batch.header.now = host_.clock().Peek();
-  batch.header.gateway = host_.node();
-  batch.requests.push_back(std::move(query));
-  const BatchResponse response = host_.sender().Send(context, batch);
-  const auto* answer = response.responses.size() == 1 ? std::get_if<PushTxnResponse>(&response.responses[0]) : nullptr;
+  const PushTxnRequest query{.pushee = *waiter.pusher(), .type = PushType::kQuery};
+  const auto answer = SendOne<PushTxnResponse>(context, host_.sender(), OwnHeader(host_), query);
   const StateLock lock(state_);
   if (waiter.woken) return OkStatus();
-  if (response.error || !answer) {  // asked again at the next poll; old edges must not prolong the wait
+  if (!answer.ok()) {  // asked again at the next poll; old edges must not prolong the wait
     pushes_.Report(waiter, {.meta = *waiter.pusher()}, {});
     return OkStatus();
   }

@@ -80,7 +80,7 @@ class RequestSequencer {
   Status WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait);
   bool IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const;
   Status PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target);
-  Status NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response);
+  Status NotePushed(PendingRequest& request, const LockWait& target, const TxnRecord& record);
   Status ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests);
   Status AskPusher(const runtime::Context& context, WaitingPush& waiter);
   void WakePushers(const StateLock& lock, const std::vector<PushWaiter*>& waiters);
