@@ -19,7 +19,6 @@
 #include "kv/replica/ready_loop/at_rest.h"
 #include "kv/replica/ready_loop/joint.h"
 #include "kv/replica/ready_loop/range_lease.h"
-#include "kv/replica/requests/replica_merge.h"
 
 namespace orrery::kv {
 
@@ -37,6 +36,12 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   BatchResponse Send(const runtime::Context& context, const BatchRequest& batch);
   // Makes estimated statistics exact.
   Status Recount(const runtime::Context& context);
+  // Waits for the requests in progress. Afterwards no replica of the range serves a request, under any lease, until a
+  // command thaws it. Fails if the range no longer has this generation and lease, or if its boundary is pinned.
+  Status Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
+                LeaseSequence lease);
+  Status SetBoundary(const runtime::Context& context, Boundary boundary);
+  bool HasLocks();
   // Runs the action in the next cycle, before messages and proposals. The caller enqueues the replica.
   void Post(std::function<void(Replica&, CycleOutput&)> action) {
     inbox_.Post([this, action = std::move(action)](CycleOutput& out) { action(*this, out); });
@@ -48,7 +53,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   FollowerReads& follower_reads() { return follower_reads_; }
   Proposer& proposer() { return proposer_; }
   RequestSampler& load() { return activity_.load(); }
-  ReplicaMerge merge() { return {host_, state_, gate_, activity_, sequencer_, follower_reads_, proposer_}; }
   const Fitness& fitness() const { return fitness_; }
 
   RangeId range() const { return range_; }

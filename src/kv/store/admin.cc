@@ -195,7 +195,7 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
                                 Boundary boundary) {
   const auto descriptor = replica->descriptor();
   if (descriptor->start == key) {
-    return boundary == Boundary::kPinned ? replica->merge().SetBoundary(context, boundary) : OkStatus();
+    return boundary == Boundary::kPinned ? replica->SetBoundary(context, boundary) : OkStatus();
   }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");

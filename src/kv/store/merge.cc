@@ -62,7 +62,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
     if (!collected.IsZero() && collected > kept_since) {
       return FailedPreconditionError("one of the ranges must retain more history than the other has");
     }
-    const bool has_locks = left->merge().HasLocks() || right->merge().HasLocks();
+    const bool has_locks = left->HasLocks() || right->HasLocks();
     return has_locks && !force ? AbortedError("transactions hold locks in the ranges") : OkStatus();
   };
   RETURN_IF_ERROR(check_harmless());
@@ -79,7 +79,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
                                              {MetaKey(upper.end), wire::Encode(merged), wire::Encode(upper)},
                                              {MergedRangeKey(upper.range), wire::Encode(log), std::nullopt}};
   return RunAdminTxn(context, left, lower, std::move(puts), std::move(end), [&]() -> Status {
-    RETURN_IF_ERROR(right->merge().Freeze(context, freeze, upper.generation, lease.sequence));
+    RETURN_IF_ERROR(right->Freeze(context, freeze, upper.generation, lease.sequence));
     if (context.runtime().probes().Buggify("store: a merge stalls after its freeze", 200)) {
       RETURN_IF_ERROR(Sleep(context, Duration(int64_t(context.runtime().random().Below(500'000'000)))));
     }
@@ -139,7 +139,7 @@ Status RangeChanger::ResolveFreeze(const runtime::Context& context, const Replic
     return ToStatus(*response.error);
   }
   ORRERY_PROBE(context.runtime(), "store: a range thaws after a failed merge");
-  return right->merge().Thaw(context, freeze->id);
+  return right->proposer().Propose(context, {.thaw = freeze->id});
 }
 
 ReplicaPtr RangeChanger::FindAbsorber(const Replica& right) const {

@@ -59,7 +59,7 @@ Status RangeCommands::Change(const runtime::Context& context, const ReplicaPtr& 
     return {Code::kFailedPrecondition, "55000", "ranges cannot merge until the cluster's upgrade is finalized"};
   }
   switch (command.kind) {
-    case RangeCommand::Kind::kUnpin: return replica->merge().SetBoundary(context, Boundary::kMergeable);
+    case RangeCommand::Kind::kUnpin: return replica->SetBoundary(context, Boundary::kMergeable);
     case RangeCommand::Kind::kMerge: return changer_.Merge(context, replica, command);
     case RangeCommand::Kind::kSplit:
       for (auto key = command.keys.rbegin(); key != command.keys.rend(); ++key) {

@@ -247,7 +247,7 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
   const auto* clear = request.requests.empty() ? nullptr : std::get_if<ClearRangeRequest>(&request.requests[0]);
   if (clear && !response.error && clear->span.start == replica.descriptor()->start &&
       HasFeature(Feature::kRangeMerges)) {
-    (void)replica.merge().SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
+    (void)replica.SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
   }
   return response;
 }

@@ -1,12 +1,14 @@
-#include "kv/replica/requests/replica_merge.h"
-
+// What a leaseholder contributes to a range merge (R4, R5; docs/design/replica.md, "Merges"). The right range is frozen
+// through its own log, and the left range absorbs it when it applies the commit of the merge.
 #include <memory>
 #include <utility>
 
+#include "kv/replica/replica.h"
+
 namespace orrery::kv {
 
-Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
-                            LeaseSequence lease) {
+Status Replica::Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
+                       LeaseSequence lease) {
   const ActiveRequest active(activity_);
   RETURN_IF_ERROR(gate_.AwaitLease(context));
   const auto range = state_.descriptor();
@@ -27,16 +29,12 @@ Status ReplicaMerge::Freeze(const runtime::Context& context, const FreezeRecord&
   return proposer_.ProposeAndWait(context, proposal);
 }
 
-Status ReplicaMerge::Thaw(const runtime::Context& context, uint64_t freeze) {
-  return proposer_.Propose(context, {.thaw = freeze});
-}
-
-Status ReplicaMerge::SetBoundary(const runtime::Context& context, Boundary boundary) {
+Status Replica::SetBoundary(const runtime::Context& context, Boundary boundary) {
   if (state_.applied().mergeable == (boundary == Boundary::kMergeable)) return OkStatus();
   return proposer_.Propose(context, {.boundary = boundary});
 }
 
-bool ReplicaMerge::HasLocks() const {
+bool Replica::HasLocks() {
   const StateLock lock(state_);
   return sequencer_.concurrency(lock).lock_count() > 0 || lock->applied.stats.lock_count > 0;
 }
