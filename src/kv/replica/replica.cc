@@ -213,7 +213,11 @@ void Replica::ApplyCommitted(CycleOutput& out) {
   joint_.TakeHeld(committed_);
   if (committed_.empty()) return;
   size_t applied = 0;
-  while (applied < committed_.size() && ApplyEntry(committed_[applied], out)) ++applied;
+  for (; applied < committed_.size(); ++applied) {
+    const StatusOr<bool> is_applied = ApplyEntry(committed_[applied], out);
+    if (!is_applied.ok()) return Quarantine(is_applied.status(), out);
+    if (!*is_applied) break;
+  }
   if (group_.is_stopped()) return;
   joint_.Hold(committed_, applied);
   if (committed_.empty()) return;

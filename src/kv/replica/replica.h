@@ -116,14 +116,14 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
 
   // replica_apply.cc
   void ApplyCommitted(CycleOutput& out);
-  bool ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor what comes behind it
+  StatusOr<bool> ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor later ones
   bool ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out);
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
   void ApplyAudit(const AuditCommand& audit, CycleOutput& out);
   bool FreezeAdmits(const Command& command) const;
-  bool CheckRightRange(const Command& command, CycleOutput& out);
+  Status CheckRightRange(const Command& command);
   void ApplyMerge(const Command& command, RaftIndex index, CycleOutput& out);
   std::vector<ToldCommit> ExportCommits();
   void PublishState(const StateLock& lock);

@@ -32,7 +32,7 @@ Status Replica::DecodeCommand(std::string_view bytes, const raft::Entry& entry, 
 
 // An entry of this term and index is what was proposed here as such, whoever committed it: its command is still at hand, and its
 // bytes are for others and for restarts.
-bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
+StatusOr<bool> Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
   ORRERY_ASSERT(entry.index == group_.applied().index.Next(), "A3: entries are applied in order, once");
   const std::shared_ptr<Proposal> own = proposals_.FindInFlight({entry.term, entry.index});
   Command decoded;
@@ -42,13 +42,9 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
     if (!entry.payload.empty()) {
       const auto first = joint_.TakeFirst();
       if (first) decoded = std::move(*first);
-      const Status status = own || first ? OkStatus() : DecodeCommand(entry.payload, entry, decoded);
-      if (!status.ok()) {
-        Quarantine(status, out);
-        return false;
-      }
+      if (!own && !first) RETURN_IF_ERROR(DecodeCommand(entry.payload, entry, decoded));
       needs_exclusive_ = (command.split || command.merge) && !out.is_exclusive;  // they change another replica
-      if (!needs_exclusive_ && !CheckRightRange(command, out)) return false;
+      if (!needs_exclusive_) RETURN_IF_ERROR(CheckRightRange(command));
       const auto fate_of = [this](const Sibling& sibling) { return host_.FateOf(sibling, shared_from_this()); };
       const Fate fate = needs_exclusive_ ? Fate::kOpen : joint_.FateOf(command, fate_of);  // T31
       if (fate == Fate::kOpen) {
@@ -59,21 +55,13 @@ bool Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
     }
   } else {
     raft::ConfChange change;
-    Status status = wire::Decode(entry.payload, change);
-    if (status.ok() && !change.context.empty()) status = DecodeCommand(change.context, entry, decoded);
-    if (!status.ok()) {
-      Quarantine(status, out);
-      return false;
-    }
+    RETURN_IF_ERROR(wire::Decode(entry.payload, change));
+    if (!change.context.empty()) RETURN_IF_ERROR(DecodeCommand(change.context, entry, decoded));
     accepted = change.context.empty() || ApplyCommand(command, entry, own.get(), out);
     raft::Entry effective = entry;
     if (!accepted) effective.payload = RefusedConfChange();
-    auto membership = group_.raft()->ApplyConfChange(effective);
-    if (!membership.ok()) {
-      Quarantine(membership.status(), out);
-      return false;
-    }
-    group_.SetMembership(std::move(*membership), out.effects);
+    ASSIGN_OR_RETURN(auto membership, group_.raft()->ApplyConfChange(effective));
+    group_.SetMembership(std::move(membership), out.effects);
   }
   joint_.NoteApplied(entry, out.effects);
   group_.applier().Advance({entry.term, entry.index});
@@ -214,16 +202,15 @@ bool Replica::FreezeAdmits(const Command& command) const {
   return command.thaw == state.freeze->id || command.lock_handover || command.truncate.index || command.audit;
 }
 
-// False if the command merges a range whose frozen replica this store has lost. This replica is then quarantined.
-bool Replica::CheckRightRange(const Command& command, CycleOutput& out) {
-  if (!command.merge || command.lease_sequence != group_.lease().sequence) return true;
+// Fails if the command merges a range whose frozen replica this store has lost. This replica is then quarantined.
+Status Replica::CheckRightRange(const Command& command) {
+  if (!command.merge || command.lease_sequence != group_.lease().sequence) return OkStatus();
   if (const std::shared_ptr<Replica> right = host_.Find(command.merge->right)) {
     const auto& freeze = right->group_.applied().freeze;
-    if (freeze && freeze->id == command.merge->freeze) return true;
-    if (Planted(host_, PlantedBug::kMergesUnconfirmed)) return true;
+    if (freeze && freeze->id == command.merge->freeze) return OkStatus();
+    if (Planted(host_, PlantedBug::kMergesUnconfirmed)) return OkStatus();
   }
-  Quarantine(DataLossError("the replica of merged range " + ToString(command.merge->right) + " is lost"), out);
-  return false;
+  return DataLossError("the replica of merged range " + ToString(command.merge->right) + " is lost");
 }
 
 // The right range's rows, locks and transaction records are already in place. Its frozen state is equal on all stores.
