@@ -15,6 +15,7 @@
 #include "kv/placement/range_mover.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/runtime/for_each.h"
 
 namespace orrery::kv {
 namespace {
@@ -306,15 +307,8 @@ class BalancerImpl final : public Balancer {
     state.copies_max = state.transfers_max = std::numeric_limits<int64_t>::max();
     const std::vector<RangeMove> moves = Scatter(state);
     moved = std::max<uint64_t>(moved, moves.size());
-    std::atomic<size_t> next{0};
-    runtime::TaskGroup movers(context, "scatter");
-    for (size_t i = 0; i < std::min(kMoversMax, moves.size()); ++i) {
-      movers.Spawn({}, [&](const Context& task) -> Status {
-        for (size_t at = next++; at < moves.size(); at = next++) RETURN_IF_ERROR(Execute(task, moves[at]));
-        return OkStatus();
-      });
-    }
-    return movers.Join();
+    const auto execute = [this](const Context& task, const RangeMove& move) { return Execute(task, move); };
+    return runtime::ForEachInTasks(context, "scatter", kMoversMax, moves, execute);
   }
 
   const BalancerOptions options_;

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "kv/store/write_admission.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/runtime/for_each.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::kv {
@@ -26,16 +28,12 @@ void MvccGcQueue::Run(const runtime::Context& context) {
   for (MonoTime end = Now() + options().gc_interval; context.runtime().scheduler().SleepUntil(context, end).ok();) {
     const std::vector<Candidate> candidates = Rank(context);
     end = Now() + options().gc_interval;
-    std::atomic<size_t> next{0};
-    runtime::TaskGroup workers(context, "garbage collection");
-    for (size_t i = 0; i < std::min<size_t>(std::max<size_t>(1, options().cpus / 4), candidates.size()); ++i) {
-      workers.Spawn({.name = "collector"}, [&](const runtime::Context& task) {
-        for (size_t at = next++; at < candidates.size() && Now() < end && !task.cancelled(); at = next++)
-          Visit(task, candidates[at]);
-        return OkStatus();
-      });
-    }
-    (void)workers.Join().ok();
+    const auto visit = [&](const runtime::Context& task, const Candidate& candidate) {
+      if (Now() < end && !task.cancelled()) Visit(task, candidate);
+      return OkStatus();
+    };
+    const size_t workers = std::max<size_t>(1, options().cpus / 4);
+    IgnoreError(runtime::ForEachInTasks(context, "collector", workers, candidates, visit), "a visit returns no error");
   }
 }
 

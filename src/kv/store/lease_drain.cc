@@ -5,6 +5,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/runtime/for_each.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -12,16 +13,11 @@ namespace orrery::kv {
 void LeaseDrain::Run(const runtime::Context& parent, std::vector<ReplicaPtr> replicas) {
   constexpr size_t kHandOversAtOnce = 16;
   std::erase_if(replicas, [](const ReplicaPtr& replica) { return !replica->OwnsLease() || !replica->initialised(); });
-  std::atomic<size_t> next{0};
-  runtime::TaskGroup group(parent, "drain");
-  for (size_t i = 0; i < std::min(kHandOversAtOnce, replicas.size()); ++i) {
-    group.Spawn({.name = "drain"}, [this, &replicas, &next](const runtime::Context& context) {
-      for (size_t at = next++; at < replicas.size() && !context.cancelled(); at = next++)
-        HandOver(context, replicas[at]);
-      return OkStatus();
-    });
-  }
-  IgnoreError(group.Join(), "the tasks return no errors");
+  const auto visit = [this](const runtime::Context& context, const ReplicaPtr& replica) {
+    if (!context.cancelled()) HandOver(context, replica);
+    return OkStatus();
+  };
+  IgnoreError(runtime::ForEachInTasks(parent, "drain", kHandOversAtOnce, replicas, visit), "a visit returns no error");
 }
 
 void LeaseDrain::HandOver(const runtime::Context& context, const ReplicaPtr& replica) {
