@@ -125,29 +125,9 @@ void RangeChanger::EndChange(RangeId range) {
   changing_.erase(range.value());
 }
 
-bool RangeChanger::IsAdmin(const BatchRequest& request) {
-  return request.requests.size() == 1 && IsOfKind(request.requests.front(), CommandKind::kAdmin);
-}
-
-BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPtr replica,
-                                      const BatchRequest& request) {
-  BatchResponse response;
-  response.now = deps().clock.Peek();
-  if (!replica->EnsureLease(context).ok()) {
-    NotLeaseholderError error{replica->range(), {}};
-    const auto descriptor = replica->descriptor();
-    const ReplicaId leader = replica->raft_status().leader;
-    if (const auto* holder = descriptor && leader != replica->id() ? descriptor->FindReplica(leader) : nullptr) {
-      error.lease_holder = *holder;
-    }
-    response.error = KvError{error, std::nullopt};
-    return response;
-  }
-  if (!BeginChange(replica->range())) {
-    response.error = FromStatus(AbortedError("another change of the range is under way"));
-    return response;
-  }
-  const Request& only = request.requests.front();
+Status RangeChanger::RunAdmin(const runtime::Context& context, const ReplicaPtr& replica, const Request& only) {
+  RETURN_IF_ERROR(replica->EnsureLease(context));
+  if (!BeginChange(replica->range())) return AbortedError("another change of the range is under way");
   Status status;
   if (const auto* split = std::get_if<AdminSplitRequest>(&only)) {
     const Boundary boundary = split->is_mergeable ? Boundary::kMergeable : Boundary::kPinned;
@@ -159,13 +139,7 @@ BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPt
     status = AdminChangeReplicas(context, replica, std::get<AdminChangeReplicasRequest>(only));
   }
   EndChange(replica->range());
-  if (status.ok()) {
-    response.responses.push_back(EmptyResponse{});
-  } else {
-    response.error = FromStatus(status);
-  }
-  response.now = deps().clock.Peek();
-  return response;
+  return status;
 }
 
 StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context) {

@@ -40,9 +40,8 @@ class RangeChanger : public StorePart {
   void EndChange(RangeId range);
   uint64_t changes_under_way() const { return changes_under_way_; }
 
-  static bool IsAdmin(const BatchRequest& request);
   // Begins and ends the change itself.
-  BatchResponse SendAdmin(const runtime::Context& context, ReplicaPtr replica, const BatchRequest& request);
+  Status RunAdmin(const runtime::Context& context, const ReplicaPtr& replica, const Request& only);
 
   Status AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key,
                     Boundary boundary);

@@ -228,7 +228,11 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
       return response;
     }
   }
-  if (RangeChanger::IsAdmin(request)) return changer_.SendAdmin(context, std::move(replica), request);
+  if (request.requests.size() == 1 && IsOfKind(request.requests[0], CommandKind::kAdmin)) {
+    const Status status = changer_.RunAdmin(context, replica, request.requests[0]);
+    if (!status.ok()) return {.error = FromStatus(status), .now = deps_.clock.Peek()};
+    return {.responses = {EmptyResponse{}}, .now = deps_.clock.Peek()};
+  }
   if (!request.requests.empty() && BlockOf(request.requests[0]) && !draining_)
     split_queue_.SplitAheadOf(context, replica, request.requests[0]);  // the sender then finds the new range
   return SendTo(*replica, context, request);
