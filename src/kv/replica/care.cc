@@ -50,16 +50,6 @@ Status ReplicaCare::FailOver(const runtime::Context& context, const Status& why)
 
 // ---- Audits (kv/store/audit.cc).
 
-namespace {
-
-Command CommandOf(AuditCommand audit) {
-  Command command;
-  command.audit = std::move(audit);
-  return command;
-}
-
-}  // namespace
-
 StatusOr<std::map<ReplicaId, uint64_t>> ReplicaCare::CompareData(const runtime::Context& context, uint64_t audit,
                                                                  MonoTime until) {
   const ActiveRequest active(activity_);  // keeps the range awake
@@ -67,7 +57,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> ReplicaCare::CompareData(const runtime::
   const auto asked = state_.descriptor();  // who comes later begins behind the command
   Digests& digests = fitness_.digests();
   digests.Await(audit);
-  Status status = proposer_.Propose(context, CommandOf({.id = audit, .differing = {}}));
+  Status status = proposer_.Propose(context, {.audit = AuditCommand{.id = audit, .differing = {}}});
   while (status.ok() && host_.mono_clock().MonoNow() < until) {
     const auto now = state_.descriptor();
     const auto heard = digests.heard();
@@ -85,7 +75,7 @@ StatusOr<std::map<ReplicaId, uint64_t>> ReplicaCare::CompareData(const runtime::
 }
 
 Status ReplicaCare::TellDiffering(const runtime::Context& context, std::vector<ReplicaId> differing) {
-  return proposer_.Propose(context, CommandOf({.id = 0, .differing = std::move(differing)}));
+  return proposer_.Propose(context, {.audit = AuditCommand{.id = 0, .differing = std::move(differing)}});
 }
 
 // By a message, if by nothing else: a leader that wants it speaks to all.

@@ -110,8 +110,6 @@ class ReplicaHost {
   // Inside a cycle: the range has gone quiet, and needs no ticks; or it has woken.
   enum class Quiet : uint8_t { kYes, kNo };
   virtual void OnQuietChanged(Replica& replica, Quiet quiet) = 0;
-  // What an earlier life of this store may have promised (B29).
-  virtual Timestamp initial_read_promise() const = 0;
 
   // Inside a cycle: the right half of a split is in out.effects; the store makes its replica once they are
   // written, with what the left half promised to its readers (R3). kCampaign: this store held its lease.

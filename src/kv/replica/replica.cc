@@ -26,8 +26,6 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
       }),
       state_(range, id, host.limits().planted) {}
 
-Replica::~Replica() = default;
-
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
   return executor_.Send(context, batch);
 }

@@ -25,7 +25,6 @@ namespace orrery::kv {
 class Replica final : public DrivenRange, public std::enable_shared_from_this<Replica> {
  public:
   Replica(ReplicaHost& host, RangeId range, ReplicaId id);
-  ~Replica() override;
 
   // Reads the state from the engine. A replica without a descriptor is uninitialised: it votes and awaits a snapshot.
   Status Load(raft::StartMode mode, Timestamp read_promise, LoadAs as = LoadAs::kAwake);

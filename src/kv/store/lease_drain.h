@@ -1,4 +1,4 @@
-// LeaseDrain passes the leases of a stopping store to other voters.
+// DrainLeases passes the leases of a stopping store to other voters.
 //
 // Invariant: once it has started on a range, no change of that range begins on this store.
 #pragma once
@@ -21,19 +21,8 @@ struct PeerActivity {
   }
 };
 
-class LeaseDrain {
- public:
-  LeaseDrain(RangeChanger& changer, PeerActivity peers) : changer_(changer), peers_(peers) {}
-
-  // A lease that no voter accepts stays.
-  void Run(const runtime::Context& parent, std::vector<ReplicaPtr> replicas);
-
- private:
-  void HandOver(const runtime::Context& context, const ReplicaPtr& replica);
-  NodeId FindSuccessor(const Replica& replica, const std::vector<NodeId>& but) const;
-
-  RangeChanger& changer_;
-  const PeerActivity peers_;
-};
+// A lease that no voter accepts stays.
+void DrainLeases(const runtime::Context& parent, RangeChanger& changer, PeerActivity peers,
+                 std::vector<ReplicaPtr> replicas);
 
 }  // namespace orrery::kv

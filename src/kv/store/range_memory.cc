@@ -23,7 +23,7 @@ void RangeMemory::Run(const runtime::Context& context) {
         20 * (Now() - start),
         grows_fast ? KnobTime("store.memory_check_interval_in_growth") : KnobTime("store.memory_check_interval"), 2s);
     const size_t budget = options().range_memory_bytes;
-    const size_t fixed = count_ranges_() * kIdleReplicaBytes;
+    const size_t fixed = store().replicas().Count().all * kIdleReplicaBytes;
     const LogCacheBudget& logs = store().counters().log_cache;
     const size_t left = budget - std::min(fixed + logs.bytes_max, budget / 4 * 3);
     const size_t for_reads = std::min<size_t>(left / 2, options().cpus * kReadBytesPerCpu);

@@ -12,8 +12,7 @@ namespace orrery::kv {
 
 class RangeMemory : public StorePart {
  public:
-  RangeMemory(PartHost& store, std::function<size_t()> count_ranges)
-      : StorePart(store), count_ranges_(std::move(count_ranges)) {}
+  using StorePart::StorePart;
 
   void Run(const runtime::Context& context);
   uint64_t bytes() const { return bytes_; }
@@ -26,7 +25,6 @@ class RangeMemory : public StorePart {
   void Shrink(Part part, size_t limit, std::initializer_list<Duration> ages,
               void (RequestSequencer::*forget)(Timestamp));
 
-  const std::function<size_t()> count_ranges_;
   std::map<RangeId, RequestSequencer::Bytes> measured_;
   RequestSequencer::Bytes total_;  // of measured_
   std::atomic<uint64_t> bytes_{0};

@@ -103,8 +103,6 @@ StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
   counters_.log_cache.bytes_max = options.range_memory_bytes / 4;
 }
 
-StoreImpl::~StoreImpl() = default;
-
 Status StoreImpl::Start(const runtime::Context& context) {
   runtime_ = &context.runtime();
   agent_ = std::make_shared<Agent>();
@@ -185,7 +183,7 @@ void StoreImpl::Stop(StopMode mode) {
   if (!tasks_) return;
   if (mode == StopMode::kDrain) {
     draining_ = true;
-    LeaseDrain(changer_, {options_.node, deps_.liveness}).Run(*context_, replicas_.All());
+    DrainLeases(*context_, changer_, {options_.node, deps_.liveness}, replicas_.All());
   }
   driver_->Stop();
   digests_wanted_->Close();
@@ -453,7 +451,6 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
       replica->Post([](Replica& r, CycleOutput& cycle) { (void)r.raft()->Campaign(cycle.now).ok(); });
     }
     driver_->Enqueue(replica);
-    OnDescriptorChanged(right);
   });
 }
 

@@ -32,7 +32,6 @@ namespace orrery::kv {
 class StoreImpl final : public Store, public PartHost {
  public:
   StoreImpl(const StoreOptions& options, StoreDeps deps);
-  ~StoreImpl() override;
 
   // ---- Store
   Status Start(const runtime::Context& context) override;
@@ -85,7 +84,6 @@ class StoreImpl final : public Store, public PartHost {
   void MakeDigest(AuditJob job) override;
   NodeLife LifeOf(NodeId node) const override;
   void OnQuietChanged(Replica& replica, Quiet quiet) override;
-  Timestamp initial_read_promise() const override { return initial_read_promise_; }
   void OnSplitApplied(const SplitTrigger& split, Timestamp read_promise, AfterSplit then, LockHandover locks,
                       CycleOutput& out) override;
   void StageRightHalf(const Command& command, const Lease& left_lease, const AppliedStateRecord& left_state,
@@ -158,7 +156,7 @@ class StoreImpl final : public Store, public PartHost {
   std::unique_ptr<runtime::TaskGroup> tasks_;
   std::unique_ptr<runtime::Channel<AuditJob>> digests_wanted_;
   WriteAdmission admission_{*this};
-  RangeMemory memory_{*this, [this] { return GetMetrics().range_count; }};
+  RangeMemory memory_{*this};
   SnapshotTransfer snapshots_{*this, admission_, changer_, consistency_, replica_gc_};
   RangeChanger changer_{*this, snapshots_, mvcc_gc_, replica_gc_, rest_survey_};
   RangeCommands commands_{*this, changer_, replicate_queue_};

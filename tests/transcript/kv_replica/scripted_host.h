@@ -29,7 +29,6 @@ class ScriptedHost final : public ReplicaHost, public runtime::Clock {
   storage::SpaceLevel disk_space() const override { return storage::SpaceLevel::kEnough; }
   ReplicaHealth store_health() const override { return ReplicaHealth::kSound; }
   NodeLife LifeOf(NodeId) const override { return {.live = true}; }
-  Timestamp initial_read_promise() const override { return {}; }
 
   RaftDriver& driver() override { Unexpected(); }
   Sender& sender() override { Unexpected(); }
