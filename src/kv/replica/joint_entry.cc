@@ -12,8 +12,7 @@ bool TermStarts::Note(raft::EntryId applied) {
 }
 
 std::optional<RaftTerm> TermStarts::TermAt(RaftIndex index) const {
-  const auto after = std::upper_bound(starts_.begin(), starts_.end(), index,
-                                      [](RaftIndex i, const TermStart& start) { return i < start.index; });
+  const auto after = std::ranges::upper_bound(starts_, index, {}, &TermStart::index);
   if (after == starts_.begin()) return std::nullopt;
   return std::prev(after)->term;
 }

@@ -15,10 +15,8 @@ constexpr size_t kLargeBytesMin = 256 << 10;  // few and far between, so that a 
 
 Status RaftLog::Load(raft::ConfState conf) {
   conf_ = std::move(conf);
-  auto found = ReadRecord(engine_, ColumnFamily::kRaft, local_keys::HardState(range_), hard_state_);
-  if (!found.ok()) return found.status();
-  found = ReadRecord(engine_, ColumnFamily::kRaft, local_keys::TruncatedState(range_), truncated_);
-  if (!found.ok()) return found.status();
+  RETURN_IF_ERROR(ReadRecord(engine_, ColumnFamily::kRaft, local_keys::HardState(range_), hard_state_).status());
+  RETURN_IF_ERROR(ReadRecord(engine_, ColumnFamily::kRaft, local_keys::TruncatedState(range_), truncated_).status());
   last_ = truncated_.index;
   last_term_ = truncated_.term;
   const std::string prefix = local_keys::LogPrefix(range_);

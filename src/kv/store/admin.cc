@@ -3,6 +3,7 @@
 // win (R9).
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
 #include "kv/replica/own_requests.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/rest_survey.h"
@@ -201,8 +202,7 @@ Status RangeChanger::AdminTransferLease(const runtime::Context& context, const R
   replica->Post([begun, target, move](Replica& self, CycleOutput& out) {
     begun->Set({self.range_lease().TransferLeadershipTo(target, move, out.now)});
   });
-  store().driver().Enqueue(replica);
-  store().driver().Nudge();
+  replica->inbox().Schedule(ReplicaInbox::Urgency::kNow);
   ASSIGN_OR_RETURN(const Begun result, begun->Take(context));
   RETURN_IF_ERROR(result.status);
   // Nobody needs to know how it ends, and so many can be under way at once.
@@ -258,17 +258,6 @@ void SetType(RangeDescriptor& descriptor, NodeId node, ReplicaType from, Replica
   }
 }
 
-class CountedWhile {
- public:
-  explicit CountedWhile(std::atomic<uint64_t>& count) : count_(count) { ++count_; }
-  ~CountedWhile() { --count_; }
-  CountedWhile(const CountedWhile&) = delete;
-  CountedWhile& operator=(const CountedWhile&) = delete;
-
- private:
-  std::atomic<uint64_t>& count_;
-};
-
 }  // namespace
 
 // R10: learner, RaftSnapshot, promotion; all voters change in one joint change; B9: demotion before removal.
@@ -276,7 +265,8 @@ class CountedWhile {
 Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
                                          const AdminChangeReplicasRequest& request,
                                          std::optional<ReplicaDescriptor> second) {
-  const CountedWhile counted(changes_under_way_);
+  ++changes_under_way_;
+  const absl::Cleanup counted = [this] { --changes_under_way_; };
   RangeDescriptor now = *replica->descriptor();
   if (request.expected_generation && request.expected_generation != now.generation) {
     return AbortedError("the range was changed meanwhile");

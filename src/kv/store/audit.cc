@@ -74,8 +74,7 @@ StatusOr<RangeDigest> ReadDigest(const storage::Engine& engine, RangeId range) {
   const auto snapshot = engine.NewSnapshot();
   ASSIGN_OR_RETURN(const RangeDescriptor descriptor, InstalledDescriptor(*snapshot, range));
   AppliedStateRecord applied;
-  auto read = ReadRecord(*snapshot, ColumnFamily::kState, local_keys::AppliedState(range), applied);
-  if (!read.ok()) return read.status();
+  RETURN_IF_ERROR(ReadRecord(*snapshot, ColumnFamily::kState, local_keys::AppliedState(range), applied).status());
   ASSIGN_OR_RETURN(uint64_t digest, storage::MvccDigest(*snapshot, descriptor.start, descriptor.end));
   auto it = snapshot->NewIterator(ColumnFamily::kState, {local_keys::TxnRecordsStart(descriptor.start),
                                                          local_keys::TxnRecordsStart(descriptor.end)});

@@ -31,8 +31,7 @@ Status PutInitialRecords(storage::OverlayBatch& batch, const RangeDescriptor& fi
   storage::MvccWriteOptions options;
   options.stats = &stats;
   for (const auto& [key, value] : records) {
-    auto written = storage::MvccPut(batch, key, ts, value, options);
-    if (!written.ok()) return written.status();
+    RETURN_IF_ERROR(storage::MvccPut(batch, key, ts, value, options).status());
   }
   return OkStatus();
 }

@@ -37,12 +37,9 @@ void StoreImpl::Transmit(NodeId to, RaftMessageBatch batch) {
 
 BatchResponse StoreImpl::Call(const runtime::Context& context, NodeId node, const BatchRequest& request) {
   BatchResponse response;
-  const auto bytes = runtime_->transport().Call(context, node, runtime::Method::kKvBatch, wire::Encode(request));
-  const Status status = bytes.ok() ? wire::Decode(*bytes, response) : bytes.status();
-  if (!status.ok()) {
-    response = {};
-    response.error = FromStatus(status);
-  }
+  const Status status =
+      runtime::CallMessage(runtime_->transport(), context, node, runtime::Method::kKvBatch, request, response);
+  if (!status.ok()) return {.error = FromStatus(status)};
   return response;
 }
 

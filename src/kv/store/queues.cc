@@ -81,8 +81,7 @@ void StoreImpl::LookAfterFollower(const runtime::Context& context, const Replica
       mono_clock().MonoNow() - replica->last_leader_contact() >= KnobTime("store.membership_check_silence");
   if (rest.since_start && (rest.without_leader || (silent && !LifeOf(rest.leader).live))) {
     replica->inbox().Post(WakeReason::kNobodyLeads);
-    replica->inbox().Schedule(ReplicaInbox::Urgency::kLater);
-    driver_->Nudge();
+    replica->inbox().Schedule(ReplicaInbox::Urgency::kNow);
   } else if (!rest.quiet || rest.since_start) {
     (void)replica_gc_.MaybeRemoveReplica(context, replica).ok();
   }

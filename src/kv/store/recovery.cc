@@ -86,8 +86,7 @@ Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStat
     update.txn_id = lock.txn.id;
     update.epoch = lock.txn.epoch;
     update.status = storage::TxnStatus::kAborted;
-    auto resolved = storage::MvccResolveLocks(batch, update, 0, &stats);
-    if (!resolved.ok()) return resolved.status();
+    RETURN_IF_ERROR(storage::MvccResolveLocks(batch, update, 0, &stats).status());
   }
   return OkStatus();
 }
@@ -102,14 +101,12 @@ Status RewriteIndex(storage::OverlayBatch& batch, const std::map<std::string, Ra
   std::set<std::string> wanted;
   for (const auto& [start, range] : ranges) {
     wanted.insert(MetaKey(range.end));
-    auto written = storage::MvccPut(batch, MetaKey(range.end), ts, wire::Encode(range), options);
-    if (!written.ok()) return written.status();
+    RETURN_IF_ERROR(storage::MvccPut(batch, MetaKey(range.end), ts, wire::Encode(range), options).status());
   }
   ASSIGN_OR_RETURN(const auto found, storage::MvccScan(batch, index.start, index.end, ts));
   for (auto row = found.rows.Begin(); row.Next();) {
     if (wanted.contains(std::string(row.key()))) continue;
-    auto deleted = storage::MvccDelete(batch, row.key(), ts, options);
-    if (!deleted.ok()) return deleted.status();
+    RETURN_IF_ERROR(storage::MvccDelete(batch, row.key(), ts, options).status());
   }
   return OkStatus();
 }

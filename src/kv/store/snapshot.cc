@@ -120,9 +120,8 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
                      uint64_t load_bytes_min) {
   storage::WriteBatch clear;
   RangeDescriptor old;
-  auto found = ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), old);
-  if (!found.ok()) return found.status();
-  if (*found) StageClearData(clear, old);
+  ASSIGN_OR_RETURN(const bool found, ReadRecord(engine, ColumnFamily::kState, local_keys::Descriptor(range), old));
+  if (found) StageClearData(clear, old);
   clear.DeleteRange(ColumnFamily::kState, local_keys::RangePrefix(range), local_keys::RangePrefixEnd(range));
   RETURN_IF_ERROR(engine.Write(clear, storage::SyncMode::kNoSync));
   storage::WriteBatch done;
@@ -145,8 +144,7 @@ Status InstallChunks(storage::Engine& engine, RangeId range, const InstallMarker
     RETURN_IF_ERROR(engine.IngestStaged(marker.staged, {bounds.lower, bounds.upper}));
   }
   raft::HardState hard;  // term and vote as they were (A7, B20)
-  found = ReadRecord(engine, ColumnFamily::kRaft, local_keys::HardState(range), hard);
-  if (!found.ok()) return found.status();
+  RETURN_IF_ERROR(ReadRecord(engine, ColumnFamily::kRaft, local_keys::HardState(range), hard).status());
   hard.term = std::max(hard.term, marker.meta.term);
   hard.commit = std::max(hard.commit, marker.meta.index);
   PutRecord(done, ColumnFamily::kRaft, local_keys::HardState(range), hard);
@@ -215,8 +213,7 @@ void SnapshotTransfer::RunSender(const runtime::Context& context) {
       self.raft()->ReportSnapshot(peer, ok ? raft::RawNode::SnapshotResult::kDelivered
                                            : raft::RawNode::SnapshotResult::kFailed);
     });
-    store().driver().Enqueue(replica);
-    store().driver().Nudge();
+    replica->inbox().Schedule(ReplicaInbox::Urgency::kNow);
   }
 }
 
@@ -502,8 +499,7 @@ void SnapshotTransfer::RunInstaller(const runtime::Context& context) {
       MutexLock lock(mutex_);
       incoming_[(*job)->replica->range().value()].result = written;
     }
-    store().driver().Enqueue((*job)->replica);
-    store().driver().Nudge();
+    (*job)->replica->inbox().Schedule(ReplicaInbox::Urgency::kNow);
   }
 }
 

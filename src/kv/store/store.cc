@@ -33,9 +33,8 @@ void AddDescriptorOf(const ReplicaMap& replicas, std::string_view key, std::vect
   const ReplicaPtr replica = replicas.FindByStart(key);
   const auto descriptor = replica ? replica->descriptor() : nullptr;
   if (!descriptor || !descriptor->ContainsKey(key)) return;
-  const bool known =
-      std::any_of(descriptors.begin(), descriptors.end(), [&](const auto& d) { return d.range == descriptor->range; });
-  if (!known) descriptors.push_back(*descriptor);
+  if (std::ranges::count(descriptors, descriptor->range, &RangeDescriptor::range) == 0)
+    descriptors.push_back(*descriptor);
 }
 
 }  // namespace
@@ -63,8 +62,7 @@ class StoreImpl::Agent final : public DrivenRange {
     std::vector<std::function<void(CycleOutput&)>> actions;
     {
       MutexLock lock(mutex_);
-      actions = std::move(actions_);
-      actions_.clear();
+      actions.swap(actions_);
     }
     for (auto& action : actions) action(out);
   }

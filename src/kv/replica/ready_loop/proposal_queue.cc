@@ -149,14 +149,11 @@ void ProposalQueue::Fail(absl::FunctionRef<bool(const Proposal&)> is_selected, c
                                               [&](const ProposalPtr& proposal) { return !is_selected(*proposal); });
   for (auto it = selected; it != waiting_.end(); ++it) Complete(*it, state_.NotLeaseholder(), out);
   waiting_.erase(selected, waiting_.end());
-  for (auto it = in_flight_.begin(); it != in_flight_.end();) {
-    if (!is_selected(*it->second)) {
-      ++it;
-      continue;
-    }
-    Complete(it->second, status, out);
-    it = in_flight_.erase(it);
-  }
+  std::erase_if(in_flight_, [&](const auto& item) {
+    if (!is_selected(*item.second)) return false;
+    Complete(item.second, status, out);
+    return true;
+  });
 }
 
 void ProposalQueue::FinishAll(const Status& status, CycleOutput& out) {

@@ -68,11 +68,7 @@ Status RequestSequencer::WaitWoken(const runtime::Context& context, PendingReque
   const StateLock lock(state_);
   const runtime::Context limited = until == MonoTime::Infinite() ? context : context.WithDeadline(until);
   while (!request.woken) {
-    const Status status = lock.Wait(limited, request.cv);
-    if (!status.ok()) {
-      RETURN_IF_ERROR(context.Check());
-      return OkStatus();  // only our own limit
-    }
+    if (!lock.Wait(limited, request.cv).ok()) return context.Check();  // OK if only our own limit has passed
   }
   return OkStatus();
 }
