@@ -135,12 +135,8 @@ EndTxnResult EndTxn(const std::optional<TxnRecord>& record, const RecordMark& ma
   }
   if (present == TxnStatus::kAborted) {
     if (commit) return Failed(Retry(RetryReason::kAbortedByPusher, txn.meta, txn.meta.write_ts));
-    EndTxnResult result{.status = TxnStatus::kAborted};
-    if (record && locks_left == LocksLeft::kNone) {
-      result.change.kind = RecordChange::Kind::kErase;
-      result.mark = Finished(TxnStatus::kAborted, {});
-    }
-    return result;
+    if (record && locks_left == LocksLeft::kNone) return Abort(record, txn, request, locks_left);
+    return {.status = TxnStatus::kAborted};
   }
   if (record && (commit ? IsSuperseded(*record, txn.meta) : record->meta.epoch > txn.meta.epoch)) {
     return Failed(Retry(RetryReason::kAbortedByPusher, txn.meta, record->meta.write_ts));
@@ -291,23 +287,14 @@ PushResult PushTxn(const std::optional<TxnRecord>& record, const RecordMark& mar
   if (request.type == PushType::kQuery) return result;
   const int32_t pusher_priority = request.pusher ? request.pusher->priority : 0;
   const bool outranks = pusher_priority > result.pushee.meta.priority;
-  if (request.type == PushType::kTimestamp) {
-    if (result.pushee.meta.write_ts > request.push_to) return result;  // moved far enough already
-    // Below SERIALIZABLE a transaction commits later than it reads without any harm, so it never resists.
-    const bool weak = result.pushee.meta.isolation != uint8_t(IsolationLevel::kSerializable);
-    if (!weak && !outranks) {
-      result.must_wait = true;
-      return result;
-    }
-    result.pushee.meta.write_ts = request.push_to.Next();
-    Apply(record, result);
-    return result;
-  }
-  if (!outranks) {
-    result.must_wait = true;
-    return result;
-  }
-  result.pushee.status = TxnStatus::kAborted;
+  const bool moves = request.type == PushType::kTimestamp;
+  if (moves && result.pushee.meta.write_ts > request.push_to) return result;  // moved far enough already
+  // Below SERIALIZABLE a transaction commits later than it reads without any harm, so it never resists.
+  const bool weak = result.pushee.meta.isolation != uint8_t(IsolationLevel::kSerializable);
+  result.must_wait = !outranks && !(moves && weak);
+  if (result.must_wait) return result;
+  if (moves) result.pushee.meta.write_ts = request.push_to.Next();
+  else result.pushee.status = TxnStatus::kAborted;
   Apply(record, result);
   return result;
 }
