@@ -22,8 +22,8 @@ std::optional<ReadLoan> FollowerReads::Lend(const StateLock& lock, const BatchRe
   if (borrower != Borrower::kReplica && borrower != Borrower::kRowKeeper) return std::nullopt;
   const LentPart part = LentPartOf(read);
   if (part == kNeverLent) return std::nullopt;
-  if (!lends_.load(std::memory_order_relaxed) || is_recalling_) return std::nullopt;
-  if (lent_.SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
+  if (!lends_.load(std::memory_order_relaxed) || is_recalling_(lock)) return std::nullopt;
+  if (lent_(lock).SinceWrite(part, now) < host_.limits().lend_after) return std::nullopt;
   const NodeId node = read.header.gateway;
   if (borrower == Borrower::kReplica && !lock->descriptor->FindNode(node)) return std::nullopt;
   const bool is_written = sequencer_.concurrency(lock).IsWritten(
@@ -36,22 +36,22 @@ std::optional<ReadLoan> FollowerReads::Lend(const StateLock& lock, const BatchRe
       std::min(gate_.lease().promised_ns() - 1, host_.clock().PhysicalNowNs() + 2 * kLoanMax.count());
   if (until - now < kLoanMin || read_max_ns <= 0) return std::nullopt;
   const Timestamp read_max{read_max_ns, 0};
-  lent_.Add(part, node, until, read_max);
+  lent_(lock).Add(part, node, until, read_max);
   host_.counters().loans_made.fetch_add(1, std::memory_order_relaxed);
-  const RaftIndex applied = lent_.StateOf(part, lock->lease.sequence, lock->applied.index);
+  const RaftIndex applied = lent_(lock).StateOf(part, lock->lease.sequence, lock->applied.index);
   return ReadLoan{lock->lease.sequence, applied, read_max, uint64_t((until - now).count())};
 }
 
 // Of a write that holds its latches: before it chooses its timestamps. It changes nothing that it has not latched.
-bool FollowerReads::MustRecall(const StateLock&, const PendingRequest& write, MonoTime now) {
+bool FollowerReads::MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now) {
   bool is_lent = false;
   std::optional<LentPart> last = kNeverLent;  // most writes are of one index
   for (const LatchSpan& latch : write.spec().latches) {
     if (!latch.MayChangeValues()) continue;
     const std::optional<LentPart> part = LentPartOf(latch.span.start, latch.span.end);
     if (part == last || part == kNeverLent) continue;
-    lent_.NoteWrite(part, now);
-    is_lent = is_lent || lent_.IsLent(part);
+    lent_(lock).NoteWrite(part, now);
+    is_lent = is_lent || lent_(lock).IsLent(part);
     last = part;
   }
   return is_lent && !Planted(host_, PlantedBug::kForgetsLoans);
@@ -63,10 +63,10 @@ Status FollowerReads::RecallLoans(const runtime::Context& context) {
   LentReads lent;
   {
     const StateLock lock(state_);
-    while (is_recalling_) RETURN_IF_ERROR(lock.Wait(context, recalled_));
-    if (!lent_.any()) return OkStatus();
-    is_recalling_ = true;
-    lent = lent_;
+    while (is_recalling_(lock)) RETURN_IF_ERROR(lock.Wait(context, recalled_));
+    if (!lent_(lock).any()) return OkStatus();
+    is_recalling_(lock) = true;
+    lent = lent_(lock);
   }
   Timestamp read_max;
   Status status;
@@ -78,11 +78,11 @@ Status FollowerReads::RecallLoans(const runtime::Context& context) {
   }
   host_.clock().Forward(read_max);  // as all that is read under our lease is at or below our clock (R6)
   const StateLock lock(state_);
-  is_recalling_ = false;
+  is_recalling_(lock) = false;
   if (status.ok()) {
     if (lock->descriptor)
       sequencer_.reads(lock).AddRead(SpanRef(lock->descriptor->start, lock->descriptor->end), read_max, {});
-    lent_.Clear();
+    lent_(lock).Clear();
   }
   recalled_.NotifyAll();
   return status;
@@ -111,7 +111,7 @@ BatchResponse FollowerReads::GiveBackLoan() {
   response.responses.emplace_back(EmptyResponse{});
   if (!Planted(host_, PlantedBug::kKeepsLoans)) {
     const StateLock lock(state_);
-    borrowed_.GiveBack(host_.mono_clock().MonoNow());
+    borrowed_(lock).GiveBack(host_.mono_clock().MonoNow());
     borrowed_until_ns_.store(0, std::memory_order_release);
   }
   // Who has read under the loan has found it valid before this, at a timestamp from before that. (Not under the mutex: the clock
@@ -122,9 +122,10 @@ BatchResponse FollowerReads::GiveBackLoan() {
 
 void FollowerReads::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
   const StateLock lock(state_);
-  if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) || !borrowed_.Take(part, loan, asked_at))
+  if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) ||
+      !borrowed_(lock).Take(part, loan, asked_at))
     return;
-  borrowed_until_ns_.store(borrowed_.until().ns, std::memory_order_release);
+  borrowed_until_ns_.store(borrowed_(lock).until().ns, std::memory_order_release);
 }
 
 void FollowerReads::StopReading() {
@@ -137,7 +138,8 @@ bool FollowerReads::MayReadLent(const StateLock& lock, const BatchRequest& batch
       batch.header.generation < lock->descriptor->generation)
     return false;
   const LentPart part = LentPartOf(batch);
-  if (ts <= lock->applied.gc_threshold || !borrowed_.Allows(part, ts, now, lock->lease.sequence, lock->applied.index))
+  if (ts <= lock->applied.gc_threshold ||
+      !borrowed_(lock).Allows(part, ts, now, lock->lease.sequence, lock->applied.index))
     return false;
   return std::all_of(batch.requests.begin(), batch.requests.end(), [&](const Request& request) {
     return lock->descriptor->ContainsKey(std::get<GetRequest>(request).key);  // R1
@@ -161,7 +163,7 @@ bool FollowerReads::ReadLent(const BatchRequest& batch, BatchResponse& response)
   {
     const StateLock lock(state_);
     if (!MayReadLent(lock, batch, ts, now)) response.responses.clear();
-    else if (borrowed_.IsNextDue(LentPartOf(batch), now)) response.loan.emplace();
+    else if (borrowed_(lock).IsNextDue(LentPartOf(batch), now)) response.loan.emplace();
   }
   if (response.responses.empty()) return false;
   response.ts = response.now = ts;

@@ -33,7 +33,7 @@ class FollowerReads {
   std::optional<ReadLoan> Lend(const StateLock& lock, const BatchRequest& read, MonoTime now);
   bool MustRecall(const StateLock& lock, const PendingRequest& write, MonoTime now);
   Status RecallLoans(const runtime::Context& context);
-  const LentReads& lent(const StateLock&) const { return lent_; }
+  const LentReads& lent(const StateLock& lock) const { return lent_(lock); }
   void StopLending(const StateLock&) { lends_.store(false, std::memory_order_relaxed); }
   void ResumeLending() { lends_.store(true, std::memory_order_relaxed); }
 
@@ -54,12 +54,12 @@ class FollowerReads {
   const LeaseGate& gate_;
   RequestSequencer& sequencer_;
 
-  LentReads lent_;
+  StateGuarded<LentReads> lent_;
   std::atomic<bool> lends_{true};
-  bool is_recalling_ = false;  // by one of the writes that wait for it
+  StateGuarded<bool> is_recalling_;  // by one of the writes that wait for it
   runtime::CondVar recalled_;
 
-  BorrowedReads borrowed_;
+  StateGuarded<BorrowedReads> borrowed_;
   std::atomic<int64_t> borrowed_until_ns_{0};  // monotonic; spares a read the mutex when nothing is borrowed
 };
 

@@ -27,15 +27,15 @@ Status LeaseGate::WaitForPromise(const runtime::Context& context, Timestamp ts) 
 
 Status LeaseGate::WaitForAdmission(const runtime::Context& context) {
   const StateLock lock(state_);
-  const runtime::Context limited = context.WithDeadline(closed_until_);
+  const runtime::Context limited = context.WithDeadline(closed_until_(lock));
   while (IsLeaving()) {
     if (!lock.Wait(limited, opened_).ok()) return context.Check();
   }
   return OkStatus();
 }
 
-void LeaseGate::Close(const StateLock&, MonoTime until) {
-  closed_until_ = until;
+void LeaseGate::Close(const StateLock& lock, MonoTime until) {
+  closed_until_(lock) = until;
   is_closed_.store(true, std::memory_order_release);
 }
 
@@ -47,7 +47,7 @@ void LeaseGate::Open() {
 
 bool LeaseGate::IsOverdue(MonoTime now) const {
   const StateLock lock(state_);
-  return now >= closed_until_;
+  return now >= closed_until_(lock);
 }
 
 }  // namespace orrery::kv

@@ -62,7 +62,7 @@ class LeaseGate {
   runtime::CondVar lease_changed_;
   // Changed under the StateLock.
   std::atomic<bool> is_closed_{false};
-  MonoTime closed_until_;
+  StateGuarded<MonoTime> closed_until_;
   runtime::CondVar opened_;
 };
 

@@ -20,9 +20,9 @@ struct LockRecovery::Plan {
   std::vector<TxnMeta> may_create_record;
 };
 
-void LockRecovery::BeginLease(const StateLock&, LeaseSequence lease, Timestamp served_until) {
+void LockRecovery::BeginLease(const StateLock& lock, LeaseSequence lease, Timestamp served_until) {
   lease_.store(lease.value(), std::memory_order_release);
-  served_until_ = served_until;
+  served_until_(lock) = served_until;
 }
 
 bool LockRecovery::StillHolds(LeaseSequence lease) const {
@@ -40,7 +40,7 @@ StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, con
       const StateLock lock(state_);
       RETURN_IF_ERROR(state_.CheckRouting(lock, batch));
       if (recovered_ == lease_) continue;
-      if (std::exchange(is_running_, true)) {
+      if (std::exchange(is_running_(lock), true)) {
         RETURN_IF_ERROR(lock.Wait(context, ended_));
         continue;
       }
@@ -48,7 +48,7 @@ StatusOr<LeaseSequence> LockRecovery::Await(const runtime::Context& context, con
     const Status status = Run(context);
     {
       const StateLock lock(state_);
-      is_running_ = false;
+      is_running_(lock) = false;
       ended_.NotifyAll();
     }
     RETURN_IF_ERROR(context.Check());
@@ -134,7 +134,7 @@ StatusOr<bool> LockRecovery::PlanRecord(const TxnClaims& claims, const Lease& le
   RecordMark mark = sequencer_.reads(lock).GetRecordMark(txn.id);
   if (record || txn.min_ts > lease.start || mark.outcome != TxnStatus::kPending || CanCreateRecord(txn, mark))
     return true;
-  if (txn.priority < 0 || IsAbandoned({.meta = txn}, served_until_)) return true;
+  if (txn.priority < 0 || IsAbandoned({.meta = txn}, served_until_(lock))) return true;
   if (!claims.commit_from.IsZero() && !Planted(host_, PlantedBug::kRepeatsCommits)) {
     sequencer_.commits(lock).Complete(txn.id, claims.commit_from, mark);
     if (mark.outcome != TxnStatus::kAborted) return mark.outcome == TxnStatus::kCommitted;
@@ -147,7 +147,7 @@ void LockRecovery::Install(const Lease& lease, const Plan& plan) {
   const Timestamp now = host_.clock().Peek();
   const StateLock lock(state_);
   if (!StillHolds(lease.sequence)) return;
-  ORRERY_ASSERT(is_running_, "T40: only the task that runs the recovery installs its locks");
+  ORRERY_ASSERT(is_running_(lock), "T40: only the task that runs the recovery installs its locks");
   if (!Planted(host_, PlantedBug::kForgetsLocks)) sequencer_.concurrency(lock).ImportLocks(plan.locks);
   // No heartbeat could arrive while the range had no leaseholder.
   for (const TxnMeta& txn : plan.anchored) sequencer_.reads(lock).MarkAlive(txn.id, now);

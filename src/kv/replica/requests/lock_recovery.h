@@ -50,8 +50,8 @@ class LockRecovery {
   // Changed under the StateLock. The atomics hold lease sequences.
   std::atomic<uint64_t> lease_{0};  // the replica's latest own lease
   std::atomic<uint64_t> recovered_{0};
-  Timestamp served_until_;
-  bool is_running_ = false;
+  StateGuarded<Timestamp> served_until_;
+  StateGuarded<bool> is_running_;
   runtime::CondVar ended_;
 };
 

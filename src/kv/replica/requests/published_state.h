@@ -14,6 +14,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 #include "kv/replica/records.h"
 #include "kv/replica/rest.h"
@@ -91,5 +92,18 @@ class PublishedState {
 };
 
 using StateLock = PublishedState::Lock;
+
+// A field of another part that the replica's mutex guards: an access without a StateLock does not compile.
+// ABSL_GUARDED_BY cannot express this, because the compiler does not know that all parts refer to one mutex.
+template <class T>
+class StateGuarded {
+ public:
+  explicit StateGuarded(auto&&... arguments) : value_(std::forward<decltype(arguments)>(arguments)...) {}
+  T& operator()(const StateLock&) { return value_; }
+  const T& operator()(const StateLock&) const { return value_; }
+
+ private:
+  T value_;
+};
 
 }  // namespace orrery::kv

@@ -48,7 +48,7 @@ void RequestSequencer::WakePushers(const StateLock&, const std::vector<PushWaite
 
 void RequestSequencer::Release(const StateLock& lock, PendingRequest& request) {
   Woken woken;
-  concurrency_.Finish(request, woken);
+  concurrency_(lock).Finish(request, woken);
   Wake(lock, woken);
 }
 
@@ -57,7 +57,7 @@ void RequestSequencer::Abandon(PendingRequest& request) {
     ToWake to_wake;
     const StateLock lock(state_);
     Woken woken;
-    concurrency_.Finish(request, woken);
+    concurrency_(lock).Finish(request, woken);
     to_wake.Add(woken);
   }
   gate_.NudgeHandOver();
@@ -172,8 +172,8 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
       request.woken = false;
       Woken woken;
       if (!gate_.IsLeaving()) {
-        admitted = conflicts ? concurrency_.HandleLockConflict(request, *conflicts, woken)
-                             : concurrency_.Sequence(request, woken);
+        admitted = conflicts ? concurrency_(lock).HandleLockConflict(request, *conflicts, woken)
+                             : concurrency_(lock).Sequence(request, woken);
       }
       conflicts = nullptr;
       Wake(lock, woken);
@@ -199,13 +199,13 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
         std::optional<RequestFence::Ticket> ticket;
         if (request.maybe_late != nullptr) {  // T47: a late request would cause deadlocks
           const StateLock lock(state_);
-          RETURN_IF_ERROR(CheckNotLate(concurrency_.fence(), {}, lock->lease, *request.maybe_late));
-          ticket = concurrency_.fence().BeginWait(request.maybe_late->header.txn->meta);
+          RETURN_IF_ERROR(CheckNotLate(concurrency_(lock).fence(), {}, lock->lease, *request.maybe_late));
+          ticket = concurrency_(lock).fence().BeginWait(request.maybe_late->header.txn->meta);
         }
         const Status waited = WaitForLock(context, request, outcome.lock);
         if (ticket) {
           const StateLock lock(state_);
-          concurrency_.fence().EndWait(*ticket, host_.clock().Now());
+          concurrency_(lock).fence().EndWait(*ticket, host_.clock().Now());
         }
         RETURN_IF_ERROR(waited);
         break;
@@ -250,7 +250,7 @@ Status RequestSequencer::WaitForLock(const runtime::Context& context, PendingReq
     std::optional<LockWait> target;
     {
       const StateLock lock(state_);
-      if (!request.woken) target = concurrency_.PushTarget(request);
+      if (!request.woken) target = concurrency_(lock).PushTarget(request);
     }
     if (target) status = PushHolder(limited, request, *target);
   }
@@ -268,9 +268,9 @@ Status RequestSequencer::WaitForLock(const runtime::Context& context, PendingReq
 }
 
 // Whether the request has to wait no more, or for another than `target`.
-bool RequestSequencer::IsOutdated(const StateLock&, const PendingRequest& request, const LockWait& target) const {
+bool RequestSequencer::IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const {
   if (request.woken) return true;
-  const auto now = concurrency_.PushTarget(request);
+  const auto now = concurrency_(lock).PushTarget(request);
   return !now || now->holder.id != target.holder.id;
 }
 
@@ -334,7 +334,7 @@ Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& tar
   if (!finished) request.seen_pending.push_back(record.meta.id);
   const StateLock lock(state_);
   Woken woken;
-  concurrency_.OnTxnRecord(record, woken);
+  concurrency_(lock).OnTxnRecord(record, woken);
   Wake(lock, woken);
   return OkStatus();
 }
@@ -404,7 +404,7 @@ Status RequestSequencer::WaitForPushee(const runtime::Context& context, const Pu
   WaitingPush waiter(push);
   {
     const StateLock lock(state_);
-    pushes_.Enqueue(waiter);  // before the latch on the record goes: no change can be missed
+    pushes_(lock).Enqueue(waiter);  // before the latch on the record goes: no change can be missed
     Release(lock, request);
   }
   gate_.NudgeHandOver();
@@ -423,7 +423,7 @@ Status RequestSequencer::WaitForPushee(const runtime::Context& context, const Pu
     if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
   }
   const StateLock lock(state_);
-  pushes_.Dequeue(waiter);
+  pushes_(lock).Dequeue(waiter);
   outranks = waiter.outranks;
   return status;
 }
@@ -454,10 +454,10 @@ Status RequestSequencer::AskPusher(const runtime::Context& context, WaitingPush&
   const StateLock lock(state_);
   if (waiter.woken) return OkStatus();
   if (!answer.ok()) {  // asked again at the next poll; old edges must not prolong the wait
-    pushes_.Report(waiter, {.meta = *waiter.pusher()}, {});
+    pushes_(lock).Report(waiter, {.meta = *waiter.pusher()}, {});
     return OkStatus();
   }
-  switch (pushes_.Report(waiter, answer->pushee, answer->waiters)) {
+  switch (pushes_(lock).Report(waiter, answer->pushee, answer->waiters)) {
     case TxnWaitQueue::Verdict::kWait: return OkStatus();
     case TxnWaitQueue::Verdict::kOutranks:
       ORRERY_PROBE(context.runtime(), "replica: a read ends a deadlock");
@@ -476,7 +476,7 @@ void RequestSequencer::ReportLocks(std::vector<LockReport>& reports, size_t repo
   std::shared_ptr<const RangeDescriptor> range;
   {
     const StateLock lock(state_);
-    concurrency_.ReportLocks(reports, reports_max);
+    concurrency_(lock).ReportLocks(reports, reports_max);
     range = lock->descriptor;
   }
   if (!range || reports.size() >= reports_max) return;
@@ -496,39 +496,39 @@ void RequestSequencer::ApplyLocalEffects(const StateLock& lock, const eval::Loca
                                          PendingRequest* request, ToWake& to_wake) {
   Woken woken;
   for (const auto& taken : effects.acquired) {
-    concurrency_.OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
+    concurrency_(lock).OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
   }
   for (const auto& mark : effects.marks) {
     if (mark.change.kind == RecordMarkChange::Kind::kFinished) {
-      reads_.MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
+      reads_(lock).MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
     } else {
-      reads_.MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
+      reads_(lock).MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
     }
   }
-  if (!effects.resolved.empty()) SetFences(concurrency_.fence(), effects.resolved, host_.clock().Peek());
+  if (!effects.resolved.empty()) SetFences(concurrency_(lock).fence(), effects.resolved, host_.clock().Peek());
   for (const auto& resolved : effects.resolved) {
     if (!resolved.given_back.empty()) {
-      concurrency_.OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
+      concurrency_(lock).OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
       continue;
     }
-    concurrency_.OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
+    concurrency_(lock).OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
   }
   const auto tell = [&](const TxnRecord& record) {
-    concurrency_.OnTxnRecord(record, woken);
-    WakePushers(lock, pushes_.OnRecord(record));
+    concurrency_(lock).OnTxnRecord(record, woken);
+    WakePushers(lock, pushes_(lock).OnRecord(record));
   };
   if (effects.record) tell(*effects.record);
   for (const TxnRecord& record : effects.recovered) tell(record);
-  if (request) concurrency_.Finish(*request, woken);
+  if (request) concurrency_(lock).Finish(*request, woken);
   to_wake.Add(woken);
 }
 
 LockTable::Exported RequestSequencer::ExportLocks(const StateLock& lock, std::string_view start,
                                                   size_t bytes_max) const {
-  LockTable::Exported out = concurrency_.ExportLocks(start, bytes_max);
+  LockTable::Exported out = concurrency_(lock).ExportLocks(start, bytes_max);
   for (TxnLocks& of : out.locks.txns) {
     if (of.txn.anchor_key < start || !lock->descriptor->ContainsKey(of.txn.anchor_key)) continue;
-    const RecordMark mark = reads_.GetRecordMark(of.txn.id);
+    const RecordMark mark = reads_(lock).GetRecordMark(of.txn.id);
     if (CanCreateRecord(of.txn, mark)) of.record = UnwrittenRecord{mark.low_water, mark.pushed_to};
   }
   return out;
@@ -536,27 +536,28 @@ LockTable::Exported RequestSequencer::ExportLocks(const StateLock& lock, std::st
 
 void RequestSequencer::OnLeaseLost(const StateLock& lock) {
   Woken woken;
-  concurrency_.OnLeaseLost(woken);
+  concurrency_(lock).OnLeaseLost(woken);
   Wake(lock, woken);
-  WakePushers(lock, pushes_.Clear());
+  WakePushers(lock, pushes_(lock).Clear());
 }
 
 RequestSequencer::Bytes RequestSequencer::MeasureCaches() const {
   const StateLock lock(state_);
-  return {reads_.read_bytes(), reads_.mark_bytes() + commits_.bytes() + concurrency_.cached_bytes()};
+  return {reads_(lock).read_bytes(),
+          reads_(lock).mark_bytes() + commits_(lock).bytes() + concurrency_(lock).cached_bytes()};
 }
 
 void RequestSequencer::ForgetReadsUpTo(Timestamp ts) {
   const StateLock lock(state_);
-  reads_.ForgetReadsUpTo(ts);
+  reads_(lock).ForgetReadsUpTo(ts);
 }
 
 void RequestSequencer::ForgetTransactionsUpTo(Timestamp ts) {
   const StateLock lock(state_);
-  reads_.ForgetMarksUpTo(ts);
-  commits_.Trim(ts);
-  concurrency_.fence().ForgetUpTo(ts);
-  concurrency_.ReleaseCache();
+  reads_(lock).ForgetMarksUpTo(ts);
+  commits_(lock).Trim(ts);
+  concurrency_(lock).fence().ForgetUpTo(ts);
+  concurrency_(lock).ReleaseCache();
 }
 
 }  // namespace orrery::kv

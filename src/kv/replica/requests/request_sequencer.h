@@ -35,12 +35,15 @@ class RequestSequencer {
   };
 
   RequestSequencer(ReplicaHost& host, const PublishedState& state, const LeaseGate& gate)
-      : host_(host), state_(state), gate_(gate), concurrency_({.push_delay = host.limits().push_delay}) {}
+      : host_(host),
+        state_(state),
+        gate_(gate),
+        concurrency_(ConcurrencyOptions{.push_delay = host.limits().push_delay}) {}
 
-  ConcurrencyManager& concurrency(const StateLock&) { return concurrency_; }
-  TimestampCache& reads(const StateLock&) { return reads_; }
-  RecentCommits& commits(const StateLock&) { return commits_; }
-  const TxnWaitQueue& pushes(const StateLock&) const { return pushes_; }
+  ConcurrencyManager& concurrency(const StateLock& lock) { return concurrency_(lock); }
+  TimestampCache& reads(const StateLock& lock) { return reads_(lock); }
+  RecentCommits& commits(const StateLock& lock) { return commits_(lock); }
+  const TxnWaitQueue& pushes(const StateLock& lock) const { return pushes_(lock); }
 
   // Returns with latches held and no known lock in the way. `conflicts` are the locks that an evaluation has met, or
   // null. Before it waits for a lock, a request that wants only a visible row checks for that with `read`.
@@ -88,10 +91,10 @@ class RequestSequencer {
   ReplicaHost& host_;
   const PublishedState& state_;
   const LeaseGate& gate_;
-  ConcurrencyManager concurrency_;
-  TimestampCache reads_{Timestamp()};
-  RecentCommits commits_;
-  TxnWaitQueue pushes_;
+  StateGuarded<ConcurrencyManager> concurrency_;
+  StateGuarded<TimestampCache> reads_{Timestamp()};
+  StateGuarded<RecentCommits> commits_;
+  StateGuarded<TxnWaitQueue> pushes_;
 };
 
 }  // namespace orrery::kv
