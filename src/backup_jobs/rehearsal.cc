@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::backup_jobs {
 
@@ -22,12 +23,6 @@ std::string Shown(const std::string& text) {
   size_t end = kShownBytes;
   while (end > 0 && (uint8_t(text[end]) & 0xc0) == 0x80) --end;  // no half characters
   return text.substr(0, end) + "…";
-}
-
-std::string Quoted(const std::string& name) {
-  std::string out = "\"";
-  for (const char c : name) out.append(c == '"' ? 2 : 1, c);
-  return out + "\"";
 }
 
 }  // namespace
@@ -80,7 +75,7 @@ void Rehearsal::DropLeftovers(const Context& context) const {
 }
 
 Status Rehearsal::Drop(const Context& context, const std::string& database) const {
-  return work_.query(context, "postgres", "DROP DATABASE IF EXISTS " + Quoted(database) + " WITH (FORCE)").status();
+  return work_.query(context, "postgres", "DROP DATABASE IF EXISTS " + QuotedName(database) + " WITH (FORCE)").status();
 }
 
 // All of them, as the first answer that is wrong may explain the others.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -61,9 +62,7 @@ std::string CsvOf(const v1::Value& value) {
   const std::string text = TextOf(value);
   const bool is_null = value.kind_case() == v1::Value::KIND_NOT_SET;
   if (is_null || (!text.empty() && text.find_first_of(",\"\r\n") == std::string::npos)) return text;
-  std::string quoted = "\"";
-  for (const char c : text) quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + '"';
+  return Enclosed(text, '"');
 }
 
 std::string Joined(const std::vector<std::string>& cells) {

@@ -7,8 +7,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "orrery/base/quoting.h"
 #include "orrery/workload/workload.h"
 
 namespace orrery::workload {
@@ -185,7 +185,7 @@ class ScriptWorkload final : public Workload {
     if (int64_t number = 0; absl::SimpleAtoi(*value, &number) && std::to_string(number) == *value) {
       return number < 0 ? "(" + *value + ")" : *value;
     }
-    return "'" + absl::StrReplaceAll(*value, {{"'", "''"}}) + "'";
+    return QuotedText(*value);
   }
 
   static std::string Expand(const ScriptCommand& command, const Variables& variables) {

@@ -10,6 +10,7 @@
 #include "cache/values/hash_fields.h"
 #include "cache/values/random_elements.h"
 #include "cache/values/strings.h"
+#include "orrery/base/quoting.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/numeric.h"
 
@@ -142,12 +143,6 @@ Status ChangeHash(Call& call, std::span<const std::string_view> names, const Fie
   });
 }
 
-std::string AsLiteral(std::string_view text) {
-  std::string out = "E'";  // independent of standard_conforming_strings
-  for (const char c : text) out.append(c == '\'' || c == '\\' ? 2 : 1, c);
-  return out + "'";
-}
-
 // The columns that anybody may write.
 std::vector<std::string> WrittenColumns(const sql::Table& table) {
   std::vector<std::string> columns;
@@ -162,7 +157,7 @@ std::string SetRowText(const TableShape& table) {
   const std::vector<std::string> columns = WrittenColumns(*table.table);
   std::string key;
   for (size_t i = 0; i < table.key.size(); ++i) {
-    key += (key.empty() ? "" : ", ") + AsLiteral(table.key[i]) + ", $" + std::to_string(i + 1) + "::text";
+    key += (key.empty() ? "" : ", ") + EscapeStringConstant(table.key[i]) + ", $" + std::to_string(i + 1) + "::text";
   }
   std::string changes;
   for (const std::string& column : columns) {

@@ -13,6 +13,7 @@
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -197,7 +198,6 @@ class StandbyTool {
   static bool TakesOptions(const Json& status) { return status.contains("duties"); }  // earlier releases do not
 
   static StatusOr<Json> Call(MigrationSide& side, const char* command, const std::string& argument = "") {
-    using replication::QuotedText;
     ASSIGN_OR_RETURN(const std::string text,
                      side.Value("SELECT orrery.standby(" + QuotedText(command) + ", " + QuotedText(argument) + ")"));
     Json result = Json::parse(text, nullptr, /*allow_exceptions=*/false);
@@ -347,7 +347,7 @@ class StandbyTool {
   }
 
   void PlanCheckOfFence(const std::string& former) {
-    const std::string job = "description = " + replication::QuotedText("fence cluster " + former);
+    const std::string job = "description = " + QuotedText("fence cluster " + former);
     operation_.Add({"Verify the fence", [this, job] { return AwaitFence(standby_, job); }});
   }
 

@@ -5,13 +5,11 @@
 #include "absl/strings/str_replace.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/quoting.h"
 #include "orrery/sql/catalog/publications.h"
 
 namespace orrery::cli {
 namespace {
-
-using replication::QuotedName;
-using replication::QuotedText;
 
 std::string ReverseName(const Migration& migration) { return migration.options.name + "_back"; }
 

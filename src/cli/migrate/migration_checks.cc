@@ -6,6 +6,7 @@
 #include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/exposures.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -107,9 +108,9 @@ Status WarnAboutFailover(Migration& migration) {
     WarnAbout(migration, "another database has replaced the source", "the target does not receive its changes");
   if (!migration.options.is_standby) return OkStatus();
   ASSIGN_OR_RETURN(auto url, ParseConnectionString(migration.options.from_for_target));
-  ASSIGN_OR_RETURN(const std::string missing,
-                   FindRolesNeededToFence(migration.source,
-                                          url["user"].empty() ? "current_user" : replication::QuotedText(url["user"])));
+  ASSIGN_OR_RETURN(
+      const std::string missing,
+      FindRolesNeededToFence(migration.source, url["user"].empty() ? "current_user" : QuotedText(url["user"])));
   WarnAbout(migration, "to fence the source after a promotion, the subscription's role needs the privileges of",
             missing);
   return OkStatus();
@@ -123,10 +124,9 @@ Status CheckUnusedTarget(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string slots,
                    target.Value("SELECT coalesce(array_agg(slot_name::text), '{}') "
                                 "FROM pg_replication_slots WHERE database = current_database()"));
-  ASSIGN_OR_RETURN(
-      const std::string back,
-      source.Value(absl::StrCat("SELECT subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                                " AND subslotname::text = ANY (", replication::QuotedText(slots), "::text[])")));
+  ASSIGN_OR_RETURN(const std::string back,
+                   source.Value(absl::StrCat("SELECT subname FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
+                                             " AND subslotname::text = ANY (", QuotedText(slots), "::text[])")));
   if (!back.empty()) {
     return FailedPreconditionError("the source subscribes to the target as " + back)
         .WithHint("Changes would circulate between the two. Check --from and --to.");
@@ -144,8 +144,8 @@ Status CheckUnusedTarget(Migration& migration) {
         .WithHint("A migration needs empty tables. Check whether this database is already in use.");
   }
   const std::string& name = migration.options.name;
-  ASSIGN_OR_RETURN(const std::string slot, source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " +
-                                                        replication::QuotedText(name)));
+  ASSIGN_OR_RETURN(const std::string slot,
+                   source.Value("SELECT 1 FROM pg_replication_slots WHERE slot_name = " + QuotedText(name)));
   if (slot.empty()) return OkStatus();
   return AlreadyExistsError("the source already has a slot named " + name)
       .WithHint("Check --to, or choose another --name.");
@@ -153,7 +153,7 @@ Status CheckUnusedTarget(Migration& migration) {
 
 Status ListLeftBehind(Migration& migration, Operation& operation) {
   const std::string& name = migration.options.name;
-  const std::string is_foreign = " !~ " + replication::QuotedText("^" + name + "(_back(_[0-9]+)?)?$");
+  const std::string is_foreign = " !~ " + QuotedText("^" + name + "(_back(_[0-9]+)?)?$");
   const std::string query = absl::StrCat(
       "SELECT 'the rows of the unlogged table ' || c.oid::regclass", kUserRelations,
       " AND c.relkind = 'r' AND c.relpersistence = 'u' "

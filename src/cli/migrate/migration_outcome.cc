@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -25,13 +26,13 @@ StatusOr<std::string> ReadDatabaseSetting(MigrationSide& side, const std::string
   return side.Value(
       absl::StrCat("SELECT substr(s, strpos(s, '=') + 1) FROM pg_db_role_setting, unnest(setconfig) s "
                    "WHERE setrole = 0 AND setdatabase = ",
-                   kOwnDatabase, " AND split_part(s, '=', 1) = ", replication::QuotedText(name)));
+                   kOwnDatabase, " AND split_part(s, '=', 1) = ", QuotedText(name)));
 }
 
 StatusOr<std::string> SettingStatement(MigrationSide& side, const std::string& name, const std::string& value) {
   ASSIGN_OR_RETURN(const std::string database, side.Value("SELECT quote_ident(current_database())"));
-  return absl::StrCat("ALTER DATABASE ", database, " SET ", name, " TO ",
-                      value.empty() ? "DEFAULT" : replication::QuotedText(value), "; ");
+  return absl::StrCat("ALTER DATABASE ", database, " SET ", name, " TO ", value.empty() ? "DEFAULT" : QuotedText(value),
+                      "; ");
 }
 
 std::string MigrationSetting(const char* kind, const std::string& name) {

@@ -17,11 +17,10 @@
 #include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/dump_reader.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
-
-using replication::QuotedText;
 
 // PostgreSQL refuses to update these once they are published. OrreryDB does not.
 constexpr char kWithoutIdentity[] =
@@ -115,8 +114,8 @@ Status CopySettings(Migration& migration, const std::string& owners) {
     const std::string &owner = row[0], &name = row[1];
     if (owner.starts_with("DATABASE") && name == "default_transaction_read_only") continue;
     const std::string statement =
-        absl::StrCat("ALTER ", owner, " SET ", absl::StrReplaceAll(replication::QuotedName(name), {{".", "\".\""}}),
-                     " TO ", name == "search_path" ? SearchPathLiterals(row[2]) : QuotedText(row[2]));
+        absl::StrCat("ALTER ", owner, " SET ", absl::StrReplaceAll(QuotedName(name), {{".", "\".\""}}), " TO ",
+                     name == "search_path" ? SearchPathLiterals(row[2]) : QuotedText(row[2]));
     ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, statement));
     WarnAbout(migration, "the setting " + name + " was not copied", refusal);
     if (refusal.empty()) ReportStep("Setting " + name + " for " + owner);
@@ -310,7 +309,7 @@ Status AwaitSubscription(Migration& migration, const std::string& condition) {
 
 // Only a superuser's publication includes new tables automatically.
 Status PublishMissingTables(Migration& migration) {
-  const std::string name = replication::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  const std::string name = QuotedName(migration.options.name), text = QuotedText(migration.options.name);
   const std::string query = absl::StrCat(
       "SELECT c.oid::regclass", kUserRelations, kPublished,
       " AND NOT (SELECT puballtables FROM pg_publication WHERE pubname = ", text,
@@ -376,7 +375,7 @@ Status CreateSchema(Migration& migration) {
     RETURN_IF_ERROR(CopyDatabaseProperties(migration));
   }
   RETURN_IF_ERROR(CompareDefinitions(migration));
-  const std::string name = replication::QuotedName(options.name);
+  const std::string name = QuotedName(options.name);
   RETURN_IF_ERROR(SaveOutcome(
       migration, {},
       absl::StrCat("CREATE SUBSCRIPTION ", name, " CONNECTION '' PUBLICATION ", name, " WITH (connect = false)")));
@@ -395,7 +394,7 @@ Status CatchUp(Migration& migration) {
 Status StartFollowing(Migration& migration) {
   constexpr Duration kCloseEnough = 3s;
   MigrationSide &source = migration.source, &target = migration.target;
-  const std::string name = replication::QuotedName(migration.options.name), text = QuotedText(migration.options.name);
+  const std::string name = QuotedName(migration.options.name), text = QuotedText(migration.options.name);
   RETURN_IF_ERROR(
       source.RunGenerated(source, absl::StrCat("SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', c.oid::regclass)",
                                                kUserRelations, kWithoutIdentity)));

@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -34,7 +35,7 @@ StatusOr<std::string> IdentifyPublisher(Migration& migration) {
 
 StatusOr<std::string> ReadSubscription(Migration& migration, const std::string& column) {
   return migration.target.Value(absl::StrCat("SELECT ", column, " FROM pg_subscription WHERE subdbid = ", kOwnDatabase,
-                                             " AND subname = ", replication::QuotedText(migration.options.name)));
+                                             " AND subname = ", QuotedText(migration.options.name)));
 }
 
 Status ClaimMigration(MigrationSide& side, const std::string& name) {
@@ -77,10 +78,9 @@ Status CheckSlotIsRead(Migration& migration) {
   ASSIGN_OR_RETURN(const std::string slot, ReadSubscription(migration, "subslotname"));
   const std::string follows =
       "SELECT 1 FROM orrery.subscriptions WHERE state = 'following' AND tables > 0 AND name = " +
-      replication::QuotedText(migration.options.name);
+      QuotedText(migration.options.name);
   const std::string active =
-      "SELECT active FROM pg_replication_slots WHERE database = current_database() AND slot_name = " +
-      replication::QuotedText(slot);
+      "SELECT active FROM pg_replication_slots WHERE database = current_database() AND slot_name = " + QuotedText(slot);
   for (const MonoTime begin = NowOf(context);;) {
     ASSIGN_OR_RETURN(const std::string is_following, migration.target.Value(follows));
     ASSIGN_OR_RETURN(const std::string is_active, migration.source.Value(active));

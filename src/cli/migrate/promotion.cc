@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 namespace {
@@ -63,7 +64,7 @@ StatusOr<std::string> ChooseFence(Migration& migration, bool is_wanted) {
     WarnAbout(migration, "the publisher is not fenced", "keep applications away from it");
     return std::string();
   }
-  return "SELECT orrery.standby('fence_database', " + replication::QuotedText(source + " " + connection) + ")";
+  return "SELECT orrery.standby('fence_database', " + QuotedText(source + " " + connection) + ")";
 }
 
 struct PublisherFacts {
@@ -80,8 +81,7 @@ StatusOr<PublisherFacts> ExaminePublisher(Migration& migration) {
   ASSIGN_OR_RETURN(facts.connection, ReadSubscription(migration, "subconninfo"));
   if (facts.connection.empty()) return facts;
   ASSIGN_OR_RETURN(facts.is_receiving, IsReceiving(migration));
-  facts.probed =
-      migration.target.Run("SELECT orrery.standby('probe', " + replication::QuotedText(facts.connection) + ")");
+  facts.probed = migration.target.Run("SELECT orrery.standby('probe', " + QuotedText(facts.connection) + ")");
   facts.sign = facts.is_receiving ? "it is sending changes" : SignOfLife(facts.probed);
   ASSIGN_OR_RETURN(const std::string slot, ReadSubscription(migration, "subslotname"));
   const StatusOr<std::string> source = ReadSubscription(migration, "orrery.standby('source', oid::text)");
@@ -103,10 +103,10 @@ Status CheckCopy(Migration& migration, const PublisherFacts& publisher) {
   const MigrationOptions& options = migration.options;
   const std::string query =
       "SELECT tables_ready, tables, extract(epoch FROM lag) FROM orrery.subscriptions WHERE name = " +
-      replication::QuotedText(options.name);
+      QuotedText(options.name);
   ASSIGN_OR_RETURN(const auto rows, migration.target.Query(query, 3));
   if (rows.empty()) {
-    return NotFoundError("subscription " + replication::QuotedName(options.name) + " does not exist in this database")
+    return NotFoundError("subscription " + QuotedName(options.name) + " does not exist in this database")
         .WithHint("See --name.");
   }
   const std::string &ready = rows[0][0], &tables = rows[0][1], &lag = rows[0][2];
@@ -153,7 +153,7 @@ StatusOr<bool> PlanFenceFirst(Migration& migration, Operation& operation, const 
 Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& start_fence) {
   ASSIGN_OR_RETURN(const std::string job, start_fence.empty() ? std::string() : migration.target.Value(start_fence));
   ASSIGN_OR_RETURN(const std::string fence, SettingStatement(migration.target, "dbctl.fence", job));
-  const std::string name = replication::QuotedName(migration.options.name), drop = "DROP SUBSCRIPTION " + name;
+  const std::string name = QuotedName(migration.options.name), drop = "DROP SUBSCRIPTION " + name;
   ASSIGN_OR_RETURN(const std::string activate, StandbyStatements(migration.target, ""));
   ASSIGN_OR_RETURN(const std::string end, EndOfPause(migration));
   const std::string detach = drops_slot ? "" : "ALTER SUBSCRIPTION " + name + " SET (slot_name = NONE); " + drop;
@@ -166,7 +166,7 @@ Status ActivateTarget(Migration& migration, bool drops_slot, const std::string& 
 void PlanCheckOfFence(Migration& migration, Operation& operation) {
   const auto check = [&migration]() -> Status {
     ASSIGN_OR_RETURN(const std::string job, ReadDatabaseSetting(migration.target, "dbctl.fence"));
-    return AwaitFence(migration.target, "job = " + replication::QuotedText(job));
+    return AwaitFence(migration.target, "job = " + QuotedText(job));
   };
   operation.Add({"Verify the publisher's fence", check});
 }
@@ -183,7 +183,7 @@ Status PlanPromotion(Migration& migration, Operation& operation) {
         .WithHint("Keep applications away from it.");
   }
   migration.report = {.state = "promoted"};
-  const std::string name = replication::QuotedName(options.name);
+  const std::string name = QuotedName(options.name);
   ASSIGN_OR_RETURN(const PublisherFacts publisher, ExaminePublisher(migration));
   RETURN_IF_ERROR(CheckCopy(migration, publisher));
   if (publisher.is_replaced && (!options.is_forced || options.fences.value_or(false))) return PublisherIsReplaced();

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/quoting.h"
 #include "orrery/base/timestamp.h"
 
 namespace orrery::cli {
@@ -22,8 +23,8 @@ std::string BeginBefore(int64_t wall_ns) {
 StatusOr<int64_t> OpenSnapshotAtPosition(Migration& migration) {
   constexpr int kAttemptsMax = 1000;
   MigrationSide& target = migration.target;
-  const std::string position = "SELECT applied_lsn - '0/0' FROM orrery.subscriptions WHERE name = " +
-                               replication::QuotedText(migration.options.name);
+  const std::string position =
+      "SELECT applied_lsn - '0/0' FROM orrery.subscriptions WHERE name = " + QuotedText(migration.options.name);
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     ASSIGN_OR_RETURN(const std::string before, target.Value(position));
     // An imported snapshot stays where it is, whereas a new one may move past a concurrent commit.
@@ -41,8 +42,7 @@ StatusOr<int64_t> OpenSnapshotAtPosition(Migration& migration) {
 StatusOr<std::string> StandbyStatements(MigrationSide& side, const std::string& subscription) {
   ASSIGN_OR_RETURN(const std::string alter, side.Value("SELECT format('ALTER DATABASE %I SET ', current_database())"));
   return absl::StrCat(alter, "default_transaction_read_only TO ", subscription.empty() ? "DEFAULT" : "on", "; ", alter,
-                      "dbctl.standby TO ", subscription.empty() ? "DEFAULT" : replication::QuotedText(subscription),
-                      "; ");
+                      "dbctl.standby TO ", subscription.empty() ? "DEFAULT" : QuotedText(subscription), "; ");
 }
 
 StatusOr<bool> IsStandby(Migration& migration) {
@@ -68,7 +68,7 @@ StatusOr<bool> IsReceiving(Migration& migration) {
   const std::string query = absl::StrCat(
       "SELECT last_msg_receipt_time FROM pg_stat_subscription w JOIN pg_subscription s ON s.oid = subid WHERE pid IS "
       "NOT NULL AND subdbid = ",
-      kOwnDatabase, " AND s.subname = ", replication::QuotedText(migration.options.name));
+      kOwnDatabase, " AND s.subname = ", QuotedText(migration.options.name));
   ASSIGN_OR_RETURN(std::string last, target.Value(query));
   int messages = 0;  // the first may have been sent before the loss
   for (const MonoTime begin = NowOf(target.context());

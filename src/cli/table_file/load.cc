@@ -10,16 +10,11 @@
 
 #include "cli/table_file/late_libpq.h"
 #include "cli/table_file/names.h"
+#include "orrery/base/quoting.h"
 
 namespace orrery::cli {
 
 namespace {
-
-std::string Quoted(std::string_view name) {
-  std::string out = "\"";
-  for (const char c : name) out += c == '"' ? std::string("\"\"") : std::string(1, c);
-  return out + "\"";
-}
 
 std::string QuotedPart(std::string part) {
   if (part.size() >= 2 && part.front() == '"' && part.back() == '"') {
@@ -28,11 +23,11 @@ std::string QuotedPart(std::string part) {
       name += part[i];
       if (part[i] == '"' && part[i + 1] == '"') ++i;
     }
-    return Quoted(name);
+    return QuotedName(name);
   }
   for (char& c : part)
     if (c >= 'A' && c <= 'Z') c = char(c - 'A' + 'a');
-  return Quoted(part);
+  return QuotedName(part);
 }
 
 // The server's message, with its detail and hint.
@@ -239,7 +234,7 @@ StatusOr<uint64_t> CopyRows(PGconn* connection, const std::string& table, const 
                             const ReadingRules& rules, const FileTable& file,
                             const std::function<void(double)>& progress) {
   std::string names;
-  for (const FileColumn& column : file.columns) names += (names.empty() ? "" : ", ") + Quoted(column.name);
+  for (const FileColumn& column : file.columns) names += (names.empty() ? "" : ", ") + QuotedName(column.name);
   ASSIGN_OR_RETURN(const std::unique_ptr<RecordReader> reader, open());
   RETURN_IF_ERROR(Run(connection, "COPY " + table + " (" + names + ") FROM STDIN").status());
   const Status sent = SendRows(connection, *reader, rules, file, progress);
@@ -274,7 +269,7 @@ std::string QuotedParts(std::string_view table) {
 std::string CreateTableSql(const std::string& table, const FileTable& file) {
   std::string columns;
   for (const FileColumn& column : file.columns)
-    columns += (columns.empty() ? "" : ", ") + Quoted(column.name) + " " + std::string(SqlName(column.type));
+    columns += (columns.empty() ? "" : ", ") + QuotedName(column.name) + " " + std::string(SqlName(column.type));
   return "CREATE TABLE " + table + " (" + columns + ")";
 }
 

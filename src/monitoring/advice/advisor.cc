@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "monitoring/advice/index_search.h"
 #include "monitoring/advice/sequence_advice.h"
+#include "orrery/base/quoting.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/catalog_functions.h"
 #include "orrery/sql/catalog/inverted_index.h"
@@ -69,8 +70,7 @@ std::string KeyConstants(const Table& table, std::string_view key) {
     sql::Datum value;
     if (!sql::ReadKeyColumn(key, part.type, part.direction, value).ok() || value.is_null()) return "";
     const std::string text = sql::FormatOrElide(sql::PlainType(part.type), value, {});
-    constants.push_back(absl::StrCat(text.find('\\') != std::string::npos ? "E'" : "'",
-                                     absl::StrReplaceAll(text, {{"'", "''"}, {"\\", "\\\\"}}), "'"));
+    constants.push_back(text.find('\\') != std::string::npos ? EscapeStringConstant(text) : QuotedText(text));
   }
   return absl::StrJoin(constants, ", ");
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "orrery/base/quoting.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/v1/admin.pb.h"
@@ -16,15 +17,6 @@
 
 namespace orrery::server {
 namespace {
-
-std::string Doubled(std::string_view text, char mark) {
-  std::string result;
-  for (const char c : text) result.append(c == mark ? 2 : 1, c);
-  return result;
-}
-std::string Name(std::string_view name) { return '"' + Doubled(name, '"') + '"'; }
-// With backslashes that mean themselves whatever the session's settings are.
-std::string Literal(std::string_view text) { return "E'" + Doubled(Doubled(text, '\''), '\\') + "'"; }
 
 class FirstValue final : public Answers {
  public:
@@ -186,23 +178,23 @@ Status AdminCall::ListEvents() {
 
 Status AdminCall::SetSetting() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::SetSettingRequest>());
-  std::string statement = request.user().empty() ? "ALTER ROLE ALL" : "ALTER ROLE " + Name(request.user());
+  std::string statement = request.user().empty() ? "ALTER ROLE ALL" : "ALTER ROLE " + QuotedName(request.user());
   if (!request.database().empty()) {
-    statement = request.user().empty() ? "ALTER DATABASE " + Name(request.database())
-                                       : statement + " IN DATABASE " + Name(request.database());
+    statement = request.user().empty() ? "ALTER DATABASE " + QuotedName(request.database())
+                                       : statement + " IN DATABASE " + QuotedName(request.database());
   }
   // Names of extensions have a dot, which parts two names.
-  std::string name = Name(request.name());
+  std::string name = QuotedName(request.name());
   if (const size_t dot = request.name().find('.'); dot != std::string::npos)
-    name = Name(request.name().substr(0, dot)) + "." + Name(request.name().substr(dot + 1));
-  statement += request.has_value() ? " SET " + name + " = " + Literal(request.value()) : " RESET " + name;
+    name = QuotedName(request.name().substr(0, dot)) + "." + QuotedName(request.name().substr(dot + 1));
+  statement += request.has_value() ? " SET " + name + " = " + EscapeStringConstant(request.value()) : " RESET " + name;
   return Do<v1::SetSettingResponse>(statement);
 }
 
 Status AdminCall::CreateUser() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::CreateUserRequest>());
   const v1::User& user = request.user();
-  std::string statement = "CREATE ROLE " + Name(user.name());
+  std::string statement = "CREATE ROLE " + QuotedName(user.name());
   const std::array<std::pair<bool, std::string_view>, 4> words = {{{user.login(), " LOGIN"},
                                                                    {user.superuser(), " SUPERUSER"},
                                                                    {user.create_role(), " CREATEROLE"},
@@ -210,25 +202,26 @@ Status AdminCall::CreateUser() {
   for (const auto& [wanted, word] : words) {
     if (wanted) statement += word;
   }
-  if (!request.password().empty()) statement += " PASSWORD " + Literal(request.password());
-  for (int i = 0; i < user.member_of_size(); ++i) statement += (i == 0 ? " IN ROLE " : ", ") + Name(user.member_of(i));
+  if (!request.password().empty()) statement += " PASSWORD " + EscapeStringConstant(request.password());
+  for (int i = 0; i < user.member_of_size(); ++i)
+    statement += (i == 0 ? " IN ROLE " : ", ") + QuotedName(user.member_of(i));
   return Do<v1::CreateUserResponse>(statement);
 }
 
 Status AdminCall::SetPassword() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::SetPasswordRequest>());
-  const std::string password = request.password().empty() ? "NULL" : Literal(request.password());
-  return Do<v1::SetPasswordResponse>("ALTER ROLE " + Name(request.user()) + " PASSWORD " + password);
+  const std::string password = request.password().empty() ? "NULL" : EscapeStringConstant(request.password());
+  return Do<v1::SetPasswordResponse>("ALTER ROLE " + QuotedName(request.user()) + " PASSWORD " + password);
 }
 
 Status AdminCall::DropUser() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::DropUserRequest>());
-  return Do<v1::DropUserResponse>("DROP ROLE " + Name(request.user()));
+  return Do<v1::DropUserResponse>("DROP ROLE " + QuotedName(request.user()));
 }
 
 Status AdminCall::GrantRole() {
   ASSIGN_OR_RETURN(const auto request, Read<v1::GrantRoleRequest>());
-  const std::string role = Name(request.role()), user = Name(request.user());
+  const std::string role = QuotedName(request.role()), user = QuotedName(request.user());
   return Do<v1::GrantRoleResponse>(request.revoke() ? "REVOKE " + role + " FROM " + user
                                                     : "GRANT " + role + " TO " + user);
 }
