@@ -4,7 +4,7 @@ foreach(folder
     kv/api kv/hlc kv/concurrency kv/txn kv/replica kv/store kv/changes kv/client kv/cluster kv/placement jobs
     sql/types sql/parser sql/catalog sql/binder sql/optimizer sql/exec sql/session sql/pgwire
     backup cache checker workload
-    services feeds replication cold monitoring backup_jobs audit
+    services feeds replication replication/libpq cold monitoring backup_jobs audit
     server simulator cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

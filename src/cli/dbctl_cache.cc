@@ -6,9 +6,9 @@
 
 #include "cli/commands.h"
 #include "cli/dbctl.h"
-#include "cli/table_file/late_libpq.h"
 #include "cli/table_file/load.h"
 #include "orrery/cache/namespace_sql.h"
+#include "replication/libpq/late_libpq.h"
 
 namespace orrery::cli {
 namespace {

@@ -23,7 +23,6 @@
 #include "cli/first_password.h"
 #include "cli/join_certificate.h"
 #include "cli/memory.h"
-#include "cli/migrate/libpq_server.h"
 #include "cli/program_pages.h"
 #include "cli/usage.h"
 #include "cli/version.h"
@@ -39,6 +38,7 @@
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/engine/reclaim.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
+#include "replication/libpq/libpq_server.h"
 #include "server/administration.h"
 #include "server/cluster_id.h"
 #include "server/told_address.h"
@@ -337,7 +337,7 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
   };
   hooks.lsm = [&] { return storage::ReadLsmStatistics(engine); };
   hooks.post = NewPoster(Environment());
-  hooks.connect = &ConnectWithLibpq;
+  hooks.connect = &replication::ConnectWithLibpq;
   hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
   hooks.post_traces = NewAlertPoster(settings.trace_collector, Environment());
   hooks.on_waiting = [&] {

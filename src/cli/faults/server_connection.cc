@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/table_file/late_libpq.h"
 #include "orrery/runtime/runtime.h"
+#include "replication/libpq/late_libpq.h"
 
 namespace orrery::cli {
 namespace {

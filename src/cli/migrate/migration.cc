@@ -8,8 +8,8 @@
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/faults/interruptible.h"
-#include "cli/migrate/libpq_server.h"
 #include "orrery/sql/catalog/publications.h"
+#include "replication/libpq/libpq_server.h"
 
 namespace orrery::cli {
 namespace {
@@ -159,7 +159,7 @@ void WarnAbout(Migration& migration, const std::string& problem, const std::stri
 }
 
 Status MigrationSide::Connect(const std::string& url) {
-  auto server = ConnectWithLibpq(context_, {url, "dbctl migrate"});
+  auto server = replication::ConnectWithLibpq(context_, {url, "dbctl migrate"});
   if (!server.ok()) return server.status().Annotate(role_);
   server_ = std::move(*server);
   url_ = url;
@@ -181,7 +181,7 @@ Status MigrationSide::Reconnect() {
 }
 
 StatusOr<std::string> MigrationSide::Identify() {
-  auto id = replication::IdentifyDatabase(context_, *server_, &ConnectWithLibpq, url_);
+  auto id = replication::IdentifyDatabase(context_, *server_, &replication::ConnectWithLibpq, url_);
   if (!id.ok()) return id.status().Annotate(role_);
   return id;
 }

@@ -3,10 +3,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/exposures.h"
 #include "orrery/base/quoting.h"
+#include "replication/libpq/libpq_server.h"
 
 namespace orrery::cli {
 namespace {
@@ -107,7 +107,7 @@ Status WarnAboutFailover(Migration& migration) {
   if (role == replication::SourceRole::kReplaced)
     WarnAbout(migration, "another database has replaced the source", "the target does not receive its changes");
   if (!migration.options.is_standby) return OkStatus();
-  ASSIGN_OR_RETURN(auto url, ParseConnectionString(migration.options.from_for_target));
+  ASSIGN_OR_RETURN(auto url, replication::ParseConnectionString(migration.options.from_for_target));
   ASSIGN_OR_RETURN(
       const std::string missing,
       FindRolesNeededToFence(migration.source, url["user"].empty() ? "current_user" : QuotedText(url["user"])));

@@ -14,10 +14,10 @@
 #include "absl/strings/str_replace.h"
 #include "cli/configuration.h"
 #include "cli/faults/interruptible.h"
-#include "cli/migrate/libpq_server.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/dump_reader.h"
 #include "orrery/base/quoting.h"
+#include "replication/libpq/libpq_server.h"
 
 namespace orrery::cli {
 namespace {
@@ -67,7 +67,7 @@ StatusOr<std::string> DumpSchema(const MigrationOptions& options) {
   DumpCommand command{{options.pg_dump, "--schema-only", "--no-publications", "--no-subscriptions", "--no-tablespaces",
                        "--exclude-schema=dbctl_fence", "--encoding=UTF8", "--dbname="},
                       Environment()};
-  ASSIGN_OR_RETURN(const auto connection, ParseConnectionString(options.from));
+  ASSIGN_OR_RETURN(const auto connection, replication::ParseConnectionString(options.from));
   for (const auto& [name, value] : connection) {
     if (name == "password") {
       std::erase_if(command.environment, [](const std::string& entry) { return entry.starts_with("PGPASSWORD="); });

@@ -15,7 +15,7 @@
 #include "cli/faults/local_cluster.h"
 #include "cli/schema_check/dump_reader.h"
 #include "cli/schema_check/exposures.h"
-#include "cli/table_file/late_libpq.h"
+#include "replication/libpq/late_libpq.h"
 
 namespace orrery::cli {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "cli/table_file/late_libpq.h"
 #include "cli/table_file/names.h"
 #include "orrery/base/quoting.h"
+#include "replication/libpq/late_libpq.h"
 
 namespace orrery::cli {
 

@@ -1,38 +1,37 @@
-#include "cli/migrate/libpq_server.h"
+#include "replication/libpq/libpq_server.h"
 
 #include <poll.h>
 
 #include <sstream>
 
-#include "cli/table_file/late_libpq.h"
 #include "orrery/replication/database_fence.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/runtime.h"
+#include "replication/libpq/late_libpq.h"
 
-namespace orrery::cli {
+namespace orrery::replication {
 namespace {
 
 constexpr Duration kCancellationPoll = 100ms;
 
-class LibpqServer final : public replication::RemoteServer {
+class LibpqServer final : public RemoteServer {
  public:
   // Unless it is empty, `kind` replaces the address's target_session_attrs.
-  Status Connect(const runtime::Context& context, const replication::RemoteAddress& address, const char* kind) {
+  Status Connect(const runtime::Context& context, const RemoteAddress& address, const char* kind) {
     // The connection string overrides what precedes it. Empty values are ignored.
     const char* const keys[] = {
         "connect_timeout", "keepalives_idle", "keepalives_interval", "fallback_application_name", "dbname",
         "replication",     "client_encoding", "application_name",    "target_session_attrs",      nullptr};
-    const char* const values[] = {
-        "5",
-        "30",
-        "5",
-        address.application.c_str(),
-        address.connection.c_str(),
-        address.is_replication ? "database" : "false",
-        "UTF8",
-        replication::IsPeerApplication(address.application) ? address.application.c_str() : "",
-        kind,
-        nullptr};
+    const char* const values[] = {"5",
+                                  "30",
+                                  "5",
+                                  address.application.c_str(),
+                                  address.connection.c_str(),
+                                  address.is_replication ? "database" : "false",
+                                  "UTF8",
+                                  IsPeerApplication(address.application) ? address.application.c_str() : "",
+                                  kind,
+                                  nullptr};
     {
       const runtime::KernelWait waiting;  // only this blocking call moves on from a silent host to the next
       connection_.reset(PQconnectdbParams(keys, values, 1));
@@ -50,7 +49,7 @@ class LibpqServer final : public replication::RemoteServer {
 
   // A fence makes a server read-only, and must not hide it from those who finish or undo the switch. A physical replica
   // of PostgreSQL is another server, and stays excluded.
-  Status ConnectDespiteFence(const runtime::Context& context, const replication::RemoteAddress& address) {
+  Status ConnectDespiteFence(const runtime::Context& context, const RemoteAddress& address) {
     Status status = Connect(context, address, "");
     const auto has_met = [&](std::string_view cause) {
       return !status.ok() && std::string_view(PQerrorMessage(connection())).find(cause) != std::string_view::npos;
@@ -107,8 +106,7 @@ class LibpqServer final : public replication::RemoteServer {
   Status NotConnected() const {
     std::istringstream lines(PQerrorMessage(connection()));
     for (std::string line; std::getline(lines, line);) {
-      if (!line.empty() && !line.starts_with('\t') && !replication::IsSilence(line))
-        return {Code::kUnavailable, "08006", line};
+      if (!line.empty() && !line.starts_with('\t') && !IsSilence(line)) return {Code::kUnavailable, "08006", line};
     }
     return Broken();
   }
@@ -180,14 +178,14 @@ StatusOr<std::map<std::string, std::string>> ParseConnectionString(const std::st
       .WithHint("Percent-encode special characters in a URL. Otherwise, quote values that contain spaces.");
 }
 
-StatusOr<std::unique_ptr<replication::RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
-                                                                      const replication::RemoteAddress& address) {
+StatusOr<std::unique_ptr<RemoteServer>> ConnectWithLibpq(const runtime::Context& context,
+                                                         const RemoteAddress& address) {
   if (PQfinish.IsThere()) RETURN_IF_ERROR(ParseConnectionString(address.connection).status());
-  if (address.checks_only) return std::unique_ptr<replication::RemoteServer>();
+  if (address.checks_only) return std::unique_ptr<RemoteServer>();
   if (!PQfinish.IsThere()) return FailedPreconditionError("libpq.so.5 is not installed");
   auto server = std::make_unique<LibpqServer>();
   RETURN_IF_ERROR(server->ConnectDespiteFence(context, address));
-  return std::unique_ptr<replication::RemoteServer>(std::move(server));
+  return std::unique_ptr<RemoteServer>(std::move(server));
 }
 
-}  // namespace orrery::cli
+}  // namespace orrery::replication

@@ -7,7 +7,7 @@
 
 #include "orrery/base/late_function.h"
 
-namespace orrery::cli {
+namespace orrery {
 
 template <typename Pointer>
 struct PqFunction : LateFunction<Pointer> {
@@ -60,4 +60,4 @@ struct PqCloser {
 using PqConnection = std::unique_ptr<PGconn, PqCloser>;
 using PqResult = std::unique_ptr<PGresult, PqCloser>;
 
-}  // namespace orrery::cli
+}  // namespace orrery
