@@ -15,7 +15,7 @@ orrery_library(cli_version SOURCES version.cc)
 target_compile_definitions(orrery_cli_version PRIVATE
   ORRERY_VERSION="${PROJECT_VERSION}" ORRERY_COMMIT="${ORRERY_COMMIT}")
 orrery_library(cli SOURCES start.cc first_password.cc join_certificate.cc demo.cc recover.cc usage.cc
-  alert_poster.cc dr/recovery_mode.cc encryption/store_encryption.cc
+  dr/recovery_mode.cc encryption/store_encryption.cc
   DEPS cli_version cli_memory cli_allocator cli_program_pages cli_configuration server runtime runtime_threads
     observability storage_engine replication_libpq
   LIBS CLI11::CLI11)

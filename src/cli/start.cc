@@ -13,7 +13,6 @@
 #include <optional>
 #include <utility>
 
-#include "cli/alert_poster.h"
 #include "cli/allocator.h"
 #include "cli/commands.h"
 #include "cli/configuration.h"
@@ -29,8 +28,10 @@
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/work_limits.h"
+#include "orrery/feeds/feed_sink.h"
 #include "orrery/observability/log.h"
 #include "orrery/runtime/threads_runtime.h"
+#include "orrery/runtime/webhook_client.h"
 #include "orrery/server/certificate_messages.h"
 #include "orrery/server/node.h"
 #include "orrery/storage/engine/cached_engine.h"
@@ -336,10 +337,16 @@ server::NodeHooks MakeHooks(const StartSettings& settings, storage::Engine& engi
     return usage;
   };
   hooks.lsm = [&] { return storage::ReadLsmStatistics(engine); };
-  hooks.post = NewPoster(Environment());
+  hooks.post = runtime::WebhookClient{Environment(), feeds::kSinkIsAhead};
+  const auto post_json_to = [&](const std::string& url) -> decltype(hooks.post_alert) {
+    if (url.empty()) return {};
+    return [url, post = hooks.post](const runtime::Context& context, const std::string& json) {
+      return post(context, url, {"Content-Type: application/json"}, json);
+    };
+  };
   hooks.connect = &replication::ConnectWithLibpq;
-  hooks.post_alert = NewAlertPoster(settings.alert_webhook, Environment());
-  hooks.post_traces = NewAlertPoster(settings.trace_collector, Environment());
+  hooks.post_alert = post_json_to(settings.alert_webhook);
+  hooks.post_traces = post_json_to(settings.trace_collector);
   hooks.on_waiting = [&] {
     if (settings.auto_init) {
       std::printf("Waiting for the other nodes of --join: the cluster is created once all of them are up.\n");
