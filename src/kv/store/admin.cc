@@ -123,7 +123,8 @@ bool RangeChanger::BeginChange(RangeId range) {
 }
 void RangeChanger::EndChange(RangeId range) {
   MutexLock lock(mutex_);
-  changing_.erase(range.value());
+  const bool has_begun = changing_.erase(range.value()) != 0;
+  ORRERY_ASSERT(has_begun, "R9: only the task that began a change ends it");
 }
 
 Status RangeChanger::RunAdmin(const runtime::Context& context, const ReplicaPtr& replica, const Request& only) {

@@ -1,5 +1,7 @@
 // ClosedTimestamps closes the ranges that a store leads, remembers what other stores have closed, and serves reads from
 // any replica below that (T26, R14; docs/design/zones.md). It wakes no range and writes no log entry. Thread-safe.
+//
+// Invariant: a closed timestamp counts only once the replica has applied the log index that came with it.
 #pragma once
 
 #include <map>

@@ -1,5 +1,7 @@
 // MvccGcQueue removes the versions that no read may want any more (I18, T25; docs/design/replica.md, "Garbage
 // collection"). Thread-safe; Run is the body of one task.
+//
+// Invariant: the GC threshold passes no protected timestamp. If those are unknown, nothing is collected.
 #pragma once
 
 #include <atomic>

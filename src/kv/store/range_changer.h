@@ -1,5 +1,7 @@
 // RangeChanger splits and merges the ranges that a store leads, and moves their leases and replicas (admin.cc,
 // merge.cc). A range has one change at a time (R9), which callers enclose in BeginChange and EndChange. Thread-safe.
+//
+// Invariant: a descriptor changes only in the transaction that changes its meta record (R2).
 #pragma once
 
 #include <atomic>

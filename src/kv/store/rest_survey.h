@@ -1,6 +1,8 @@
 // RestSurvey ends the writes of quiesced ranges up to a timestamp without waking them: the leader ends its own, and a
 // majority of the voters binds later leaders. Its questions also reach a quiesced replica that has missed its removal.
 // Thread-safe.
+//
+// Invariant: a replica confirms only while it is quiesced in the leader's term, and after its promise is durable.
 #pragma once
 
 #include <atomic>

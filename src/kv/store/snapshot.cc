@@ -399,6 +399,7 @@ void SnapshotTransfer::Offer(const ReplicaPtr& replica, const RangeDescriptor& d
   {
     MutexLock lock(mutex_);
     if (!fits) return (void)incoming_.erase(range);
+    ORRERY_ASSERT(incoming_[range].complete, "A7: a snapshot is offered when all its chunks are staged");
     incoming_[range].reserved = true;
     snapshot = incoming_[range].snapshot;
   }

@@ -1,5 +1,9 @@
 // SnapshotTransfer sends, receives and installs the Raft snapshots of a store (A7, docs/formats/snapshot.md).
 // Thread-safe; each Run method is the body of a task, and several of each may run.
+//
+// Invariants:
+// * A range receives one snapshot at a time, and accepts its chunks only in order.
+// * B22: a snapshot overlaps no reserved snapshot, and no replica of another range unless it absorbs that range.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,7 @@
 // AtRest: what a quiet range promises for good without being woken (docs/design/backup.md, "Ranges at rest").
 // All but RequestPromise run inside a cycle of the driver.
+//
+// Invariant: a closed timestamp is below every write in progress, and all later writes are above it (T26).
 #pragma once
 
 #include <optional>

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/replica/local_keys.h"
+#include "orrery/base/assert.h"
 
 namespace orrery::kv {
 
@@ -62,6 +63,7 @@ void JointEntries::TakeHeld(std::vector<raft::Entry>& committed) {
 }
 
 void JointEntries::Hold(std::vector<raft::Entry>& committed, size_t applied) {
+  ORRERY_ASSERT(held_.empty(), "A3: the held entries were taken before later ones were applied");
   const auto rest = committed.begin() + std::ptrdiff_t(applied);
   held_.assign(std::make_move_iterator(rest), std::make_move_iterator(committed.end()));
   committed.erase(rest, committed.end());

@@ -78,6 +78,7 @@ Status FollowerReads::RecallLoans(const runtime::Context& context) {
   }
   host_.clock().Forward(read_max);  // as all that is read under our lease is at or below our clock (R6)
   const StateLock lock(state_);
+  ORRERY_ASSERT(lent_(lock).over_at() == lent.over_at(), "I26: nothing is granted during a recall");
   is_recalling_(lock) = false;
   if (status.ok()) {
     if (lock->descriptor)
