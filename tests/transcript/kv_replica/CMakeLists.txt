@@ -1,1 +1,1 @@
-orrery_test(kv_replica_transcript DEPS kv_store kv_replica storage_engine)
+orrery_test(kv_replica_transcript DEPS kv_store kv_replica storage_engine runtime_threads)

@@ -11,6 +11,12 @@
 //   request NAME, end NAME, post message|snapshot|tick, take [exclusive]
 //   route KEY, split KEY, freeze
 //   disk peer=N level=L, judge own=L [silent=N]
+//   drive                          a whole cycle for what is in the inbox
+//   submit [impatient], space level=L, check-space put|delete|system, recover read|write, admits lease=N number=N
+//   latch KEY, unlatch KEY, promise, close, writable KEY
+//   lend KEY, recall KEY, borrow KEY [ahead=N], read-lent KEY, give-back
+//   condemn health=N, peer id=N health=N, fail-over
+//   siblings FATE..., hold new=N applied=N, last-entry [earlier-term]
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -22,8 +28,12 @@
 #include <utility>
 #include <vector>
 
+#include "kv/replica/care.h"
+#include "kv/replica/ready_loop/at_rest.h"
+#include "kv/replica/ready_loop/joint.h"
 #include "kv/replica/ready_loop/range_lease.h"
 #include "kv/store/range_state.h"
+#include "orrery/runtime/threads_runtime.h"
 #include "support/testdata.h"
 #include "support/transcript.h"
 #include "transcript/kv_replica/scripted_host.h"
@@ -34,6 +44,13 @@ namespace {
 constexpr RangeId kRange{1};
 constexpr std::array kLevels = {"enough", "full", "exhausted"};
 
+constexpr std::array kFates = {"open", "committed", "lost"};
+
+BatchRequest ReadOf(const std::string& key) {
+  return {{.gateway = NodeId(2), .may_borrow = uint8_t(Borrower::kReplica)}, {GetRequest{.key = key}}};
+}
+BatchRequest WriteOf(const std::string& key) { return {{}, {PutRequest{.key = key}}}; }
+
 uint8_t LevelNamed(const std::string& name) {
   return uint8_t(std::find(kLevels.begin(), kLevels.end(), name) - kLevels.begin());
 }
@@ -43,6 +60,9 @@ std::string Describe(const Status& status) {
   if (GetError<NotLeaseholderError>(status)) return "not leaseholder";
   if (GetError<RangeKeyMismatchError>(status)) return "key mismatch";
   if (GetError<RangeNotFoundError>(status)) return "range not found";
+  if (status.code() == Code::kDeadlineExceeded) return "would wait";
+  if (status.code() == Code::kDataLoss) return "data loss";
+  if (status.sqlstate() == "53100") return "no space";
   return status.code() == Code::kAmbiguous ? "ambiguous" : status.ToString();
 }
 
@@ -77,18 +97,32 @@ struct Member {
     return ready;
   }
 
-  ScriptedHost host;
+  ScriptedHost<ReplicaHost> host;
   RaftGroup group;
 };
 
 class Script {
  public:
-  Script() { Publish(); }
+  explicit Script(runtime::Runtime& runtime) : context_(runtime) {
+    Publish();
+    host_.SetGateways([this](const runtime::Context&, const ClaimsRequest&) {
+      Print("the gateways are queried");
+      ClaimsByNode gateways;
+      TxnClaims& claims = gateways[NodeId(2)].txns.emplace_back();
+      claims.txn.id.assign(storage::kTxnIdBytes, 'c');
+      claims.since = Timestamp::Max();
+      claims.locks.push_back({.key = "c", .strength = LockStrength::kExclusive});
+      return gateways;
+    });
+  }
 
   std::string Run(const transcript::Command& c) {
     out_ = {};
     out_.now = host_.MonoNow();
-    if (!RunInRaft(c) && !RunProposal(c) && !RunLease(c) && !RunRequest(c) && !RunState(c)) Print("unknown command");
+    is_driven_ = false;
+    const bool is_known = RunInRaft(c) || RunProposal(c) || RunLease(c) || RunRequest(c) || RunState(c) ||
+                          RunProposer(c) || RunLatch(c) || RunLoan(c) || RunCare(c) || RunJoint(c);
+    if (!is_known) Print("unknown command");
     for (const auto& proposal : out_.finished) {
       Print((proposal->txn.id.empty() ? "own command" : proposal->txn.id) + ": " + Describe(proposal->status));
     }
@@ -142,6 +176,7 @@ class Script {
     for (const raft::Entry& entry : std::exchange(committed_, {})) {
       const auto own = proposals_.FindInFlight({entry.term, entry.index});
       if (own) ApplyOwn(own->command, entry.index);
+      joint_.NoteApplied(entry, out_.effects);
       group_.applier().Advance({entry.term, entry.index});
       if (own) proposals_.CompleteApplied(own, true, out_);
       group_.raft()->OnApplied(entry.index);
@@ -294,11 +329,144 @@ class Script {
     return true;
   }
 
+  void Drive() {
+    Inbox taken = inbox_.TakeFor(out_);
+    for (const Errand& errand : taken.errands) std::get<CycleAction>(errand)(out_);
+    proposals_.ProposeAll(std::move(taken.proposals), out_);
+    Replicate();
+    Apply();
+    for (const auto& proposal : out_.finished) proposal->waiter.Notify();
+  }
+
+  runtime::Context Impatient() const { return context_.WithTimeout(Duration(0)); }
+  Timestamp Present() const { return {host_.WallNowNs(), 0}; }
+
+  bool RunProposer(const transcript::Command& c) {
+    if (c.name == "drive") {
+      Drive();
+    } else if (c.name == "submit") {
+      is_driven_ = c.args.empty();
+      Print(Describe(proposer_.Propose(is_driven_ ? context_ : Impatient(), {})));
+    } else if (c.name == "space") {
+      proposer_.SetSpace({PeerSpace::Level(LevelNamed(c.Get("level")))});
+    } else if (c.name == "check-space") {
+      BatchRequest batch = WriteOf(c.args.at(0) == "system" ? ClusterKey("k") : UserDataStart());
+      if (c.args.at(0) == "delete") batch.requests = {DeleteRequest{.key = UserDataStart()}};
+      Print(Describe(proposer_.CheckSpaceFor(batch)));
+    } else if (c.name == "recover") {
+      is_driven_ = true;
+      const Status status = recovery_.Await(context_, c.args.at(0) == "read" ? ReadOf("k") : WriteOf("k")).status();
+      Print(Describe(status) + ", locks: " + std::to_string(sequencer_.concurrency(StateLock(state_)).lock_count()));
+    } else if (c.name == "admits") {
+      const Command command{.lease_sequence = LeaseSequence(c.GetUint("lease")),
+                            .lease_applied_index = c.GetUint("number")};
+      Print(group_.applier().Admits(command, group_.lease()) ? "yes" : "no");
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  bool RunLatch(const transcript::Command& c) {
+    if (c.name == "latch") {
+      const BatchRequest batch = WriteOf(c.args.at(0));
+      const auto write = NewPendingRequest(batch, Present(), *group_.descriptor());
+      const Status status = sequencer_.AcquireLatches(Impatient(), *write);
+      Print(Describe(status));
+      if (status.ok()) writes_[c.args.at(0)] = write;
+      else sequencer_.Abandon(*write);
+    } else if (c.name == "unlatch") {
+      sequencer_.Abandon(*writes_.at(c.args.at(0)));
+    } else if (c.name == "promise") {
+      lease_.ExtendPromise(0);
+      Replicate();
+    } else if (c.name == "close") {
+      const auto closing = AtRest(host_, group_, state_, gate_, activity_, sequencer_).Close(Present(), out_);
+      Print(closing ? std::to_string(Duration(Present().wall_ns - closing->closed.ts.wall_ns) / 1ms) + " ms ago"
+                    : "refused");
+    } else if (c.name == "writable") {
+      const Timestamp ts = sequencer_.reads(StateLock(state_)).WritableAt(c.args.at(0), Present(), "");
+      Print(ts > Present() ? "only later" : "now");
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  bool RunLoan(const transcript::Command& c) {
+    if (c.name == "lend") {
+      Print(follower_reads_.Lend(StateLock(state_), ReadOf(c.args.at(0)), out_.now) ? "granted" : "refused");
+    } else if (c.name == "recall") {
+      const bool is_lent = follower_reads_.MustRecall(StateLock(state_), *writes_.at(c.args.at(0)), out_.now);
+      Print(is_lent ? Describe(follower_reads_.RecallLoans(context_)) : "not necessary");
+    } else if (c.name == "borrow") {
+      const RaftIndex applied(group_.applied().index.value() + c.GetUint("ahead"));
+      const ReadLoan loan{group_.lease().sequence, applied, Timestamp::Max(), uint64_t(Duration(50ms).count())};
+      follower_reads_.AcceptLoan(LentPartOf(c.args.at(0)), loan, out_.now);
+    } else if (c.name == "read-lent") {
+      BatchResponse response;
+      Print(follower_reads_.ReadLent(ReadOf(c.args.at(0)), response) ? "served" : "refused");
+    } else if (c.name == "give-back") {
+      EXPECT_GE(follower_reads_.GiveBackLoan().now, Present());
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void PrintStoredHealth() {
+    LocalReplicaRecord stored;
+    EXPECT_TRUE(
+        ReadRecord(host_.engine(), storage::ColumnFamily::kState, local_keys::LocalReplica(kRange), stored).ok());
+    Print("reported, with health " + std::to_string(int(stored.health)) + " on disk");
+  }
+
+  bool RunCare(const transcript::Command& c) {
+    if (c.name == "condemn") {
+      care_.Condemn(ReplicaHealth(c.GetUint("health")), DataLossError("checksum"));
+    } else if (c.name == "peer") {
+      fitness_.NotePeer(ReplicaId(c.GetUint("id")), ReplicaHealth(c.GetUint("health")));
+    } else if (c.name == "fail-over") {
+      is_driven_ = true;
+      Print(Describe(care_.FailOver(context_, DataLossError("checksum"))));
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  bool RunJoint(const transcript::Command& c) {
+    if (c.name == "siblings") {
+      Command command;
+      for (const std::string& fate : c.args) command.siblings.push_back({.start = fate});
+      const auto fate_of = [](const Sibling& one) {
+        return Fate(std::find(kFates.begin(), kFates.end(), one.start) - kFates.begin());
+      };
+      Print(kFates.at(size_t(joint_.FateOf(command, fate_of))));
+    } else if (c.name == "hold") {
+      std::vector<raft::Entry> entries(c.GetUint("new"));
+      for (raft::Entry& entry : entries) entry.index = RaftIndex(++entries_made_);
+      joint_.TakeHeld(entries);
+      joint_.Hold(entries, c.GetUint("applied"));
+      for (const raft::Entry& entry : entries) Print("applied " + ToString(entry.index));
+      if (joint_.holds_entries()) Print("others are held");
+    } else if (c.name == "last-entry") {
+      const raft::EntryId next = group_.raft()->NextEntry();
+      joint_.Publish();
+      const raft::EntryId last{c.args.empty() ? next.term : next.term.Prev(), next.index.Prev()};
+      Print(kFates.at(size_t(joint_.committed().FateOf(last, nullptr))));
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  const runtime::Context context_;
   std::array<Member, 3> members_{Member(1), Member(2), Member(3)};
-  ScriptedHost& host_ = members_[0].host;
+  ScriptedHost<ReplicaHost>& host_ = members_[0].host;
   RaftGroup& group_ = members_[0].group;
   Fitness fitness_;
-  ReplicaInbox inbox_{[this](ReplicaInbox::Urgency) { Print("a cycle is scheduled"); }};
+  ReplicaInbox inbox_{[this](ReplicaInbox::Urgency) { is_driven_ ? Drive() : Print("a cycle is scheduled"); }};
   PublishedState state_{kRange, ReplicaId(1), PlantedBug::kNone};
   LeaseGate gate_{host_, state_, inbox_};
   RequestActivity activity_{gate_.lease(), inbox_};
@@ -311,16 +479,24 @@ class Script {
   Quiescence quiescence_{host_, group_, fitness_, state_, gate_.lease(), activity_, sequencer_};
   RangeLease lease_{host_,  group_, proposals_, space_,          quiescence_, fitness_,
                     state_, gate_,  sequencer_, follower_reads_, recovery_};
+  JointEntries joint_{host_, group_};
+  ReplicaCare care_{host_,     fitness_,        group_,    lease_,
+                    space_,    state_,          inbox_,    gate_,
+                    activity_, follower_reads_, proposer_, [this](const Status&) { PrintStoredHealth(); }};
 
   CycleOutput out_;
   std::vector<raft::Entry> committed_;
   std::map<std::string, std::unique_ptr<ActiveRequest>> requests_;
+  std::map<std::string, std::shared_ptr<PendingRequest>> writes_;  // by key
+  bool is_driven_ = false;  // the command waits for a cycle, which runs as soon as it is scheduled
+  uint64_t entries_made_ = 0;
   std::string printed_;
 };
 
 TEST(ReplicaTranscript, Parts) {
-  transcript::RunFolder(kTestdata, [] {
-    return [script = std::make_shared<Script>()](const transcript::Command& c) { return script->Run(c); };
+  const auto threads = runtime::ThreadsRuntime::Create();
+  transcript::RunFolder(kTestdata, [&] {
+    return [script = std::make_shared<Script>(*threads)](const transcript::Command& c) { return script->Run(c); };
   });
 }
 

@@ -1,9 +1,10 @@
-// ScriptedHost is the store around the parts of one replica in a transcript. Time passes only on command. It has no
-// driver and no network, so a part that uses them fails the test.
+// ScriptedHost is the store around the parts in a transcript. Time passes only on command, and its driver never runs.
+// A part that uses more of it than is scripted fails the test.
 #pragma once
 
 #include <memory>
 #include <stdexcept>
+#include <utility>
 #include <vector>
 
 #include "kv/replica/host.h"
@@ -11,7 +12,8 @@
 
 namespace orrery::kv {
 
-class ScriptedHost final : public ReplicaHost, public runtime::Clock {
+template <class Host>
+class ScriptedHost : public Host, public runtime::Clock {
  public:
   void Advance(Duration by) { elapsed_ns_ += by.count(); }
   MonoTime MonoNow() const override { return {Duration(1s).count() + elapsed_ns_}; }
@@ -29,17 +31,22 @@ class ScriptedHost final : public ReplicaHost, public runtime::Clock {
   storage::SpaceLevel disk_space() const override { return storage::SpaceLevel::kEnough; }
   ReplicaHealth store_health() const override { return ReplicaHealth::kSound; }
   NodeLife LifeOf(NodeId) const override { return {.live = true}; }
+  RaftDriver& driver() override { return driver_; }
+  RecentWrites& recent_writes() override { return recent_writes_; }
+  BatchResponse Call(const runtime::Context&, NodeId, const BatchRequest&) override {
+    return {.now = {WallNowNs(), 0}};
+  }
+  void SetGateways(ClaimsCollector collect) { limits_.collect_claims = std::move(collect); }
 
-  RaftDriver& driver() override { Unexpected(); }
   Sender& sender() override { Unexpected(); }
-  BatchResponse Call(const runtime::Context&, NodeId, const BatchRequest&) override { Unexpected(); }
-  RecentWrites& recent_writes() override { Unexpected(); }
   Fate FateOf(const Sibling&, const std::shared_ptr<Replica>&) override { Unexpected(); }
   void AskAbout(const std::vector<Sibling>&) override { Unexpected(); }
   void OnFitnessChanged(const Replica&, const Status&) override { Unexpected(); }
-  void MakeDigest(AuditJob) override { Unexpected(); }
-  void OnQuietChanged(Replica&, Quiet) override { Unexpected(); }
-  void OnSplitApplied(const SplitTrigger&, Timestamp, AfterSplit, LockHandover, CycleOutput&) override { Unexpected(); }
+  void MakeDigest(ReplicaHost::AuditJob) override { Unexpected(); }
+  void OnQuietChanged(Replica&, ReplicaHost::Quiet) override { Unexpected(); }
+  void OnSplitApplied(const SplitTrigger&, Timestamp, ReplicaHost::AfterSplit, LockHandover, CycleOutput&) override {
+    Unexpected();
+  }
   void StageRightHalf(const Command&, const Lease&, const AppliedStateRecord&, storage::WriteBatch&) override {
     Unexpected();
   }
@@ -58,17 +65,19 @@ class ScriptedHost final : public ReplicaHost, public runtime::Clock {
   storage::MemEngine engine_;
   HybridClock clock_{*this, {}};
   ReplicaCounters counters_{};
-  const ReplicaLimits limits_{.election_timeout = 1s,
-                              .heartbeat_interval = 200ms,
-                              .commit_news_period = {},
-                              .lease_duration = 800ms,
-                              .proposal_timeout = 1s,
-                              .push_delay = 50ms,
-                              .quiesce_after = 2s,
-                              .lend_after = {},
-                              .proposed_bytes_max = 1000,
-                              .raft_log_bytes_max = 1 << 20,
-                              .raft_log_entries_min = 100};
+  ReplicaLimits limits_{.election_timeout = 1s,
+                        .heartbeat_interval = 200ms,
+                        .commit_news_period = {},
+                        .lease_duration = 800ms,
+                        .proposal_timeout = 1s,
+                        .push_delay = 50ms,
+                        .quiesce_after = 2s,
+                        .lend_after = {},
+                        .proposed_bytes_max = 1000,
+                        .raft_log_bytes_max = 1 << 20,
+                        .raft_log_entries_min = 100};
+  RecentWrites recent_writes_;
+  RaftDriver driver_{engine_, *this, {}};
 };
 
 }  // namespace orrery::kv
