@@ -58,9 +58,10 @@ class ScriptedHost : public Host, public runtime::Clock {
   void SendRaftSnapshot(std::shared_ptr<Replica>, RaftEnvelope) override { Unexpected(); }
   StatusOr<bool> InstallStagedSnapshot(Replica&, const raft::SnapshotMeta&, CycleOutput&) override { Unexpected(); }
 
- private:
+ protected:
   [[noreturn]] static void Unexpected() { throw std::logic_error("a part has used more of its host than is scripted"); }
 
+ private:
   int64_t elapsed_ns_ = 0;
   storage::MemEngine engine_;
   HybridClock clock_{*this, {}};

@@ -1,0 +1,1 @@
+orrery_test(kv_store_transcript DEPS kv_store kv_replica storage_engine runtime_threads)
