@@ -7,6 +7,7 @@
 #include "orrery/backup/objects.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
+#include "orrery/runtime/backoff.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/runtime/versioned_objects.h"
 
@@ -151,14 +152,14 @@ Status ObjectRepository::Put(const Context& context, std::string_view name, std:
 
 template <class Call>
 Status ObjectRepository::Retry(const Context& context, const Call& call) {
-  Duration pause = kPauseMin;
+  runtime::Backoff backoff({kPauseMin, kPauseMax});
   const runtime::Clock& clock = context.runtime().clock();
   const MonoTime end = clock.MonoNow() + patience_;
   while (true) {
     const Status status = call();
+    const Duration pause = backoff.PauseAfter(status);
     if (status.code() != Code::kUnavailable || clock.MonoNow() + pause > end) return status;
     if (!context.runtime().scheduler().SleepFor(context, pause).ok()) return status;
-    pause = std::min(2 * pause, kPauseMax);
   }
 }
 
