@@ -143,7 +143,20 @@ void CheckMarkdown(const File& file, std::vector<Finding>& findings) {
   }
 }
 
+// The compiler accepts two enumerators of one value, and a node notices them only if it serves both methods.
+void CheckMethodNumbers(const File& file, std::vector<Finding>& findings) {
+  const std::regex enumerator(R"(^\s+k\w+(?: = ([1-9]\d*),)?)");
+  std::set<std::string> numbers;
+  for (size_t i = 0; i < file.lines.size(); ++i) {
+    std::smatch match;
+    if (!std::regex_search(file.lines[i], match, enumerator)) continue;
+    if (!match[1].matched || !numbers.insert(match[1]).second)
+      findings.push_back({file.path, int(i + 1), "a method needs a unique decimal number"});
+  }
+}
+
 void CheckFile(const File& file, std::vector<Finding>& findings) {
+  if (file.path == "include/orrery/runtime/method.h") CheckMethodNumbers(file, findings);
   if (file.path.ends_with(".md")) return CheckMarkdown(file, findings);
   CheckArrows(file, findings);
   CheckBans(file, findings);
@@ -234,6 +247,8 @@ int SelfTest() {
        "unfinished mark"},
       {"include/orrery/base/a.h", "int x;\n", "#pragma once"},
       {"src/sql/exec/a.cc", "// " + std::string(kLineMax, 'x') + "\n", "line over"},
+      {"include/orrery/runtime/method.h", "  kA = 7,\n  kB = 7,\n", "unique decimal number"},
+      {"include/orrery/runtime/method.h", "  kA = 7,\n  kB,\n", "unique decimal number"},
       {"docs/a.md", "no title\n", "title"},
   };
   int missed = 0;
