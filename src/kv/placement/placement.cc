@@ -1,7 +1,6 @@
 #include "orrery/kv/placement/placement.h"
 
 #include <algorithm>
-#include <tuple>
 
 #include "kv/placement/range_layout.h"
 

@@ -1,8 +1,6 @@
 #include "kv/placement/range_mover.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"

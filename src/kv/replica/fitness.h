@@ -4,7 +4,6 @@
 // Thread safety: NotePeer, Worsen and OnRowsReplaced inside a cycle, the rest by many tasks.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <map>
 #include <optional>

@@ -1,7 +1,6 @@
 // ReplicaHost: what a replica needs of the store around it. Implemented by kv/store; tests script it.
 #pragma once
 
-#include <functional>
 #include <memory>
 
 #include "kv/replica/driver/raft_driver.h"

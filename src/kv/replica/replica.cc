@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "orrery/base/assert.h"
-
 namespace orrery::kv {
 
 using storage::SpaceLevel;

@@ -8,7 +8,6 @@
 #include "kv/store/range_changer.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
-#include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"

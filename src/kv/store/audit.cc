@@ -16,7 +16,6 @@
 #include "orrery/base/knobs.h"
 #include "orrery/kv/store/range_checks.h"
 #include "orrery/storage/mvcc.h"
-#include "orrery/storage/mvcc/keys.h"
 
 namespace orrery::kv {
 

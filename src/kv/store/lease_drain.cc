@@ -1,7 +1,6 @@
 #include "kv/store/lease_drain.h"
 
 #include <algorithm>
-#include <atomic>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"

@@ -1,7 +1,6 @@
 #include "orrery/kv/store/salvage.h"
 
 #include <algorithm>
-#include <set>
 
 #include "kv/replica/command_effects.h"
 #include "kv/replica/local_keys.h"

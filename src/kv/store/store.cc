@@ -5,7 +5,6 @@
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
-#include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"

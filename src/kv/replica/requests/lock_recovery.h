@@ -8,7 +8,6 @@
 #pragma once
 
 #include <atomic>
-#include <vector>
 
 #include "kv/replica/requests/proposer.h"
 #include "kv/replica/requests/request_sequencer.h"

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "kv/replica/eval/batch_traits.h"
 #include "kv/replica/eval/written_keys.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/key_span.h"

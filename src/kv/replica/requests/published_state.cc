@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "kv/replica/eval/batch_traits.h"
 #include "orrery/base/assert.h"
 
 namespace orrery::kv {
