@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "orrery/base/assert.h"
-
 namespace orrery::kv {
 
 using storage::SpaceLevel;
@@ -25,8 +23,6 @@ Replica::Replica(ReplicaHost& host, RangeId range, ReplicaId id)
         if (urgency == ReplicaInbox::Urgency::kNow) host_.driver().Nudge();
       }),
       state_(range, id, host.limits().planted) {}
-
-Replica::~Replica() = default;
 
 BatchResponse Replica::Send(const runtime::Context& context, const BatchRequest& batch) {
   return executor_.Send(context, batch);
@@ -213,7 +209,11 @@ void Replica::ApplyCommitted(CycleOutput& out) {
   joint_.TakeHeld(committed_);
   if (committed_.empty()) return;
   size_t applied = 0;
-  while (applied < committed_.size() && ApplyEntry(committed_[applied], out)) ++applied;
+  for (; applied < committed_.size(); ++applied) {
+    const StatusOr<bool> is_applied = ApplyEntry(committed_[applied], out);
+    if (!is_applied.ok()) return Quarantine(is_applied.status(), out);
+    if (!*is_applied) break;
+  }
   if (group_.is_stopped()) return;
   joint_.Hold(committed_, applied);
   if (committed_.empty()) return;

@@ -19,14 +19,12 @@
 #include "kv/replica/ready_loop/at_rest.h"
 #include "kv/replica/ready_loop/joint.h"
 #include "kv/replica/ready_loop/range_lease.h"
-#include "kv/replica/requests/replica_merge.h"
 
 namespace orrery::kv {
 
 class Replica final : public DrivenRange, public std::enable_shared_from_this<Replica> {
  public:
   Replica(ReplicaHost& host, RangeId range, ReplicaId id);
-  ~Replica() override;
 
   // Reads the state from the engine. A replica without a descriptor is uninitialised: it votes and awaits a snapshot.
   Status Load(raft::StartMode mode, Timestamp read_promise, LoadAs as = LoadAs::kAwake);
@@ -37,6 +35,12 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   BatchResponse Send(const runtime::Context& context, const BatchRequest& batch);
   // Makes estimated statistics exact.
   Status Recount(const runtime::Context& context);
+  // Waits for the requests in progress. Afterwards no replica of the range serves a request, under any lease, until a
+  // command thaws it. Fails if the range no longer has this generation and lease, or if its boundary is pinned.
+  Status Freeze(const runtime::Context& context, const FreezeRecord& freeze, RangeGeneration generation,
+                LeaseSequence lease);
+  Status SetBoundary(const runtime::Context& context, Boundary boundary);
+  bool HasLocks();
   // Runs the action in the next cycle, before messages and proposals. The caller enqueues the replica.
   void Post(std::function<void(Replica&, CycleOutput&)> action) {
     inbox_.Post([this, action = std::move(action)](CycleOutput& out) { action(*this, out); });
@@ -48,7 +52,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   FollowerReads& follower_reads() { return follower_reads_; }
   Proposer& proposer() { return proposer_; }
   RequestSampler& load() { return activity_.load(); }
-  ReplicaMerge merge() { return {host_, state_, gate_, activity_, sequencer_, follower_reads_, proposer_}; }
   const Fitness& fitness() const { return fitness_; }
 
   RangeId range() const { return range_; }
@@ -112,14 +115,14 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
 
   // replica_apply.cc
   void ApplyCommitted(CycleOutput& out);
-  bool ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor what comes behind it
+  StatusOr<bool> ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor later ones
   bool ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out);
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
   void ApplyAudit(const AuditCommand& audit, CycleOutput& out);
   bool FreezeAdmits(const Command& command) const;
-  bool CheckRightRange(const Command& command, CycleOutput& out);
+  Status CheckRightRange(const Command& command);
   void ApplyMerge(const Command& command, RaftIndex index, CycleOutput& out);
   std::vector<ToldCommit> ExportCommits();
   void PublishState(const StateLock& lock);

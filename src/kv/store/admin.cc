@@ -3,10 +3,11 @@
 // win (R9).
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
+#include "kv/replica/own_requests.h"
 #include "kv/store/range_changer.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
-#include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"
@@ -18,10 +19,6 @@ using runtime::MutexLock;
 namespace {
 
 constexpr uint8_t kSnapshotIsolation = 1;  // kv::IsolationLevel::kRepeatableRead: conflicts are found by writes
-
-Status StatusOf(const BatchResponse& response) {
-  return response.error ? ToStatus(*response.error) : OkStatus();
-}
 
 }  // namespace
 
@@ -50,7 +47,7 @@ class RangeChanger::AdminTxn {
       batch.requests.push_back(std::move(put));
     }
     const BatchResponse response = store_.deps().sender.Send(context, batch);
-    RETURN_IF_ERROR(StatusOf(response));
+    RETURN_IF_ERROR(ErrorIn(response));
     if (response.txn) txn_.meta.write_ts.Forward(response.txn->meta.write_ts);
     ++txn_.meta.sequence;
     return OkStatus();
@@ -59,13 +56,8 @@ class RangeChanger::AdminTxn {
   // Commits with the trigger that `end` carries, then tidies up. On an error nothing of it remains, unless the
   // outcome is ambiguous: then whoever meets the locks finds out.
   Status Commit(const runtime::Context& context, EndTxnRequest end) {
-    end.lock_spans = locks_;
-    BatchRequest batch = NewBatch();
-    batch.header.range = range_.range;
-    batch.header.generation = range_.generation;
-    batch.requests.push_back(std::move(end));
-    const BatchResponse response = replica_->Send(context, batch);
-    const Status status = StatusOf(response);
+    const BatchResponse response = End(context, std::move(end));
+    const Status status = ErrorIn(response);
     if (status.code() == Code::kAmbiguous) return status;
     if (!status.ok()) {
       Abort(context);
@@ -81,30 +73,28 @@ class RangeChanger::AdminTxn {
   }
 
   void Abort(const runtime::Context& context) {
-    EndTxnRequest end;
-    end.outcome = TxnStatus::kAborted;
+    if (!End(context, {.outcome = TxnStatus::kAborted}).error) (void)Resolve(context, TxnStatus::kAborted).ok();
+  }
+
+ private:
+  BatchRequest NewBatch() {
+    BatchRequest batch{OwnHeader(store_)};
+    batch.header.txn = txn_;
+    return batch;
+  }
+
+  BatchResponse End(const runtime::Context& context, EndTxnRequest end) {
     end.lock_spans = locks_;
     BatchRequest batch = NewBatch();
     batch.header.range = range_.range;
     batch.header.generation = range_.generation;
     batch.requests.push_back(std::move(end));
-    if (!replica_->Send(context, batch).error) (void)Resolve(context, TxnStatus::kAborted).ok();
-  }
-
- private:
-  BatchRequest NewBatch() {
-    BatchRequest batch;
-    batch.header.txn = txn_;
-    batch.header.now = store_.deps().clock.Peek();
-    batch.header.gateway = store_.options().node;
-    return batch;
+    return replica_->Send(context, batch);
   }
   Status Resolve(const runtime::Context& context, TxnStatus status) {
-    BatchRequest batch;
-    batch.header.now = store_.deps().clock.Peek();
-    batch.header.gateway = store_.options().node;
+    BatchRequest batch{OwnHeader(store_)};
     for (const Span& span : locks_) batch.requests.push_back(ResolveIntentRequest{span, txn_.meta, status, {}});
-    return StatusOf(store_.deps().sender.Send(context, batch));
+    return ErrorIn(store_.deps().sender.Send(context, batch));
   }
 
   PartHost& store_;
@@ -132,32 +122,13 @@ bool RangeChanger::BeginChange(RangeId range) {
 }
 void RangeChanger::EndChange(RangeId range) {
   MutexLock lock(mutex_);
-  changing_.erase(range.value());
+  const bool has_begun = changing_.erase(range.value()) != 0;
+  ORRERY_ASSERT(has_begun, "R9: only the task that began a change ends it");
 }
 
-bool RangeChanger::IsAdmin(const BatchRequest& request) {
-  return request.requests.size() == 1 && IsOfKind(request.requests.front(), CommandKind::kAdmin);
-}
-
-BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPtr replica,
-                                      const BatchRequest& request) {
-  BatchResponse response;
-  response.now = deps().clock.Peek();
-  if (!replica->EnsureLease(context).ok()) {
-    NotLeaseholderError error{replica->range(), {}};
-    const auto descriptor = replica->descriptor();
-    const ReplicaId leader = replica->raft_status().leader;
-    if (const auto* holder = descriptor && leader != replica->id() ? descriptor->FindReplica(leader) : nullptr) {
-      error.lease_holder = *holder;
-    }
-    response.error = KvError{error, std::nullopt};
-    return response;
-  }
-  if (!BeginChange(replica->range())) {
-    response.error = FromStatus(AbortedError("another change of the range is under way"));
-    return response;
-  }
-  const Request& only = request.requests.front();
+Status RangeChanger::RunAdmin(const runtime::Context& context, const ReplicaPtr& replica, const Request& only) {
+  RETURN_IF_ERROR(replica->EnsureLease(context));
+  if (!BeginChange(replica->range())) return AbortedError("another change of the range is under way");
   Status status;
   if (const auto* split = std::get_if<AdminSplitRequest>(&only)) {
     const Boundary boundary = split->is_mergeable ? Boundary::kMergeable : Boundary::kPinned;
@@ -169,13 +140,7 @@ BatchResponse RangeChanger::SendAdmin(const runtime::Context& context, ReplicaPt
     status = AdminChangeReplicas(context, replica, std::get<AdminChangeReplicasRequest>(only));
   }
   EndChange(replica->range());
-  if (status.ok()) {
-    response.responses.push_back(EmptyResponse{});
-  } else {
-    response.error = FromStatus(status);
-  }
-  response.now = deps().clock.Peek();
-  return response;
+  return status;
 }
 
 StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context) {
@@ -185,19 +150,11 @@ StatusOr<RangeId> RangeChanger::AllocateRangeId(const runtime::Context& context)
       MutexLock lock(mutex_);
       if (range_ids_next_ < range_ids_end_) return RangeId(range_ids_next_++);
     }
-    BatchRequest read;
-    read.header.now = deps().clock.Peek();
-    read.requests.push_back(GetRequest{key});
-    const BatchResponse value = deps().sender.Send(context, read);
-    RETURN_IF_ERROR(StatusOf(value));
-    const auto* get = value.responses.empty() ? nullptr : std::get_if<GetResponse>(&value.responses[0]);
-    if (!get) return InternalError("a Get was answered with something else");
-    ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(get->value));
-    BatchRequest write;
-    write.header.now = deps().clock.Peek();
-    write.requests.push_back(
-        ConditionalPutRequest{key, EncodeCounter(last + Knob("store.range_ids_allocated")), get->value});
-    const Status written = StatusOf(deps().sender.Send(context, write));
+    ASSIGN_OR_RETURN(const auto counter,
+                     SendOne<GetResponse>(context, deps().sender, {.now = deps().clock.Peek()}, GetRequest{key}));
+    ASSIGN_OR_RETURN(const uint64_t last, DecodeCounter(counter.value));
+    const ConditionalPutRequest put{key, EncodeCounter(last + Knob("store.range_ids_allocated")), counter.value};
+    const Status written = ErrorIn(deps().sender.Send(context, {{.now = deps().clock.Peek()}, {put}}));
     if (written.ok()) {
       MutexLock lock(mutex_);
       range_ids_next_ = last + 2;
@@ -213,7 +170,7 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
                                 Boundary boundary) {
   const auto descriptor = replica->descriptor();
   if (descriptor->start == key) {
-    return boundary == Boundary::kPinned ? replica->merge().SetBoundary(context, boundary) : OkStatus();
+    return boundary == Boundary::kPinned ? replica->SetBoundary(context, boundary) : OkStatus();
   }
   if (!descriptor->ContainsKey(key)) return ToStatus(KvError{RangeKeyMismatchError{{*descriptor}}, std::nullopt});
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
@@ -245,8 +202,7 @@ Status RangeChanger::AdminTransferLease(const runtime::Context& context, const R
   replica->Post([begun, target, move](Replica& self, CycleOutput& out) {
     begun->Set({self.range_lease().TransferLeadershipTo(target, move, out.now)});
   });
-  store().driver().Enqueue(replica);
-  store().driver().Nudge();
+  replica->inbox().Schedule(ReplicaInbox::Urgency::kNow);
   ASSIGN_OR_RETURN(const Begun result, begun->Take(context));
   RETURN_IF_ERROR(result.status);
   // Nobody needs to know how it ends, and so many can be under way at once.
@@ -302,17 +258,6 @@ void SetType(RangeDescriptor& descriptor, NodeId node, ReplicaType from, Replica
   }
 }
 
-class CountedWhile {
- public:
-  explicit CountedWhile(std::atomic<uint64_t>& count) : count_(count) { ++count_; }
-  ~CountedWhile() { --count_; }
-  CountedWhile(const CountedWhile&) = delete;
-  CountedWhile& operator=(const CountedWhile&) = delete;
-
- private:
-  std::atomic<uint64_t>& count_;
-};
-
 }  // namespace
 
 // R10: learner, RaftSnapshot, promotion; all voters change in one joint change; B9: demotion before removal.
@@ -320,7 +265,8 @@ class CountedWhile {
 Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const ReplicaPtr& replica,
                                          const AdminChangeReplicasRequest& request,
                                          std::optional<ReplicaDescriptor> second) {
-  const CountedWhile counted(changes_under_way_);
+  ++changes_under_way_;
+  const absl::Cleanup counted = [this] { --changes_under_way_; };
   RangeDescriptor now = *replica->descriptor();
   if (request.expected_generation && request.expected_generation != now.generation) {
     return AbortedError("the range was changed meanwhile");

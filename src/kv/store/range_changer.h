@@ -1,5 +1,7 @@
 // RangeChanger splits and merges the ranges that a store leads, and moves their leases and replicas (admin.cc,
 // merge.cc). A range has one change at a time (R9), which callers enclose in BeginChange and EndChange. Thread-safe.
+//
+// Invariant: a descriptor changes only in the transaction that changes its meta record (R2).
 #pragma once
 
 #include <atomic>
@@ -40,9 +42,8 @@ class RangeChanger : public StorePart {
   void EndChange(RangeId range);
   uint64_t changes_under_way() const { return changes_under_way_; }
 
-  static bool IsAdmin(const BatchRequest& request);
   // Begins and ends the change itself.
-  BatchResponse SendAdmin(const runtime::Context& context, ReplicaPtr replica, const BatchRequest& request);
+  Status RunAdmin(const runtime::Context& context, const ReplicaPtr& replica, const Request& only);
 
   Status AdminSplit(const runtime::Context& context, const ReplicaPtr& replica, const std::string& key,
                     Boundary boundary);

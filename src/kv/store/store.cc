@@ -5,7 +5,6 @@
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
-#include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"
@@ -33,9 +32,8 @@ void AddDescriptorOf(const ReplicaMap& replicas, std::string_view key, std::vect
   const ReplicaPtr replica = replicas.FindByStart(key);
   const auto descriptor = replica ? replica->descriptor() : nullptr;
   if (!descriptor || !descriptor->ContainsKey(key)) return;
-  const bool known =
-      std::any_of(descriptors.begin(), descriptors.end(), [&](const auto& d) { return d.range == descriptor->range; });
-  if (!known) descriptors.push_back(*descriptor);
+  if (std::ranges::count(descriptors, descriptor->range, &RangeDescriptor::range) == 0)
+    descriptors.push_back(*descriptor);
 }
 
 }  // namespace
@@ -63,8 +61,7 @@ class StoreImpl::Agent final : public DrivenRange {
     std::vector<std::function<void(CycleOutput&)>> actions;
     {
       MutexLock lock(mutex_);
-      actions = std::move(actions_);
-      actions_.clear();
+      actions.swap(actions_);
     }
     for (auto& action : actions) action(out);
   }
@@ -102,8 +99,6 @@ StoreImpl::StoreImpl(const StoreOptions& options, StoreDeps deps)
   limits_.collect_claims = deps_.collect_claims;
   counters_.log_cache.bytes_max = options.range_memory_bytes / 4;
 }
-
-StoreImpl::~StoreImpl() = default;
 
 Status StoreImpl::Start(const runtime::Context& context) {
   runtime_ = &context.runtime();
@@ -160,22 +155,9 @@ Status StoreImpl::Start(const runtime::Context& context) {
 }
 
 Status StoreImpl::LoadReplicas() {
-  auto it = deps_.engine.NewIterator(
-      ColumnFamily::kState,
-      {std::string(local_keys::kLocalReplicaPrefix), ordered::PrefixEnd(local_keys::kLocalReplicaPrefix)});
-  std::vector<std::pair<RangeId, LocalReplicaRecord>> found;
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    RangeId range;
-    LocalReplicaRecord record;
-    if (!local_keys::ParseRangeSuffix(it->key(), local_keys::kLocalReplicaPrefix.size(), range)) {
-      return DataLossError("malformed key of a local replica");
-    }
-    RETURN_IF_ERROR(ParseRecord(it->key(), it->value(), record));
-    found.emplace_back(range, record);
-  }
-  RETURN_IF_ERROR(it->status());
+  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(deps_.engine, local_keys::kLocalReplicaPrefix));
   const Status before = DataLossError("found before this start");
-  for (const auto& [range, record] : found) {
+  for (const auto& [range, record] : replicas) {
     auto replica = std::make_shared<Replica>(*this, range, record.replica);
     ReplicaCare& care = replica->care();
     Status loaded = before;
@@ -198,7 +180,7 @@ void StoreImpl::Stop(StopMode mode) {
   if (!tasks_) return;
   if (mode == StopMode::kDrain) {
     draining_ = true;
-    LeaseDrain(changer_, {options_.node, deps_.liveness}).Run(*context_, replicas_.All());
+    DrainLeases(*context_, changer_, {options_.node, deps_.liveness}, replicas_.All());
   }
   driver_->Stop();
   digests_wanted_->Close();
@@ -241,7 +223,11 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
       return response;
     }
   }
-  if (RangeChanger::IsAdmin(request)) return changer_.SendAdmin(context, std::move(replica), request);
+  if (request.requests.size() == 1 && IsOfKind(request.requests[0], CommandKind::kAdmin)) {
+    const Status status = changer_.RunAdmin(context, replica, request.requests[0]);
+    if (!status.ok()) return {.error = FromStatus(status), .now = deps_.clock.Peek()};
+    return {.responses = {EmptyResponse{}}, .now = deps_.clock.Peek()};
+  }
   if (!request.requests.empty() && BlockOf(request.requests[0]) && !draining_)
     split_queue_.SplitAheadOf(context, replica, request.requests[0]);  // the sender then finds the new range
   return SendTo(*replica, context, request);
@@ -260,7 +246,7 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
   const auto* clear = request.requests.empty() ? nullptr : std::get_if<ClearRangeRequest>(&request.requests[0]);
   if (clear && !response.error && clear->span.start == replica.descriptor()->start &&
       HasFeature(Feature::kRangeMerges)) {
-    (void)replica.merge().SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
+    (void)replica.SetBoundary(context, Boundary::kMergeable).ok();  // it only costs an empty range
   }
   return response;
 }
@@ -413,9 +399,7 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
   const RangeDescriptor& right = command.split->right;
   const ReplicaDescriptor* self = right.FindNode(options_.node);
   if (!self || IsYes(IsBuried(right.range, self->replica))) {
-    storage::MvccClearRange(effects, right.start, right.end);  // B21: gone from here already
-    effects.DeleteRange(ColumnFamily::kState, local_keys::TxnRecordsStart(right.start),
-                        local_keys::TxnRecordsStart(right.end));
+    StageClearData(effects, right);  // B21: gone from here already
     return;
   }
   InitialRange initial{.descriptor = right,
@@ -464,7 +448,6 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
       replica->Post([](Replica& r, CycleOutput& cycle) { (void)r.raft()->Campaign(cycle.now).ok(); });
     }
     driver_->Enqueue(replica);
-    OnDescriptorChanged(right);
   });
 }
 

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <atomic>
-#include <vector>
 
 #include "kv/replica/requests/proposer.h"
 #include "kv/replica/requests/request_sequencer.h"
@@ -50,8 +49,8 @@ class LockRecovery {
   // Changed under the StateLock. The atomics hold lease sequences.
   std::atomic<uint64_t> lease_{0};  // the replica's latest own lease
   std::atomic<uint64_t> recovered_{0};
-  Timestamp served_until_;
-  bool is_running_ = false;
+  StateGuarded<Timestamp> served_until_;
+  StateGuarded<bool> is_running_;
   runtime::CondVar ended_;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kv/replica/eval/late_requests.h"
+#include "kv/replica/own_requests.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -47,7 +48,7 @@ void RequestSequencer::WakePushers(const StateLock&, const std::vector<PushWaite
 
 void RequestSequencer::Release(const StateLock& lock, PendingRequest& request) {
   Woken woken;
-  concurrency_.Finish(request, woken);
+  concurrency_(lock).Finish(request, woken);
   Wake(lock, woken);
 }
 
@@ -56,7 +57,7 @@ void RequestSequencer::Abandon(PendingRequest& request) {
     ToWake to_wake;
     const StateLock lock(state_);
     Woken woken;
-    concurrency_.Finish(request, woken);
+    concurrency_(lock).Finish(request, woken);
     to_wake.Add(woken);
   }
   gate_.NudgeHandOver();
@@ -67,11 +68,7 @@ Status RequestSequencer::WaitWoken(const runtime::Context& context, PendingReque
   const StateLock lock(state_);
   const runtime::Context limited = until == MonoTime::Infinite() ? context : context.WithDeadline(until);
   while (!request.woken) {
-    const Status status = lock.Wait(limited, request.cv);
-    if (!status.ok()) {
-      RETURN_IF_ERROR(context.Check());
-      return OkStatus();  // only our own limit
-    }
+    if (!lock.Wait(limited, request.cv).ok()) return context.Check();  // OK if only our own limit has passed
   }
   return OkStatus();
 }
@@ -175,8 +172,8 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
       request.woken = false;
       Woken woken;
       if (!gate_.IsLeaving()) {
-        admitted = conflicts ? concurrency_.HandleLockConflict(request, *conflicts, woken)
-                             : concurrency_.Sequence(request, woken);
+        admitted = conflicts ? concurrency_(lock).HandleLockConflict(request, *conflicts, woken)
+                             : concurrency_(lock).Sequence(request, woken);
       }
       conflicts = nullptr;
       Wake(lock, woken);
@@ -202,13 +199,13 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
         std::optional<RequestFence::Ticket> ticket;
         if (request.maybe_late != nullptr) {  // T47: a late request would cause deadlocks
           const StateLock lock(state_);
-          RETURN_IF_ERROR(CheckNotLate(concurrency_.fence(), {}, lock->lease, *request.maybe_late));
-          ticket = concurrency_.fence().BeginWait(request.maybe_late->header.txn->meta);
+          RETURN_IF_ERROR(CheckNotLate(concurrency_(lock).fence(), {}, lock->lease, *request.maybe_late));
+          ticket = concurrency_(lock).fence().BeginWait(request.maybe_late->header.txn->meta);
         }
         const Status waited = WaitForLock(context, request, outcome.lock);
         if (ticket) {
           const StateLock lock(state_);
-          concurrency_.fence().EndWait(*ticket, host_.clock().Now());
+          concurrency_(lock).fence().EndWait(*ticket, host_.clock().Now());
         }
         RETURN_IF_ERROR(waited);
         break;
@@ -253,7 +250,7 @@ Status RequestSequencer::WaitForLock(const runtime::Context& context, PendingReq
     std::optional<LockWait> target;
     {
       const StateLock lock(state_);
-      if (!request.woken) target = concurrency_.PushTarget(request);
+      if (!request.woken) target = concurrency_(lock).PushTarget(request);
     }
     if (target) status = PushHolder(limited, request, *target);
   }
@@ -271,9 +268,9 @@ Status RequestSequencer::WaitForLock(const runtime::Context& context, PendingReq
 }
 
 // Whether the request has to wait no more, or for another than `target`.
-bool RequestSequencer::IsOutdated(const StateLock&, const PendingRequest& request, const LockWait& target) const {
+bool RequestSequencer::IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const {
   if (request.woken) return true;
-  const auto now = concurrency_.PushTarget(request);
+  const auto now = concurrency_(lock).PushTarget(request);
   return !now || now->holder.id != target.holder.id;
 }
 
@@ -281,12 +278,11 @@ namespace {
 
 // A transaction that is STAGING may have been acknowledged: it is neither at work nor finished (T11). Who only looks
 // waits for its end, too, which is a message away: by a push, since that cannot end it.
-BatchResponse SendPush(const runtime::Context& context, Sender& sender, BatchRequest& batch) {
+StatusOr<TxnRecord> SendPush(const runtime::Context& context, Sender& sender, const BatchHeader& header,
+                             PushTxnRequest push) {
   for (;;) {
-    BatchResponse response = sender.Send(context, batch);
-    const auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
-    auto& push = std::get<PushTxnRequest>(batch.requests[0]);
-    if (!answer || answer->pushee.status != TxnStatus::kStaging) return response;
+    ASSIGN_OR_RETURN(auto answer, SendOne<PushTxnResponse>(context, sender, header, push));
+    if (answer.pushee.status != TxnStatus::kStaging) return std::move(answer.pushee);
     if (push.type == PushType::kQuery) push.type = PushType::kAbort;
   }
 }
@@ -301,26 +297,20 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   if (request.spec().txn) push.pusher = *request.spec().txn;
   push.type = target.fail_if_pending ? PushType::kQuery : target.push;
   push.push_to = target.push_to;
-  BatchRequest batch;
-  batch.header.now = host_.clock().Peek();
-  batch.header.gateway = host_.node();
-  batch.requests.push_back(std::move(push));
-
-  BatchResponse response;
-  bool answered = false;
+  const BatchHeader header = OwnHeader(host_);
+  std::optional<StatusOr<TxnRecord>> pushee;
   const auto scope = context.WithCancel();
   const auto task = context.runtime().scheduler().Spawn(
-      scope.context, {.name = "push"}, [this, &batch, &response, &answered, &request](const runtime::Context& c) {
-        BatchResponse answer = SendPush(c, host_.sender(), batch);
+      scope.context, {.name = "push"}, [this, &header, &push, &pushee, &request](const runtime::Context& c) {
+        StatusOr<TxnRecord> answer = SendPush(c, host_.sender(), header, push);
         const StateLock lock(state_);
-        response = std::move(answer);
-        answered = true;
+        pushee = std::move(answer);
         request.cv.NotifyOne();
       });
   bool outdated = false;
   {
     const StateLock lock(state_);
-    while (!answered && !outdated && context.Check().ok()) {
+    while (!pushee && !outdated && context.Check().ok()) {
       (void)lock
           .Wait(context.WithDeadline(host_.mono_clock().MonoNow() + KnobTime("replica.lock_holder_poll")), request.cv)
           .ok();
@@ -332,18 +322,11 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   task->Join();
   // Out of time: that is certain for the request, whatever became of the push.
   RETURN_IF_ERROR(context.Check());
-  if (response.error) {
-    if (outdated) return OkStatus();
-    return ToStatus(*response.error);
-  }
-  return NotePushed(request, target, response);
+  if (!pushee->ok()) return outdated ? OkStatus() : pushee->status();
+  return NotePushed(request, target, **pushee);
 }
 
-Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& target, const BatchResponse& response) {
-  if (response.responses.size() != 1 || !std::holds_alternative<PushTxnResponse>(response.responses[0])) {
-    return InternalError("a push was answered with something else");
-  }
-  const TxnRecord& record = std::get<PushTxnResponse>(response.responses[0]).pushee;
+Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& target, const TxnRecord& record) {
   const bool finished = record.status == TxnStatus::kCommitted || record.status == TxnStatus::kAborted;
   if (target.fail_if_pending && !finished) {
     return ToStatus(KvError{LockConflictError{{LockConflict{target.key, target.holder}}}, std::nullopt});
@@ -351,27 +334,10 @@ Status RequestSequencer::NotePushed(PendingRequest& request, const LockWait& tar
   if (!finished) request.seen_pending.push_back(record.meta.id);
   const StateLock lock(state_);
   Woken woken;
-  concurrency_.OnTxnRecord(record, woken);
+  concurrency_(lock).OnTxnRecord(record, woken);
   Wake(lock, woken);
   return OkStatus();
 }
-
-namespace {
-
-// Looks at the transaction's record, and waits only if it is STAGING.
-StatusOr<TxnRecord> AskRecord(const runtime::Context& context, ReplicaHost& host, const TxnMeta& txn) {
-  BatchRequest batch;
-  batch.header.now = host.clock().Peek();
-  batch.header.gateway = host.node();
-  batch.requests.emplace_back(PushTxnRequest{.pushee = txn, .type = PushType::kQuery});
-  BatchResponse response = SendPush(context, host.sender(), batch);
-  if (response.error) return ToStatus(*response.error);
-  auto* answer = response.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&response.responses[0]);
-  if (!answer) return InternalError("a push was answered with something else");
-  return std::move(answer->pushee);
-}
-
-}  // namespace
 
 // Locks that mean something only while, or only after, their holders are at work. T11: an intent in the uncertainty
 // interval is a value only if its transaction has committed; pending now, it was not committed when the reader began.
@@ -388,7 +354,8 @@ Status RequestSequencer::AskHolders(const runtime::Context& context, const std::
     auto record = records.find(lock.txn.id);
     const bool first = record == records.end();
     if (first) {
-      ASSIGN_OR_RETURN(TxnRecord asked, AskRecord(context, host_, lock.txn));
+      const PushTxnRequest query{.pushee = lock.txn, .type = PushType::kQuery};
+      ASSIGN_OR_RETURN(TxnRecord asked, SendPush(context, host_.sender(), OwnHeader(host_), query));
       record = records.emplace(lock.txn.id, std::move(asked)).first;
     }
     const auto& [id, holder] = *record;
@@ -409,9 +376,7 @@ namespace {
 
 // A resolution may be repeated (T17), so one whose outcome is not known leaves nothing unknown about the request
 // that met the locks.
-Status ResolutionStatus(const BatchResponse& response) {
-  if (!response.error) return OkStatus();
-  const Status status = ToStatus(*response.error);
+Status ResolutionStatus(const Status& status) {
   if (status.code() != Code::kAmbiguous) return status;
   return UnavailableError("locks in the way could not be resolved: " + std::string(status.message()));
 }
@@ -420,32 +385,16 @@ Status ResolutionStatus(const BatchResponse& response) {
 
 // Single keys go in one batch, as one command a range: a scan may meet very many.
 Status RequestSequencer::ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests) {
-  auto new_batch = [this] {
-    BatchRequest batch;
-    batch.header.now = host_.clock().Peek();
-    batch.header.gateway = host_.node();
-    return batch;
-  };
-  BatchRequest points = new_batch();
+  BatchRequest points{OwnHeader(host_)};
   for (auto& request : requests) {
     if (request.span.is_point()) {
       points.requests.push_back(std::move(request));
-      continue;
-    }
-    std::optional<Span> rest = request.span;
-    while (rest) {
-      BatchRequest batch = new_batch();
-      request.span = *rest;
-      batch.requests.push_back(request);
-      const BatchResponse response = host_.sender().Send(context, batch);
-      RETURN_IF_ERROR(ResolutionStatus(response));
-      const auto* answer = response.responses.empty() ? nullptr
-                                                      : std::get_if<ResolveIntentResponse>(&response.responses[0]);
-      rest = answer ? answer->resume : std::nullopt;
+    } else {
+      RETURN_IF_ERROR(ResolutionStatus(ResolveWholeSpan(context, host_, std::move(request))));
     }
   }
   if (points.requests.empty()) return OkStatus();
-  return ResolutionStatus(host_.sender().Send(context, points));
+  return ResolutionStatus(ErrorIn(host_.sender().Send(context, points)));
 }
 
 // T21. Takes over from evaluation: leaves the latches, and waits until the record has changed so that the push
@@ -455,7 +404,7 @@ Status RequestSequencer::WaitForPushee(const runtime::Context& context, const Pu
   WaitingPush waiter(push);
   {
     const StateLock lock(state_);
-    pushes_.Enqueue(waiter);  // before the latch on the record goes: no change can be missed
+    pushes_(lock).Enqueue(waiter);  // before the latch on the record goes: no change can be missed
     Release(lock, request);
   }
   gate_.NudgeHandOver();
@@ -474,7 +423,7 @@ Status RequestSequencer::WaitForPushee(const runtime::Context& context, const Pu
     if (status.ok() && waiter.pusher() && !waiter.pusher()->anchor_key.empty()) status = AskPusher(context, waiter);
   }
   const StateLock lock(state_);
-  pushes_.Dequeue(waiter);
+  pushes_(lock).Dequeue(waiter);
   outranks = waiter.outranks;
   return status;
 }
@@ -500,22 +449,15 @@ KvError DeadlockError(const std::string& victim, const std::vector<TxnMeta>& mem
 }  // namespace
 
 Status RequestSequencer::AskPusher(const runtime::Context& context, WaitingPush& waiter) {
-  PushTxnRequest query;
-  query.pushee = *waiter.pusher();
-  query.type = PushType::kQuery;
-  BatchRequest batch;
-  batch.header.now = host_.clock().Peek();
-  batch.header.gateway = host_.node();
-  batch.requests.push_back(std::move(query));
-  const BatchResponse response = host_.sender().Send(context, batch);
-  const auto* answer = response.responses.size() == 1 ? std::get_if<PushTxnResponse>(&response.responses[0]) : nullptr;
+  const PushTxnRequest query{.pushee = *waiter.pusher(), .type = PushType::kQuery};
+  const auto answer = SendOne<PushTxnResponse>(context, host_.sender(), OwnHeader(host_), query);
   const StateLock lock(state_);
   if (waiter.woken) return OkStatus();
-  if (response.error || !answer) {  // asked again at the next poll; old edges must not prolong the wait
-    pushes_.Report(waiter, {.meta = *waiter.pusher()}, {});
+  if (!answer.ok()) {  // asked again at the next poll; old edges must not prolong the wait
+    pushes_(lock).Report(waiter, {.meta = *waiter.pusher()}, {});
     return OkStatus();
   }
-  switch (pushes_.Report(waiter, answer->pushee, answer->waiters)) {
+  switch (pushes_(lock).Report(waiter, answer->pushee, answer->waiters)) {
     case TxnWaitQueue::Verdict::kWait: return OkStatus();
     case TxnWaitQueue::Verdict::kOutranks:
       ORRERY_PROBE(context.runtime(), "replica: a read ends a deadlock");
@@ -534,7 +476,7 @@ void RequestSequencer::ReportLocks(std::vector<LockReport>& reports, size_t repo
   std::shared_ptr<const RangeDescriptor> range;
   {
     const StateLock lock(state_);
-    concurrency_.ReportLocks(reports, reports_max);
+    concurrency_(lock).ReportLocks(reports, reports_max);
     range = lock->descriptor;
   }
   if (!range || reports.size() >= reports_max) return;
@@ -554,39 +496,39 @@ void RequestSequencer::ApplyLocalEffects(const StateLock& lock, const eval::Loca
                                          PendingRequest* request, ToWake& to_wake) {
   Woken woken;
   for (const auto& taken : effects.acquired) {
-    concurrency_.OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
+    concurrency_(lock).OnLockAcquired(txn, taken.key, taken.strength, taken.durability);
   }
   for (const auto& mark : effects.marks) {
     if (mark.change.kind == RecordMarkChange::Kind::kFinished) {
-      reads_.MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
+      reads_(lock).MarkFinished(mark.txn_id, mark.change.outcome, mark.change.ts, mark.min_ts);
     } else {
-      reads_.MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
+      reads_(lock).MarkPushed(mark.txn_id, mark.change.ts, mark.min_ts);
     }
   }
-  if (!effects.resolved.empty()) SetFences(concurrency_.fence(), effects.resolved, host_.clock().Peek());
+  if (!effects.resolved.empty()) SetFences(concurrency_(lock).fence(), effects.resolved, host_.clock().Peek());
   for (const auto& resolved : effects.resolved) {
     if (!resolved.given_back.empty()) {
-      concurrency_.OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
+      concurrency_(lock).OnGivenBack(resolved.txn, resolved.given_back, SpanRef(resolved.span), woken);
       continue;
     }
-    concurrency_.OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
+    concurrency_(lock).OnLockUpdated(resolved.txn, resolved.status, SpanRef(resolved.span), woken);
   }
   const auto tell = [&](const TxnRecord& record) {
-    concurrency_.OnTxnRecord(record, woken);
-    WakePushers(lock, pushes_.OnRecord(record));
+    concurrency_(lock).OnTxnRecord(record, woken);
+    WakePushers(lock, pushes_(lock).OnRecord(record));
   };
   if (effects.record) tell(*effects.record);
   for (const TxnRecord& record : effects.recovered) tell(record);
-  if (request) concurrency_.Finish(*request, woken);
+  if (request) concurrency_(lock).Finish(*request, woken);
   to_wake.Add(woken);
 }
 
 LockTable::Exported RequestSequencer::ExportLocks(const StateLock& lock, std::string_view start,
                                                   size_t bytes_max) const {
-  LockTable::Exported out = concurrency_.ExportLocks(start, bytes_max);
+  LockTable::Exported out = concurrency_(lock).ExportLocks(start, bytes_max);
   for (TxnLocks& of : out.locks.txns) {
     if (of.txn.anchor_key < start || !lock->descriptor->ContainsKey(of.txn.anchor_key)) continue;
-    const RecordMark mark = reads_.GetRecordMark(of.txn.id);
+    const RecordMark mark = reads_(lock).GetRecordMark(of.txn.id);
     if (CanCreateRecord(of.txn, mark)) of.record = UnwrittenRecord{mark.low_water, mark.pushed_to};
   }
   return out;
@@ -594,27 +536,28 @@ LockTable::Exported RequestSequencer::ExportLocks(const StateLock& lock, std::st
 
 void RequestSequencer::OnLeaseLost(const StateLock& lock) {
   Woken woken;
-  concurrency_.OnLeaseLost(woken);
+  concurrency_(lock).OnLeaseLost(woken);
   Wake(lock, woken);
-  WakePushers(lock, pushes_.Clear());
+  WakePushers(lock, pushes_(lock).Clear());
 }
 
 RequestSequencer::Bytes RequestSequencer::MeasureCaches() const {
   const StateLock lock(state_);
-  return {reads_.read_bytes(), reads_.mark_bytes() + commits_.bytes() + concurrency_.cached_bytes()};
+  return {reads_(lock).read_bytes(),
+          reads_(lock).mark_bytes() + commits_(lock).bytes() + concurrency_(lock).cached_bytes()};
 }
 
 void RequestSequencer::ForgetReadsUpTo(Timestamp ts) {
   const StateLock lock(state_);
-  reads_.ForgetReadsUpTo(ts);
+  reads_(lock).ForgetReadsUpTo(ts);
 }
 
 void RequestSequencer::ForgetTransactionsUpTo(Timestamp ts) {
   const StateLock lock(state_);
-  reads_.ForgetMarksUpTo(ts);
-  commits_.Trim(ts);
-  concurrency_.fence().ForgetUpTo(ts);
-  concurrency_.ReleaseCache();
+  reads_(lock).ForgetMarksUpTo(ts);
+  commits_(lock).Trim(ts);
+  concurrency_(lock).fence().ForgetUpTo(ts);
+  concurrency_(lock).ReleaseCache();
 }
 
 }  // namespace orrery::kv
