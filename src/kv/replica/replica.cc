@@ -211,7 +211,10 @@ void Replica::ApplyCommitted(CycleOutput& out) {
   size_t applied = 0;
   for (; applied < committed_.size(); ++applied) {
     const StatusOr<bool> is_applied = ApplyEntry(committed_[applied], out);
-    if (!is_applied.ok()) return Quarantine(is_applied.status(), out);
+    if (!is_applied.ok()) {
+      if (applied > 0) group_.applier().Stage(out.effects);  // A3: the effects of the earlier entries are written
+      return Quarantine(is_applied.status(), out);
+    }
     if (!*is_applied) break;
   }
   if (group_.is_stopped()) return;

@@ -116,7 +116,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   // replica_apply.cc
   void ApplyCommitted(CycleOutput& out);
   StatusOr<bool> ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor later ones
-  bool ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out);
+  StatusOr<bool> ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out);
   void ApplyLease(const Lease& lease, CycleOutput& out);
   void ApplySplit(const Command& command, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);

@@ -51,13 +51,13 @@ StatusOr<bool> Replica::ApplyEntry(const raft::Entry& entry, CycleOutput& out) {
         if (!own) joint_.CacheFirst(std::move(decoded));
         return false;
       }
-      accepted = fate == Fate::kCommitted && ApplyCommand(command, entry, own.get(), out);
+      ASSIGN_OR_RETURN(accepted, fate == Fate::kCommitted ? ApplyCommand(command, entry, own.get(), out) : false);
     }
   } else {
     raft::ConfChange change;
     RETURN_IF_ERROR(wire::Decode(entry.payload, change));
     if (!change.context.empty()) RETURN_IF_ERROR(DecodeCommand(change.context, entry, decoded));
-    accepted = change.context.empty() || ApplyCommand(command, entry, own.get(), out);
+    ASSIGN_OR_RETURN(accepted, change.context.empty() ? true : ApplyCommand(command, entry, own.get(), out));
     raft::Entry effective = entry;
     if (!accepted) effective.payload = RefusedConfChange();
     ASSIGN_OR_RETURN(auto membership, group_.raft()->ApplyConfChange(effective));
@@ -86,7 +86,7 @@ void Replica::StageLoad(const Command& command, storage::WriteBatch& effects, Pr
 }
 
 // Whether the command took effect. T4: only under the lease it was evaluated under. T20: at most once.
-bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out) {
+StatusOr<bool> Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out) {
   if (!group_.applier().Admits(command, group_.lease())) return false;
   if (command.lease) {
     command.lease->attendance = group_.lease().attendance;
@@ -96,10 +96,7 @@ bool Replica::ApplyCommand(Command& command, const raft::Entry& entry, Proposal*
   if (!FreezeAdmits(command)) return false;
   StatusOr<storage::WriteBatch> effects =
       own && own->effects ? *std::exchange(own->effects, std::nullopt) : TakeEffects(command);
-  if (!effects.ok()) {
-    Quarantine(effects.status(), out);
-    return false;
-  }
+  RETURN_IF_ERROR(effects.status());
   host_.clock().Forward(command.write_ts);  // before the sink: who hears of a change reads at or above it
   if (auto* sink = host_.changes()) {
     sink->OnApplied({range_, entry.index, command.lease_sequence, command.closed_ts, *effects});

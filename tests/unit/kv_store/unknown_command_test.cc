@@ -32,8 +32,10 @@ TEST(UnknownCommand, StopsTheNodeThatMeetsIt) {
     raft::Entry entry;
     entry.index = range.raft.last_index.Next();
     entry.term = range.raft.term;
-    entry.payload = wire::Encode(LaterCommand());
     storage::WriteBatch batch;
+    PutRecord(batch, storage::ColumnFamily::kRaft, local_keys::LogEntry(range.descriptor.range, entry.index), entry);
+    entry.index = entry.index.Next();  // behind an empty entry, which is applied in the same cycle
+    entry.payload = wire::Encode(LaterCommand());
     PutRecord(batch, storage::ColumnFamily::kRaft, local_keys::LogEntry(range.descriptor.range, entry.index), entry);
     RETURN_IF_ERROR(cluster.engine(NodeId(1)).Write(batch, storage::SyncMode::kSync));
     cluster.Crash(NodeId(1));
@@ -45,6 +47,13 @@ TEST(UnknownCommand, StopsTheNodeThatMeetsIt) {
     for (const auto& known : cluster.store(NodeId(1))->ListRanges()) {
       if (known.descriptor.range == range.descriptor.range) CLUSTER_CHECK(known.raft.applied < entry.index);
     }
+    // A3: the later release must not apply the earlier entries again.
+    CLUSTER_CHECK(cluster.Eventually(context, 30s, [&] {
+      AppliedStateRecord applied;
+      const std::string key = local_keys::AppliedState(range.descriptor.range);
+      return ReadRecord(cluster.engine(NodeId(1)), storage::ColumnFamily::kState, key, applied).ok() &&
+             applied.index.Next() == entry.index;
+    }));
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();

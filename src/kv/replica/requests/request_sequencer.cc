@@ -204,8 +204,9 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
         }
         const Status waited = WaitForLock(context, request, outcome.lock);
         if (ticket) {
+          const Timestamp now = host_.clock().Now();
           const StateLock lock(state_);
-          concurrency_(lock).fence().EndWait(*ticket, host_.clock().Now());
+          concurrency_(lock).fence().EndWait(*ticket, now);
         }
         RETURN_IF_ERROR(waited);
         break;
