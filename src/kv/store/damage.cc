@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/store/range_state.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
@@ -10,16 +9,6 @@
 namespace orrery::kv {
 
 using storage::ColumnFamily;
-
-Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
-  storage::WriteBatch batch;
-  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(engine, local_keys::kLocalReplicaPrefix));
-  for (auto [range, record] : replicas) {
-    record.health = std::max(record.health, health);
-    PutRecord(batch, ColumnFamily::kState, local_keys::LocalReplica(range), record);
-  }
-  return batch.empty() ? OkStatus() : engine.Write(batch, storage::SyncMode::kSync);
-}
 
 // ---- Damaged replicas.
 

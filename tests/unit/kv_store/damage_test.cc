@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "kv/replica/digests.h"
+#include "kv/replica/local_keys.h"
+#include "kv/store/range_state.h"
 #include "kv/store/sync_watch.h"
 #include "orrery/storage/mvcc/keys.h"
 #include "unit/kv_store/cluster.h"
@@ -128,6 +130,16 @@ TEST(Damage, TheLastReplicaServesWhatCanBeRead) {
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health) {
+  storage::WriteBatch batch;
+  ASSIGN_OR_RETURN(const auto replicas, ListByRange<LocalReplicaRecord>(engine, local_keys::kLocalReplicaPrefix));
+  for (auto [range, record] : replicas) {
+    record.health = std::max(record.health, health);
+    PutRecord(batch, storage::ColumnFamily::kState, local_keys::LocalReplica(range), record);
+  }
+  return batch.empty() ? OkStatus() : engine.Write(batch, storage::SyncMode::kSync);
 }
 
 // What an old copy of a store has forgotten, it must not vote on: the others make it a new one.

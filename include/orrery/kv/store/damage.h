@@ -27,9 +27,4 @@ struct DifferingReplicas {
   std::vector<NodeId> differing;
 };
 
-// Before Store::Start: none of the replicas on this store can be trusted. kLogLost: the store is an old copy, or has
-// lost synced writes. Remembered on disk. The store starts with them all the same; the other nodes replace them one by
-// one.
-Status CondemnReplicas(storage::Engine& engine, ReplicaHealth health);
-
 }  // namespace orrery::kv
