@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/base/quoting.h"
 #include "orrery/base/status_or.h"
 #include "orrery/runtime/context.h"
 
@@ -43,14 +44,5 @@ struct RemoteAddress {
 // The session has an empty search path, and prints values in the formats that any server reads back exactly.
 using ConnectToServer =
     std::function<StatusOr<std::unique_ptr<RemoteServer>>(const runtime::Context&, const RemoteAddress&)>;
-
-// An identifier or a string constant, also for replication commands.
-inline std::string Enclosed(std::string_view text, char quote) {
-  std::string out(1, quote);
-  for (const char c : text) out.append(c == quote ? 2 : 1, c);
-  return out + quote;
-}
-inline std::string QuotedName(std::string_view name) { return Enclosed(name, '"'); }
-inline std::string QuotedText(std::string_view text) { return Enclosed(text, '\''); }
 
 }  // namespace orrery::replication
