@@ -126,6 +126,7 @@ inline constexpr Row kTable[] = {
     {"engine.caches_gaps", 1, 0, 1},
     // With 1, a load into keys that the version cache has never held is marked as one span.
     {"engine.marks_loads_by_span", 1, 0, 1},
+    {"engine.walks_files", 1, 0, 1},
     {"engine.bulk_seek_steps_max", 1024, 1, kNever},
     {"engine.tracked_erasures_max", 256, 2, 4096},
     // Beyond this, a shard of the version cache sweeps all its entries. The shards vary it up to twice as many.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/knobs.h"
 #include "orrery/runtime/kernel_wait.h"
 #include "orrery/runtime/serial_work.h"
 #include "orrery/runtime/sync.h"
@@ -471,6 +472,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
 
   std::unique_ptr<Iterator> NewBulkIterator(IteratorOptions options) const override {
     WalkEvidence evidence{.bounds = std::move(options)};
+    if (!Knob<bool>("engine.walks_files")) return CheckedWalkAt(nullptr, std::move(evidence));
     const auto general = [&](const rocksdb::Snapshot* at) { return VersionsAt(at, evidence); };
     BulkViews::Walk walk = bulk_->NewWalk(*db_, Family(ColumnFamily::kMvcc), evidence.bounds, general);
     return Checked(std::move(walk), nullptr, std::move(evidence));

@@ -43,15 +43,15 @@ LOG = "CREATE TABLE log (id bigserial PRIMARY KEY, n int); INSERT INTO log (n) S
 WORKLOADS = {
     "transfers": Workload(ROWS, TRANSFER, 500),
     "transfers on three nodes": Workload(ROWS, TRANSFER, 150, clients=8, nodes=3),
-    "single updates": Workload(ROWS, PICK + "UPDATE t SET n = n + 1 WHERE id = :id;", 2000, clients=1),
+    "transfers of one client": Workload(ROWS, TRANSFER, 1000, clients=1),
     "reads on five nodes": Workload(table("t", 200), "\\set id random(1, 200)\nSELECT n FROM t WHERE id = :id;", 4000,
                                     clients=1, nodes=5),
     "pipelined reads": Workload(ROWS, PICK + "\\startpipeline\n" + "SELECT n FROM t WHERE id = :id;\n" * 16
                                 + "\\endpipeline", 1500),
     "range reads": Workload(ROWS, "\\set id random(1, 20000)\nSELECT pad FROM t WHERE id BETWEEN :id AND :id + 99;",
                             1500),
-    "index lookups": Workload(ROWS + "CREATE INDEX ON t (k);",
-                              PICK + "SELECT sum(n) FROM t WHERE k BETWEEN :id AND :id + 29;", 1500),
+    "scattered lookups": Workload(ROWS, PICK + "SELECT sum(n) FROM generate_series(1, 60) i "
+                                  "JOIN t ON id = (:id + 3301 * i) % 200000;", 1500),
     "appends": Workload(LOG, "INSERT INTO log (n) SELECT generate_series(1, 20);", 500),
     "random inserts": Workload(ROWS, "\\set id random(200001, 2000000000)\n"
                                "INSERT INTO t SELECT :id + 997 * i FROM generate_series(1, 20) i "
@@ -65,6 +65,9 @@ WORKLOADS = {
                         "i int, PRIMARY KEY (p, i));", "DELETE FROM p",
                         before="TRUNCATE p, c; INSERT INTO p SELECT generate_series(1, 30000);"
                         "INSERT INTO c SELECT id, generate_series(1, 3) FROM p"),
+    "large index build": Workload("CREATE TABLE t AS SELECT i, repeat('x', 60) FROM generate_series(1, 1000000) i;",
+                                  "CREATE INDEX i ON t (i)", before="DROP INDEX IF EXISTS i"),
+    "concurrent index build": Workload(ROWS, "CREATE INDEX CONCURRENTLY i ON t (k)", before="DROP INDEX IF EXISTS i"),
     "index build": Workload(ROWS, "CREATE INDEX i ON t (k); CREATE INDEX j ON t (k, id)",
                             before="DROP INDEX IF EXISTS i, j"),
 }
@@ -77,19 +80,19 @@ SHORTCUTS = {
     "lock-index": ("transfers", "engine.indexes_locks=low"),
     "unlatched-reads": ("pipelined reads", "eval.reads_without_latches=low"),
     "table-writer": ("large update", "engine.writes_own_tables=low"),
-    "prefetch": ("index lookups", "eval.prefetched_rows_min=high"),
+    "prefetch": ("scattered lookups", "eval.prefetched_rows_min=high"),
     "iterator-pool": ("random inserts", "engine.pooled_iterators_max=low"),
     "load-spans": ("index build", "engine.marks_loads_by_span=low"),
     "scan-series": ("cascade", "eval.scan_series_min=high"),
-    "sorted-reader": ("large upsert", "eval.sorted_reader_keys_min=high"),
+    "sorted-reader": ("concurrent index build", "eval.sorted_reader_keys_min=high"),
     "one-latch": ("large upsert", "locks.keys_of_one_latch_min=high"),
     "lock-spans": ("large upsert", "client.joined_lock_keys_min=high"),
     "written-together": ("partitioned update", "eval.written_together_min=high"),
-    "bulk-walk": ("large update", "mvcc.bulk_walk_keys_min=high"),
+    "bulk-walk": ("large index build", "engine.walks_files=low"),
     "resolved-together": ("large update", "mvcc.resolved_together_min=high"),
     "ingested-changes": ("large update", "raft.ingested_changes_min=high"),
     "lock-gaps": ("large update", "locks.gap_check_keys_min=high"),
-    "early-response": ("single updates", "raft.acknowledged_early_bytes_max=low"),
+    "early-response": ("transfers of one client", "raft.acknowledged_early_bytes_max=low"),
     "spare-appends": ("transfers on three nodes", "raft.delays_spare_appends=low"),
     "log-cache": ("transfers on three nodes", "raft.log_cache_bytes_max=low"),
     "lent-rows": ("reads on five nodes", "client.caches_lent_rows=low"),
@@ -99,7 +102,7 @@ SHORTCUTS = {
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--shortcuts", type=command.names(list(SHORTCUTS)), default=list(SHORTCUTS),
                         help=f"default: {','.join(SHORTCUTS)}")
-    parser.add_argument("--pairs", type=int, default=5, help="measurements of each side, after one to warm up")
+    parser.add_argument("--pairs", type=int, default=12, help="measurements of each side, after one to warm up")
 
 
 def start(run: Any, name: str, workload: Workload, knobs: str) -> Any:
