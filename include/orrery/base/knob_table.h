@@ -49,11 +49,8 @@ inline constexpr Row kTable[] = {
     {"redis.shared_writes_max", 256, 0, 512},
 
     // ---- Latches, locks and evaluation.
-    {"locks.gap_check_keys_min", 1024, 1, kNever},
     {"locks.fence_lifetime", 10s, 1s, 1min},
     {"locks.read_prefix_lengths_max", 8, 0, 64},
-    // One latch for each index saves a load thousands of entries, but blocks the keys in between.
-    {"locks.keys_of_one_latch_min", 1024, 2, kNever},
     // After this, the pusher receives the state of the record and pushes again.
     {"locks.push_wait_max", 500ms, 20ms, 2s},
     {"locks.handover_bytes_max", 1 << 20, 1000, 8 << 20},
@@ -61,8 +58,6 @@ inline constexpr Row kTable[] = {
     {"locks.passed_intents_min", 8, 1, kNever},
     {"locks.widened_resolution_keys_min", 8, 2, kNever},
     {"eval.reads_without_latches", 1, 0, 1},
-    // Fewer keys are looked up singly, with the help of filters and the version cache.
-    {"eval.written_together_min", 256, 2, kNever},
     {"eval.prefetched_rows_min", 3, 1, kNever},
     // After so many reads from the disk, the remaining keys of a batch are read concurrently.
     {"eval.serial_disk_waits_max", 2, 0, kNever},

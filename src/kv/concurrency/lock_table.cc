@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "orrery/base/assert.h"
-#include "orrery/base/knobs.h"
 #include "orrery/kv/api/keys.h"
 
 namespace orrery::kv {
@@ -215,17 +214,7 @@ LockTable::ScanResult LockTable::Scan(Admission& request, Woken& woken) {
   ScanResult result;
   request.waits_at_ = nullptr;
   if (keys_.empty()) return result;
-  // A large batch mostly lies between two locked keys, which one search shows.
-  const auto& locks = request.spec_.locks;
-  if (locks.size() >= Knob("locks.gap_check_keys_min")) {
-    const std::string_view first = locks.front().span.start;
-    const auto next = keys_.lower_bound(first);
-    const auto is_in_gap = [&](const LockSpan& lock) {
-      return lock.span.is_point() && lock.span.start >= first && (next == keys_.end() || lock.span.start < next->first);
-    };
-    if (std::all_of(locks.begin(), locks.end(), is_in_gap)) return result;
-  }
-  for (const LockSpan& lock : locks) {
+  for (const LockSpan& lock : request.spec_.locks) {
     if (lock.span.is_point()) {
       KeyLocks* key = Find(lock.span.start);
       if (key && !VisitKey(request, *key, lock.strength, result, woken)) return result;

@@ -27,11 +27,9 @@ class Workload:
     before: str = "SELECT"  # runs before each measurement, and is not timed
 
 
-def table(name: str, rows: int, more: str = "") -> str:
-    return (f"CREATE TABLE {name} (id int PRIMARY KEY, k int, n int, pad text){more};"
-            + "".join(f"CREATE TABLE {name}{i} PARTITION OF {name} FOR VALUES WITH (MODULUS 2, REMAINDER {i});"
-                      for i in range(2 if more else 0))
-            + f"INSERT INTO {name} SELECT i, i::bigint * 7919 % {rows}, 0, repeat('x', 60) "
+def table(name: str, rows: int) -> str:
+    return (f"CREATE TABLE {name} (id int PRIMARY KEY, k int, n int, pad text);"
+            f"INSERT INTO {name} SELECT i, i::bigint * 7919 % {rows}, 0, repeat('x', 60) "
             f"FROM generate_series(1, {rows}) i;")
 
 
@@ -58,7 +56,6 @@ WORKLOADS = {
                                "ON CONFLICT DO NOTHING;", 400),
     "queue head": Workload(ROWS + "DELETE FROM t WHERE id <= 20000;", "SELECT id FROM t ORDER BY id LIMIT 1;", 50),
     "large update": Workload(ROWS + "CREATE INDEX ON t (k);", "UPDATE t SET n = n + 1; SELECT sum(n) FROM t"),
-    "partitioned update": Workload(table("t", 60_000, " PARTITION BY HASH (id)"), "UPDATE t SET n = n + 1"),
     "large upsert": Workload(table("t", 60_000), "INSERT INTO t SELECT generate_series(1, 60000) ON CONFLICT (id) "
                              "DO UPDATE SET n = t.n + 1"),
     "cascade": Workload("CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (p int REFERENCES p ON DELETE CASCADE, "
@@ -85,13 +82,10 @@ SHORTCUTS = {
     "load-spans": ("index build", "engine.marks_loads_by_span=low"),
     "scan-series": ("cascade", "eval.scan_series_min=high"),
     "sorted-reader": ("concurrent index build", "eval.sorted_reader_keys_min=high"),
-    "one-latch": ("large upsert", "locks.keys_of_one_latch_min=high"),
     "lock-spans": ("large upsert", "client.joined_lock_keys_min=high"),
-    "written-together": ("partitioned update", "eval.written_together_min=high"),
     "bulk-walk": ("large index build", "engine.walks_files=low"),
     "resolved-together": ("large update", "mvcc.resolved_together_min=high"),
     "ingested-changes": ("large update", "raft.ingested_changes_min=high"),
-    "lock-gaps": ("large update", "locks.gap_check_keys_min=high"),
     "early-response": ("transfers of one client", "raft.acknowledged_early_bytes_max=low"),
     "spare-appends": ("transfers on three nodes", "raft.delays_spare_appends=low"),
     "log-cache": ("transfers on three nodes", "raft.log_cache_bytes_max=low"),

@@ -11,7 +11,6 @@
 #include "orrery/kv/api/key_span.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/keys.h"
-#include "orrery/storage/mvcc/write_many.h"
 
 namespace orrery::kv::eval {
 
@@ -66,37 +65,6 @@ void Evaluation::NoteWritten(const storage::MvccWriteResult& result, std::string
 
 namespace {
 
-std::optional<storage::MvccManyWrite> ManyWriteOf(const Evaluation& e, const Request& request) {
-  if (const auto* put = std::get_if<PutRequest>(&request); put && put->departures.empty() && put->unless_marked == 0) {
-    return storage::MvccManyWrite{put->key, put->value, e.written_over(put->seen), IntentOf(*put)};
-  }
-  const auto* del = std::get_if<DeleteRequest>(&request);
-  if (del == nullptr || !del->departures.empty()) return std::nullopt;
-  return storage::MvccManyWrite{del->key, std::nullopt, e.written_over(del->seen), LockStrength::kIntent};
-}
-
-// The writes that a batch of a statement over many rows begins with, as far as they come in the order of their keys and nothing
-// is in their way. Answers how many requests are done.
-StatusOr<size_t> WriteAtOnce(Evaluation& e, const BatchRequest& batch) {
-  if (!e.txn || e.one_phase || batch.requests.size() < Knob("eval.written_together_min")) return size_t{0};
-  std::vector<storage::MvccManyWrite> writes;
-  writes.reserve(batch.requests.size());
-  for (const Request& request : batch.requests) {
-    const auto write = ManyWriteOf(e, request);
-    if (!write || (!writes.empty() && write->key <= writes.back().key)) break;
-    writes.push_back(*write);
-  }
-  if (writes.size() < Knob("eval.written_together_min")) return size_t{0};
-  ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, writes, e.WriteOptions()));
-  e.local.acquired.reserve(done);
-  for (size_t i = 0; i < done; ++i) {
-    e.responses.emplace_back(EmptyResponse{});
-    e.local.acquired.push_back({std::string(writes[i].key), writes[i].strength, LockDurability::kReplicated});
-  }
-  if (done > 0) e.write_ts.Forward(e.txn->write_ts);
-  return done;
-}
-
 // In another order, a shared iterator could pass the same deleted entries between the spans many times.
 bool IsScanSeries(const BatchRequest& batch) {
   std::string_view scanned_to;
@@ -142,11 +110,9 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
   e.responses.reserve(batch.requests.size());
   // Plain reads all see the transaction's writes up to the one sequence number that their batch states.
   const bool counts = e.txn && batch.requests.size() > 1 && !std::ranges::all_of(batch.requests, ReadsOnly);
-  ASSIGN_OR_RETURN(const size_t done, WriteAtOnce(e, batch));
-  if (done > 0) e.txn->sequence += uint32_t(std::min(done, batch.requests.size() - 1));
   if (IsScanSeries(batch)) e.scans.emplace(e.reader, std::get<ScanRequest>(batch.requests.back()).span.end);
   uint64_t got_bytes = 0;
-  for (size_t i = done; i < batch.requests.size(); ++i) {
+  for (size_t i = 0; i < batch.requests.size(); ++i) {
     failed_index = i;
     if (e.overlapped_reads != nullptr) RETURN_IF_ERROR(e.overlapped_reads->Before(i));
     // T19: each request is a step of its own, so that a replay finds its own traces.

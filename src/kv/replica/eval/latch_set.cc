@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "kv/replica/eval/commands.h"
-#include "orrery/base/knobs.h"
-#include "orrery/kv/api/index_of_key.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -18,11 +16,8 @@ constexpr std::string_view kRecordLatches = "\x01";
 
 LatchSet::LatchSet(const BatchRequest& batch, const RangeDescriptor& range, const Options& options,
                    RequestStorage& storage)
-    : storage_(storage),
-      range_(range),
-      options_(options),
-      latches_each_key_(batch.requests.size() < Knob("locks.keys_of_one_latch_min")) {
-  if (latches_each_key_) spec_.latches.reserve(batch.requests.size() + 1);
+    : storage_(storage), range_(range), options_(options) {
+  spec_.latches.reserve(batch.requests.size() + 1);
   spec_.locks.reserve(batch.requests.size());
   spec_.wait = batch.header.wait;
   const auto& txn = batch.header.txn;
@@ -38,10 +33,6 @@ AdmissionSpec LatchSet::Of(const BatchRequest& batch, const RangeDescriptor& ran
     if constexpr (kIsEvaluated<Command>) DeclareLatches(latches, command);
   };
   for (const Request& request : batch.requests) std::visit(declare, request);
-  for (const Written& written : latches.written_) {
-    const std::string_view end = storage.Copy(written.last, std::string_view("\0", 1));
-    latches.Add(SpanRef(written.first, end), Access::kWrite, latches.write_ts_);
-  }
   return std::move(latches.spec_);
 }
 
@@ -57,12 +48,7 @@ void LatchSet::ReadRows(KeySpan keys, LockStrength lock) {
 void LatchSet::WriteRow(std::string_view key, LockStrength intent) {
   key = storage_.Keep(key);
   spec_.locks.push_back({key, intent});
-  if (latches_each_key_) return Add(key, Access::kWrite, write_ts_);
-  const std::string_view index = IndexOfKey(key);
-  auto at = std::find_if(written_.begin(), written_.end(), [&](const Written& w) { return w.index == index; });
-  if (at == written_.end()) at = written_.insert(at, {index, key, key});
-  at->first = std::min(at->first, key);
-  at->last = std::max(at->last, key);
+  Add(key, Access::kWrite, write_ts_);
 }
 
 void LatchSet::WriteBlock(KeySpan span, const KvBlock& rows, LockStrength (*intent_of)(std::string_view value)) {
@@ -89,7 +75,7 @@ void LatchSet::WriteWholeRange() {
 
 void LatchSet::WriteRecord(const TxnMeta& txn, Isolated isolated) {
   Add(SpanRef(storage_.Copy(kRecordLatches, txn.id)), Access::kWrite, {});
-  if (isolated == Isolated::kByOthers && (spec_.latches.size() > 1 || !written_.empty())) return;
+  if (isolated == Isolated::kByOthers && spec_.latches.size() > 1) return;
   Add(storage_.Keep(txn.anchor_key), Access::kRead, kIsolatedFromSplitsOnly);
 }
 

@@ -49,12 +49,6 @@ class LatchSet {
   void WriteRecord(const TxnMeta& txn, Isolated isolated = Isolated::kByItself);
 
  private:
-  struct Written {
-    std::string_view index;
-    std::string_view first;
-    std::string_view last;
-  };
-
   LatchSet(const BatchRequest& batch, const RangeDescriptor& range, const Options& options, RequestStorage& storage);
   SpanRef Keep(KeySpan keys) {
     return keys.is_point() ? SpanRef(storage_.Keep(keys.start))
@@ -70,8 +64,6 @@ class LatchSet {
   RequestStorage& storage_;
   const RangeDescriptor& range_;
   const Options& options_;
-  const bool latches_each_key_;
-  std::vector<Written> written_;  // otherwise one latch for each index; a table has few
   Timestamp write_ts_;
 };
 
