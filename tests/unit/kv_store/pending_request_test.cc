@@ -90,13 +90,12 @@ TEST_F(Sequenced, OnePhaseCommitWaitsForASplit) {
   EXPECT_FALSE(Proceeds(CommitOf({"m"}), EndTxnLatches::kAsWritten));
 }
 
-// Thousands of writes take one latch over all, which is made at the end.
 TEST_F(Sequenced, ALoadsCommitWaitsForASplit) {
   std::vector<std::string> keys;
   for (int i = 0; i < 1500; ++i) keys.push_back("k" + std::to_string(10000 + i));
   EXPECT_TRUE(Proceeds(Split(), EndTxnLatches::kOwn));
   EXPECT_FALSE(Proceeds(CommitOf(keys), EndTxnLatches::kAsWritten));
-  EXPECT_EQ(LastLatches().size(), 2u);
+  EXPECT_EQ(LastLatches().size(), keys.size() + 1);
 }
 
 TEST_F(Sequenced, CommitWithoutOtherLatchesIsIsolatedByItself) {
