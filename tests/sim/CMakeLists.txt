@@ -127,6 +127,9 @@ set_tests_properties(sim_finds_loss PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 add_test(NAME sim_determinism COMMAND ${ORRERY_STEP_BACK} ${CMAKE_CURRENT_SOURCE_DIR}/check_determinism.sh $<TARGET_FILE:dbserver>)
 set_tests_properties(sim_determinism PROPERTIES TIMEOUT 600 COST 100 LABELS sim)
 
+add_test(NAME commit_model COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_model.py)
+set_tests_properties(commit_model PROPERTIES TIMEOUT 300 LABELS sim)
+
 # Each planted bug violates its rule. Any change can shift which seeds detect it, so they are searched and cached.
 foreach(part RANGE 1 4)
   add_test(NAME sim_planted_${part} COMMAND ${ORRERY_STEP_BACK} ${CMAKE_CURRENT_SOURCE_DIR}/check_planted.py
