@@ -97,7 +97,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kPreparesUnconfirmed, "prepares-unconfirmed"},
     {PlantedBug::kGivesUpOnLoss, "gives-up-on-loss"},
     {PlantedBug::kNeverRelays, "never-relays"},
-    {PlantedBug::kForgetsSkippedRows, "forgets-skipped-rows"},
+    {PlantedBug::kRetakesLostLocks, "retakes-lost-locks"},
 };
 
 }  // namespace

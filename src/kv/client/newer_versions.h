@@ -8,7 +8,6 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
-#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/seen_rows.h"
 
 namespace orrery::kv {
@@ -25,16 +24,6 @@ class NewerVersions {
       by_key_[get->key].Forward(found->newer);
       newest_.Forward(found->newer);
     }
-  }
-  // T33: whether another transaction has changed a row between its lock and the request to keep that.
-  bool ShowLostLock(std::span<const Request> requests, std::span<const Response> responses) const {
-    for (size_t i = 0; i < requests.size() && i < responses.size(); ++i) {
-      const auto* found = std::get_if<GetResponse>(&responses[i]);
-      if (found == nullptr || found->newer.IsZero() || !KeepsExclusiveLock(requests[i])) continue;
-      const auto seen = by_key_.find(std::get<GetRequest>(requests[i]).key);
-      if (seen == by_key_.end() || seen->second < found->newer) return true;
-    }
-    return false;
   }
   // Tells the writes which version they may replace. An index entry is as new as the row that is locked.
   void MarkWrites(std::span<Request> requests) const {

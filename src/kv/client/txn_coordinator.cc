@@ -8,7 +8,6 @@
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/change_block.h"
-#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -31,6 +30,14 @@ bool NeedsNewNumbers(const std::vector<Request>& requests) {
   // A backfill skips the keys that it has written.
   const auto backfills = [](const Request& request) { return std::holds_alternative<BackfillRequest>(request); };
   return requests.size() > 1 && std::ranges::any_of(requests, WritesRows) && std::ranges::none_of(requests, backfills);
+}
+
+Timestamp LockedAt(const Transaction& txn, const BatchResponse& response) {
+  Timestamp at = txn.read_ts;
+  for (const Response& one : response.responses) {
+    if (const auto* found = std::get_if<GetResponse>(&one)) at.Forward(found->newer);
+  }
+  return at;
 }
 
 std::string NewTxnId(runtime::Random& random, uint32_t owner) {
@@ -109,6 +116,7 @@ void TxnCoordinator::Reset() {
   savepoints_.Restart();
   write_sequences_.clear();
   buffer_.Clear();
+  lock_times_.RollBackTo(0);
   left_locks_ = left_only_row_locks_ = false;
   locks_.Clear();
   reads_.Clear();
@@ -248,7 +256,15 @@ bool TxnCoordinator::ClaimLocks(const BatchResponse& response) {
   if (granted.empty()) return true;
   runtime::MutexLock lock(heartbeat_->mutex);
   heartbeat_->txn.read_ts = std::min(heartbeat_->txn.read_ts, txn().read_ts);
-  if (heartbeat_->ledger.Add(granted)) return true;
+  LockLedger& ledger = heartbeat_->ledger;
+  const size_t count = granted.size();
+  const size_t listed = ledger.locks().size() + count;
+  if (ledger.Add(granted)) {
+    // A new leaseholder lacks the locks that the ledger has dropped, although no failure has occurred.
+    if (ledger.locks().size() < listed || !env_.Has(Feature::kLockRecovery)) lock_times_.RollBackTo(0);
+    else lock_times_.Add(std::span(ledger.locks()).last(count), LockedAt(txn(), response));
+    return true;
+  }
   for (const ClaimedLock& one : granted) locks_.Add(one.key, "");  // SKIP LOCKED may take other rows the next time
   return false;
 }
@@ -283,7 +299,6 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   RETURN_IF_ERROR(blocks_.Drain(context, &batch));
   RETURN_IF_ERROR(CheckUsable());
   batch.responses.clear();
-  if (Planted(PlantedBug::kForgetsSkippedRows)) std::erase_if(batch.requests, KeepsExclusiveLock);
   if (batch.requests.empty()) return OkStatus();
   if (!std::all_of(batch.requests.begin(), batch.requests.end(), IsReadOrWrite)) {
     return InvalidArgumentError("a transaction's batch holds reads and writes only");
@@ -322,6 +337,7 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   const bool makes_record = nothing_left && left_locks_;
   request_.requests.swap(batch.requests);
   newer_.MarkWrites(request_.requests);
+  if (!Planted(PlantedBug::kRetakesLostLocks)) lock_times_.Mark(request_.requests);
   if (makes_record) request_.requests.emplace_back(HeartbeatTxnRequest{});
   SetLimits(batch, request_.header);
   NumberRequests();
@@ -353,7 +369,6 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
                                   BatchResponse& response) {
   const bool is_lost = status.code() == Code::kAmbiguous;
   if (is_lost) status = LostWriteError(context, txn(), status);
-  if (status.ok() && newer_.ShowLostLock(batch.requests, response.responses)) status = LostLockError(txn().meta);
   if (!status.ok()) {
     status = Failed(batch.requests, first_sequence, status);
     if (is_lost && state_ == State::kAborted) state_ = State::kGaveUp;
@@ -450,6 +465,7 @@ void TxnCoordinator::TakeTxn(const BatchResponse& response) {
 Status TxnCoordinator::Recover(const runtime::Context& context, const Status& error) {
   const auto* retry = GetError<TxnRetryError>(error);
   if (!retry || retry->aborted() || retry->reason == RetryReason::kDeadlineExceeded) return error;
+  if (retry->detail == kLostLockDetail) return error;
   const Timestamp to = std::max({retry->retry_ts, txn().meta.write_ts, txn().read_ts.Next()});
   if (MayMoveReads()) {
     MoveTo(to);
@@ -549,6 +565,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   txn().ignored.clear();
   write_sequences_.clear();
   buffer_.Clear();
+  lock_times_.RollBackTo(0);
   reads_.Clear();
   txn_has_read_ = false;
   statement_has_read_ = false;

@@ -25,6 +25,7 @@
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
 #include "kv/client/concurrent_blocks.h"
+#include "kv/client/lock_times.h"
 #include "kv/client/newer_versions.h"
 #include "kv/client/read_set.h"
 #include "kv/client/savepoints.h"
@@ -220,6 +221,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   bool left_locks_ = false;  // intents or replicated locks stand, of this or an earlier epoch
   bool left_only_row_locks_ = false;  // and all of these are locks on users' rows, such as those of FOR UPDATE
   SpanSet locks_;
+  LockTimes lock_times_;
   Savepoints savepoints_;
   uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
   struct Suspended {

@@ -5,7 +5,6 @@
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
-#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/prepared.h"
 
@@ -28,13 +27,14 @@ bool IsPrepared(const TxnRecord& record) {
 }
 
 // Requests that replicate the row locks held in memory. A row may have been locked and then not written, for example
-// after a recheck has failed. The locks of foreign key checks are replicated when the write buffer confirms them.
+// because a trigger skipped it. The locks of foreign key checks are replicated when the write buffer confirms them.
 Batch ReplicateRowLocks(Heartbeat& heartbeat) {
   Batch batch;
   const runtime::MutexLock guard(heartbeat.mutex);
   for (const ClaimedLock& lock : heartbeat.ledger.locks()) {
     if (lock.strength == LockStrength::kKeyShared || lock.key < UserDataStart()) continue;
-    batch.requests.emplace_back(KeptLock(lock.key, lock.strength));
+    batch.Get(lock.key, lock.strength, LockDurability::kReplicated);
+    std::get<GetRequest>(batch.requests.back()).mode = GetMode::kNewest;  // it is no read of the snapshot
   }
   return batch;
 }
@@ -51,7 +51,6 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   const bool has_unconfirmed = buffer_.has_unconfirmed() && !Planted(PlantedBug::kPreparesUnconfirmed);
   if (buffer_.has_unsent() || has_unconfirmed) RETURN_IF_ERROR(Flush(context));
   if (heartbeat_) {
-    BeginStatement();  // the versions that earlier statements have locked are no sign of a lost lock
     Batch locks = ReplicateRowLocks(*heartbeat_);
     RETURN_IF_ERROR(Run(context, locks));
   }

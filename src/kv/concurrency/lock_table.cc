@@ -269,9 +269,11 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
   return std::nullopt;
 }
 
-bool LockTable::IsHeldBy(const TxnMeta& txn, std::string_view key) const {
+bool LockTable::IsHeldExclusivelyBy(const TxnMeta& txn, std::string_view key) const {
   const KeyLocks* found = Find(key);
-  const auto is_holder = [&](const LockHolder& holder) { return holder.txn.id == txn.id; };
+  const auto is_holder = [&](const LockHolder& holder) {
+    return holder.txn.id == txn.id && storage::Conflicts(holder.strength, holder.strength);
+  };
   return found != nullptr && std::any_of(found->holders.begin(), found->holders.end(), is_holder);
 }
 

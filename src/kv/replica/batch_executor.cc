@@ -373,9 +373,9 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
     view.records_departures = attempt.writes && host_.HasFeature(Feature::kDepartures);
     view.abbreviates_locks = attempt.writes && host_.HasFeature(kCompressedEffects);
     view.lease_start = attempt.lease_start;
-    view.was_lost_to_another = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
+    view.fate_of_lock = [this, &attempt](std::string_view key, LockStrength strength, Timestamp locked_at) {
       const StateLock lock(state_);
-      return sequencer_.concurrency(lock).WasLostToAnother(attempt.txn, key, strength, locked_at);
+      return sequencer_.concurrency(lock).FateOfLock(attempt.txn, key, strength, locked_at);
     };
     const auto sorted = eval::ReaderInKeyOrder(host_.engine(), batch);
     if (!sorted && !attempt.part) eval::ExpectRows(host_.engine(), batch);

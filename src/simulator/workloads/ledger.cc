@@ -35,7 +35,9 @@ constexpr std::string_view kSkippedChanges[] = {
     "INSERT INTO mutex VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET x = 1",
 };
 constexpr std::string_view kSkippingTrigger =
-    "CREATE OR REPLACE FUNCTION skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';"
+    "CREATE OR REPLACE FUNCTION skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN IF new.x > 1 THEN "
+    "INSERT INTO ledger SELECT coalesce(max(n), 0) + 1, new.x - 2 FROM ledger; PERFORM pg_sleep(new.x % 4); END IF; "
+    "RETURN NULL; END';"
     "CREATE TRIGGER skips BEFORE UPDATE OR DELETE ON mutex FOR EACH ROW EXECUTE FUNCTION skip_row()";
 constexpr std::string_view kAdvisoryLocks[] = {"SELECT FROM pg_advisory_lock(1)",
                                                "SELECT FROM pg_advisory_xact_lock(1)"};
@@ -128,13 +130,17 @@ class LedgerWorkload final : public Workload {
       RETURN_IF_ERROR(client.Run("INSERT INTO visits VALUES (" + std::to_string(token) + ");" +
                                  "SELECT FROM visits WHERE token = " + std::to_string(token) + " FOR UPDATE"));
     }
+    if (has_trigger_ && !is_advisory_ && env.rng.Percent(30))  // the trigger itself appends the entry
+      return client.Run("UPDATE mutex SET x = " + std::to_string(token + 2));
     RETURN_IF_ERROR(client.Run(std::string(ChooseLock(env.rng))));
     SqlAnswer next;
     RETURN_IF_ERROR(client.Run("SELECT (coalesce(max(n), 0) + 1)::text FROM ledger", next));
     RETURN_IF_ERROR(client.Run("INSERT INTO ledger VALUES (" + next.rows.at(0) + ", " + std::to_string(token) + ")"));
     // Sometimes long enough for another node to take the range over.
     const Duration pause = env.rng.Percent(20) ? env.rng.Between(500ms, 4s) : env.rng.Between(0ms, 100ms);
-    return env.context.runtime().scheduler().SleepFor(env.context, pause);
+    RETURN_IF_ERROR(env.context.runtime().scheduler().SleepFor(env.context, pause));
+    // A second lock must not pass for the first.
+    return !is_advisory_ && env.rng.Percent(30) ? client.Run(std::string(ChooseLock(env.rng))) : OkStatus();
   }
 
   RunReport& report_;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/client/lock_times.h"
 #include "kv/client/newer_versions.h"
 #include "kv/client/read_set.h"
 #include "kv/client/savepoints.h"
@@ -67,17 +68,18 @@ TEST(NewerVersions, LetsAStatementReplaceOnlyWhatItHasSeen) {
   EXPECT_EQ(newer.newest().wall_ns, 30);
 }
 
-TEST(NewerVersions, ShowThatALockWasLostBeforeItWasKept) {
-  const std::vector<Request> lock = {GetRequest{"a", LockStrength::kExclusive}};
-  const std::vector<Request> keep = {KeptLock("a", LockStrength::kExclusive)};
-  const auto found_at = [](int64_t time) { return std::vector<Response>{GetResponse{"1", {time, 0}}}; };
-  NewerVersions newer;
-  EXPECT_FALSE(newer.ShowLostLock(keep, found_at(0)));
-  EXPECT_FALSE(newer.ShowLostLock(lock, found_at(20)));
-  EXPECT_TRUE(newer.ShowLostLock(keep, found_at(20)));
-  newer.Note(lock, found_at(20));
-  EXPECT_FALSE(newer.ShowLostLock(keep, found_at(20)));
-  EXPECT_TRUE(newer.ShowLostLock(keep, found_at(21)));
+TEST(LockTimes, MarkRequestsWithTheFirstLockOfTheirKey) {
+  LockTimes times;
+  for (uint32_t i = 1; i <= 40; ++i)
+    times.Add(std::vector<ClaimedLock>{{std::to_string(i % 20), LockStrength::kExclusive, i}}, {i, 0});
+  times.RollBackTo(15);
+  std::vector<Request> requests = {GetRequest{"3", LockStrength::kShared}, PutRequest{"15"}, DeleteRequest{"16"},
+                                   GetRequest{"3"}};
+  times.Mark(requests);
+  EXPECT_EQ(std::get<GetRequest>(requests[0]).locked_at.wall_ns, 3);
+  EXPECT_EQ(std::get<PutRequest>(requests[1]).locked_at.wall_ns, 15);
+  EXPECT_TRUE(std::get<DeleteRequest>(requests[2]).locked_at.IsZero());
+  EXPECT_TRUE(std::get<GetRequest>(requests[3]).locked_at.IsZero());
 }
 
 TEST(Savepoints, KnowTheLocksAfterThoseOfAClient) {

@@ -123,7 +123,7 @@ enum class PlantedBug : uint8_t {
   kPreparesUnconfirmed,  // T23: a prepared transaction leaves the locks of its foreign keys in memory
   kGivesUpOnLoss,        // T41: a statement fails when the response to a write is lost during a split
   kNeverRelays,          // R16: no request goes around a broken link
-  kForgetsSkippedRows,   // T33: the lock of a row that is not written stays in memory
+  kRetakesLostLocks,     // T33: a transaction is granted a lock again that it has lost to another
 };
 
 struct PlantedBugName {

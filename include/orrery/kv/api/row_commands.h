@@ -54,6 +54,9 @@ struct GetRequest {
   LockDurability durability = LockDurability::kUnreplicated;
   GetMode mode = GetMode::kPlain;
   storage::RowAtKey row{};  // for kReadRowOnly, if it is not the row that is visible at the read timestamp
+  // If not zero, the transaction took a lock in memory then. If it has lost that, and another transaction has written
+  // or locked the key since, the request fails with a TxnRetryError (T33).
+  Timestamp locked_at{};
   KeySpan Keys() const { return {key}; }
   template <class V>
   void Visit(V& v) {
@@ -62,6 +65,7 @@ struct GetRequest {
     v(3, durability);
     v(4, mode);
     v(5, row);
+    v(6, locked_at);
   }
 };
 
@@ -105,6 +109,7 @@ struct PutRequest {
   bool is_entry = false;  // Batch::PutEntry; for the client's write buffer, and not sent
   std::vector<storage::Departure> departures{};  // rows that the transaction has moved away from this key (T34)
   uint8_t unless_marked = 0;                     // not 0: ConditionFailedError if the newest value begins with this
+  Timestamp locked_at{};                         // as in GetRequest
   KeySpan Keys() const { return {key}; }
   template <class V>
   void Visit(V& v) {
@@ -113,6 +118,7 @@ struct PutRequest {
     v(3, key_columns);
     v(4, seen);
     v(5, departures);
+    v(6, locked_at);
     v(16, unless_marked);
   }
 };
@@ -156,12 +162,14 @@ struct DeleteRequest {
   bool is_entry = false;
   bool is_move = false;  // Batch::DeleteMoved: the coordinator numbers its one departure; it is not sent
   std::vector<storage::Departure> departures{};  // as in PutRequest
+  Timestamp locked_at{};                         // as in GetRequest
   KeySpan Keys() const { return {key}; }
   template <class V>
   void Visit(V& v) {
     v(1, key);
     v(2, seen);
     v(3, departures);
+    v(4, locked_at);
   }
 };
 

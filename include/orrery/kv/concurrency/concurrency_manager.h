@@ -89,8 +89,9 @@ class ConcurrencyManager {
   // If not, OnLockAcquired has no effect for the intents in this span.
   bool TracksLocksIn(SpanRef span) const { return locks_.HasKeysIn(span); }
   // T33: whether `txn` has lost the lock that it took at `locked_at`, and another may have held the key since.
-  bool WasLostToAnother(const TxnMeta& txn, std::string_view key, LockStrength strength, Timestamp locked_at) const {
-    return granted_.MayInclude(key, strength, locked_at) && !locks_.IsHeldBy(txn, key);
+  LockFate FateOfLock(const TxnMeta& txn, std::string_view key, LockStrength strength, Timestamp locked_at) const {
+    if (locks_.IsHeldExclusivelyBy(txn, key)) return LockFate::kHeld;
+    return granted_.MayInclude(key, strength, locked_at) ? LockFate::kLostToAnother : LockFate::kLost;
   }
 
   // A plain read that was told to proceed may read later than it came to: at spec().read_ts, which is moved up to

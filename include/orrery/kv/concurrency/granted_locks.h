@@ -6,6 +6,7 @@
 
 #include <bitset>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "orrery/base/hash.h"
@@ -13,6 +14,9 @@
 #include "orrery/storage/mvcc/txn_meta.h"
 
 namespace orrery::kv {
+
+// What has become of a lock in memory. kLostToAnother: a transaction may have locked the key since, without a version.
+enum class LockFate : uint8_t { kHeld, kLost, kLostToAnother };
 
 class GrantedLocks {
  public:

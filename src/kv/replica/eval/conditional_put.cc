@@ -3,12 +3,6 @@
 namespace orrery::kv::eval {
 namespace {
 
-// A lock in memory ends early only with a lease, or when its transaction has to go on under a new id (T16).
-bool HasLostLock(const Evaluation& e, const ConditionalPutRequest& request) {
-  if (request.locked_at > std::max(e.view.lease_start, e.txn->min_ts)) return false;  // nearly always
-  return e.view.was_lost_to_another && e.view.was_lost_to_another(request.key, IntentOf(request), request.locked_at);
-}
-
 // An insertion of an existing key fails without waiting for the transactions that have only locked it.
 Status FailIfPresent(const Evaluation& e, const std::string& key, const Status& conflict) {
   auto options = e.ReadOptions();
@@ -43,7 +37,9 @@ StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request)
   const bool is_locked = e.txn != nullptr && !request.locked_at.IsZero();
   const bool checks_version = is_locked && e.takes_newest();
   const auto lost = [&] { return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt}); };
-  if (is_locked && HasLostLock(e, request)) return lost();
+  // The commit of a buffered write expects a failed condition, also on the gateway of an older release.
+  const Status held = CheckNotLost(e, request.key, IntentOf(request), request.locked_at);
+  if (!held.ok()) return GetError<TxnRetryError>(held) ? lost() : held;
   auto result = storage::MvccConditionalPut(
       e.overlay, request.key, checks_version ? request.locked_at : e.condition_ts(), request.written(), expected,
       storage::IfMissing::kFail, e.WriteOptions(IntentOf(request), request.departures));

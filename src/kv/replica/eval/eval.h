@@ -15,6 +15,7 @@
 #include "orrery/kv/api/batch.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/changes/recent_writes.h"
+#include "orrery/kv/concurrency/granted_locks.h"
 #include "orrery/kv/concurrency/lock_table.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
 #include "orrery/kv/txn/record.h"
@@ -79,8 +80,8 @@ struct RangeView {
   bool abbreviates_locks = false;     // kCompressedEffects
   bool has_older_coordinators = true;  // before Feature::kZones
   Timestamp lease_start;
-  // ConcurrencyManager::WasLostToAnother, of the evaluating transaction. Null: never.
-  std::function<bool(std::string_view key, LockStrength strength, Timestamp locked_at)> was_lost_to_another;
+  // ConcurrencyManager::FateOfLock, for the evaluating transaction. Null: no lock is lost.
+  std::function<LockFate(std::string_view key, LockStrength strength, Timestamp locked_at)> fate_of_lock;
 };
 
 class OverlappedReads;
@@ -173,6 +174,8 @@ StatusOr<storage::MvccStats> Count(Evaluation& e, const Span& span, const storag
 // taken since. It is taken all the same: ConditionFailedError in place of WriteTooOldError, so that clients hear of a
 // duplicate, as from PostgreSQL. (SERIALIZABLE refreshes its reads and looks again, or has to be run again.)
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status);
+// T33, for the `locked_at` of a request: fails if the lock was lost, and another transaction may have held it since.
+Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength strength, Timestamp locked_at);
 // The part of a span that lies in the range; nullopt if none does.
 std::optional<Span> Clip(const Span& span, const RangeDescriptor& descriptor);
 

@@ -59,6 +59,7 @@ void DeclareLatches(LatchSet& latches, const GetRequest& request) {
 // A locking Get locks the key whether or not it has a value: constraint checks rely on that (T23). Only for what the
 // snapshot shows it needs one.
 StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
+  RETURN_IF_ERROR(CheckNotLost(e, request.key, request.lock, request.locked_at));
   auto options = e.ReadOptions();
   options.strength = e.txn ? request.lock : LockStrength::kNone;
   if (e.view.planted == PlantedBug::kKeyShareLocksNothing && request.lock == LockStrength::kKeyShared) {

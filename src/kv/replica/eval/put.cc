@@ -5,6 +5,7 @@ namespace orrery::kv::eval {
 void DeclareLatches(LatchSet& latches, const PutRequest& request) { latches.WriteRow(request.key, IntentOf(request)); }
 
 StatusOr<Response> Evaluate(Evaluation& e, const PutRequest& request) {
+  RETURN_IF_ERROR(CheckNotLost(e, request.key, IntentOf(request), request.locked_at));
   if (request.unless_marked != 0) {
     storage::MvccReadOptions committed;
     committed.lock_policy = storage::LockPolicy::kInconsistent;  // the write below waits for intents

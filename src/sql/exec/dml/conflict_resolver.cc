@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "orrery/kv/api/errors.h"
-#include "orrery/kv/api/kept_locks.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -235,7 +234,7 @@ Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
   if (unwritten_.empty()) return OkStatus();
   kv::Batch locks;
   for (const std::string& key : unwritten_)
-    locks.requests.emplace_back(kv::KeptLock(key, kv::LockStrength::kNoKeyExclusive));
+    locks.Get(key, kv::LockStrength::kNoKeyExclusive, kv::LockDurability::kReplicated);
   return send(locks);
 }
 

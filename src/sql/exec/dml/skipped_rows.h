@@ -7,7 +7,6 @@
 #include <span>
 #include <utility>
 
-#include "orrery/kv/api/kept_locks.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/operator.h"
 
@@ -19,7 +18,7 @@ class SkippedRows {
   void Add(const TableWriter& writer, std::span<const Datum> before, std::span<const Datum> after) {
     if (writer.table().is_view()) return;
     const auto lock = after.empty() ? kv::LockStrength::kExclusive : kv::LockStrength::kNoKeyExclusive;
-    locks_.requests.emplace_back(kv::KeptLock(writer.Key(before), lock));
+    locks_.Get(writer.Key(before), lock, kv::LockDurability::kReplicated);
   }
 
   Status KeepLocks(const ExecState& state, const Table& table) {
