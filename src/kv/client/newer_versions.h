@@ -25,9 +25,11 @@ class NewerVersions {
       newest_.Forward(found->newer);
     }
   }
+  // A nested statement has read at this timestamp. Its buffered index entries may be sent by the outer one.
+  void NoteSnapshot(Timestamp ts) { newest_.Forward(ts); }
   // Tells the writes which version they may replace. An index entry is as new as the row that is locked.
   void MarkWrites(std::span<Request> requests) const {
-    if (empty()) return;
+    if (newest_.IsZero()) return;
     const auto mark = [&](auto* write) {
       if (write == nullptr) return;
       const auto it = by_key_.find(write->key);

@@ -38,6 +38,7 @@ void TxnCoordinator::SuspendStatement() {
 
 void TxnCoordinator::ResumeStatement() {
   Suspended& outer = suspended_.back();
+  if (isolation_ == IsolationLevel::kReadCommitted) newer_.NoteSnapshot(txn().read_ts);
   // A statement that has not read anything has no snapshot to return to.
   if (outer.view.has_read || outer.view.sequence != 0) ExchangeView(outer.view);
   else statement_has_read_ = false;
