@@ -31,6 +31,7 @@ bool SettingLayer::Mark::Restore(SettingLayer& layer) const {
 }
 
 void SettingLayer::Put(std::string_view name, std::optional<std::string> value) {
+  if (lazy_ != nullptr) lazy_->BeforeChange();
   if (!value && !values_.contains(name)) return;
   const std::string key(name);
   std::optional<std::string> before = Exchange(key, std::move(value));

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace orrery::sql {
 
@@ -40,6 +41,26 @@ class SettingLayer {
     const std::list<Replaced>::iterator place_;
   };
 
+  // A mark that allocates nothing until a value changes. Those of a layer end in reverse order, and before the layer.
+  class LazyMark {
+   public:
+    explicit LazyMark(SettingLayer& layer) : layer_(layer), outer_(std::exchange(layer.lazy_, this)) {}
+    ~LazyMark() { layer_.lazy_ = outer_; }
+    LazyMark(const LazyMark&) = delete;
+    LazyMark& operator=(const LazyMark&) = delete;
+
+    void BeforeChange() {
+      if (outer_ != nullptr) outer_->BeforeChange();
+      if (!mark_) mark_.emplace(layer_);
+    }
+    bool Restore() const { return mark_ && mark_->Restore(layer_); }
+
+   private:
+    SettingLayer& layer_;
+    LazyMark* const outer_;
+    std::optional<Mark> mark_;
+  };
+
   // With the copy that a transaction takes.
   static uint64_t BytesOf(std::string_view name, size_t value_bytes) { return 2 * (name.size() + value_bytes + 128); }
 
@@ -55,6 +76,7 @@ class SettingLayer {
 
   Values values_;
   uint64_t bytes_ = 0;
+  LazyMark* lazy_ = nullptr;
   const std::shared_ptr<History> history_ = std::make_shared<History>();
 };
 

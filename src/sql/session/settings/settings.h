@@ -126,6 +126,7 @@ class Settings {
   struct Savepoint;
   std::shared_ptr<const Savepoint> CreateSavepoint() const;
   void RollbackTo(const Savepoint& savepoint);
+  class Attempt;
 
   // Reported parameters that changed since the last call; all of them the first time.
   std::vector<std::pair<std::string, std::string>> TakeReported();
@@ -204,6 +205,21 @@ class Settings {
   Definer definer_;
   bool shows_superuser_ = true;  // is_superuser ignores definers and restricted operations
   Hot hot_;
+};
+
+// The values at the start of a statement that may run again.
+class Settings::Attempt {
+ public:
+  explicit Attempt(Settings& settings) : settings_(settings), session_(settings.session_), local_(settings.local_) {}
+  void Undo() {
+    const bool has_changed = session_.Restore();
+    if (local_.Restore() || has_changed) settings_.Changed();
+  }
+
+ private:
+  Settings& settings_;
+  SettingLayer::LazyMark session_;
+  SettingLayer::LazyMark local_;
 };
 
 struct Settings::Savepoint {

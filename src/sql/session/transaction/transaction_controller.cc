@@ -189,6 +189,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
   const std::vector<OpenLargeObject> large_objects = transaction_.large_objects;
+  Settings::Attempt settings(state_.settings);
   const uint64_t first_portal = ++transaction_.savepoint_count;
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
@@ -217,6 +218,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
     notifications_.RollBackTo(notifications);
     transaction_.large_objects = large_objects;
+    settings.Undo();
     state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
