@@ -165,6 +165,15 @@ def functions(args):
 SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ '^txid_' then p.proname
                     when l.lanname = 'internal' then p.prosrc else 'sql_' || p.proname || '_' || p.oid end"""
 
+# The cluster version that a stored definition needs to call the function.
+CLUSTER_VERSION = f"""case
+    when p.proname in ('xmlagg', 'xmlcomment', 'xmlconcat2', 'to_regcollation', 'pg_relation_filenode',
+                       'pg_extension_config_dump', 'pg_last_xact_replay_timestamp') then 26
+    when (p.proargtypes::oid[] || p.prorettype) && array['txid_snapshot'::regtype, 'pg_snapshot']::oid[] then 24
+    when p.proname in ('xmlexists', 'xmlvalidate', 'xpath', 'xpath_exists') then 22
+    when (p.proargtypes::oid[] || p.prorettype) && array{list(DOCUMENTS)}::oid[]
+         or p.proname in ('pg_partition_root', 'ts_match_tt') then 19 end"""
+
 
 def function_rows(args, condition, general=FUNCTION_FILTER, symbol=SYMBOL):
     rows = query(args, f"""
@@ -172,14 +181,15 @@ def function_rows(args, condition, general=FUNCTION_FILTER, symbol=SYMBOL):
                {symbol},
                coalesce((select string_agg(t::text, ' ' order by o)
                          from unnest(p.proargtypes::oid[]) with ordinality x(t, o)), ''),
-               p.prorettype, p.prokind, p.provolatile, p.proisstrict, p.provariadic <> 0, p.pronargdefaults
+               p.prorettype, p.prokind, p.provolatile, p.proisstrict, p.provariadic <> 0, p.pronargdefaults,
+               ', ' || {CLUSTER_VERSION}
         from pg_proc p join pg_language l on l.oid = p.prolang
         where p.oid < 10000 and {condition} and {general} order by p.oid""")
     out = []
     for r in rows:
         t = lambda v: "true" if v == "t" else "false"
         line = (f"    {{{r[0]}, {quote(r[1])}, {quote(r[2])}, {quote(r[3])}, {r[4]}, '{r[5]}', "
-                f"'{r[6]}', {t(r[7])}, {t(r[8])}, {r[9]}}},")
+                f"'{r[6]}', {t(r[7])}, {t(r[8])}, {r[9]}{r[10]}}},")
         if len(line) > 100:
             cut = line.index('", "') + 2
             line = line[:cut] + "\n    " + line[cut:]

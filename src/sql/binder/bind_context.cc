@@ -9,14 +9,8 @@
 #include "orrery/sql/binder/routine_binding.h"
 #include "orrery/sql/catalog/routine_calls.h"
 #include "orrery/sql/parser/parser.h"
-#include "orrery/sql/types/call_syntax.h"
-#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/routine_caller.h"
-#include "orrery/sql/types/server_additions.h"
-#include "orrery/sql/types/system_types.h"
-#include "orrery/sql/types/version_19.h"
-#include "orrery/sql/types/version_22.h"
 
 namespace orrery::sql {
 
@@ -50,27 +44,10 @@ Status BindContext::FinishParameters(BoundStatement& out) const {
   return OkStatus();
 }
 
-static bool IsFunctionOfVersion26(const Function& function) {
-  if (function.oid >= kFirstUserOid) return false;
-  if (IsLaterVectorFunction(function.oid)) return true;
-  const bool is_input = !function.arguments.empty() && function.arguments[0] == oid::kCstring;
-  const bool is_at_local = function.name == "timezone" && function.arguments.size() == 1;
-  const bool is_of_pgp = function.name.starts_with("pgp_") || function.name.ends_with("armor");
-  if (is_at_local || is_of_pgp || function.name == "pg_control_system") return true;
-  if (function.name == "xmlagg" || function.name == "xmlcomment" || function.name == "xmlconcat2") return true;
-  if (function.name == "pg_last_xact_replay_timestamp" || IsServerAddition(function)) return true;
-  return is_input || function.result == oid::kCstring || function.result == oid::kRegcollation ||
-         FindCallSyntax(function.name) != nullptr;
-}
-
 void BindContext::NoteCall(const Function& function) {
   required_.Call(function);
   if (options_.routine_uses == nullptr) return;
-  if (auto& needs = options_.routine_uses->needs_version_19; needs == false) needs = IsFunctionOfVersion19(function);
-  if (auto& needs = options_.routine_uses->needs_version_22; needs == false) needs = IsFunctionOfVersion22(function);
-  if (auto& needs = options_.routine_uses->needs_version_24; needs == false)
-    needs = IsSnapshotType(function.result) || std::ranges::any_of(function.arguments, IsSnapshotType);
-  if (IsFunctionOfVersion26(function)) NeedVersion26();
+  NeedVersion(function.cluster_version);
   const bool inspects = function.name.starts_with("bt_index_") || function.name == "pgstattuple";
   const bool runs_statements =
       IsLargeObjectFunction(function) || function.name == "redis" || RunsSqlText(function) || inspects;

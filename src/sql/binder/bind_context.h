@@ -95,10 +95,12 @@ class BindContext {
   const VariableSource* variables() const { return nesting_.arguments ? nesting_.arguments : options_.variables; }
   // Records the call, for its privilege and in RoutineUses.
   void NoteCall(const Function& function);
-  // Nodes before cluster version 26 could not bind the expression, so no definition may store it until then.
-  void NeedVersion26() const {
-    if (RoutineUses* const uses = options_.routine_uses; uses && uses->needs_version_26) uses->needs_version_26 = true;
+  // Nodes before this cluster version could not bind the expression, so no definition may store it until then.
+  void NeedVersion(uint32_t version) const {
+    if (RoutineUses* const uses = options_.routine_uses; uses && uses->needed_version < version)
+      uses->needed_version = version;
   }
+  void NeedVersion26() const { NeedVersion(26); }
   // For expressions that run without a plan of the statement: 42501 unless the role may make the calls bound so far.
   Status CheckCalls();
   // Checks that, and evaluates an expression without columns in the session.

@@ -134,10 +134,8 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   const TypeInfo* info = is_built_in || brought ? FindTypeByName(last) : nullptr;
   if (brought && !context_.options().functions.FindFunction(brought->function))
     info = nullptr;  // extension not installed
-  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_19 == false)
-    uses->needs_version_19 = IsTypeOfVersion19(info->oid);
-  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_24 == false)
-    uses->needs_version_24 = IsSnapshotType(info->oid) || IsSnapshotType(ElementTypeOf(info->oid));
+  if (info && IsTypeOfVersion19(info->oid)) context_.NeedVersion(19);
+  if (info && (IsSnapshotType(info->oid) || IsSnapshotType(info->element))) context_.NeedVersion(24);
   if (info && (info->oid == oid::kRegcollation || info->element == oid::kRegcollation)) context_.NeedVersion26();
   if (info && (info->oid == kHalfVector || info->element == kHalfVector)) context_.NeedVersion26();
   if (!info) {

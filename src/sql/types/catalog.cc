@@ -204,6 +204,7 @@ class FunctionCatalogBuilder {
     f->strict = row.strict;
     f->variadic_any = row.variadic;
     f->defaults = row.defaults;
+    f->cluster_version = row.cluster_version;
     if (row.kind == 'a') {
       f->kind = FunctionKind::kAggregate;
       f->aggregate = MakeAggregate(row.name, f->arguments, rep().aggregates);
@@ -259,29 +260,30 @@ class FunctionCatalogBuilder {
                     "schema_name:25 object_name:25 object_identity:25 address_names:1009 address_args:1009"});
     AddSetFunction({1689, "aclexplode", "1034", 2249, 's', true, 0, true,
                     "grantor:26 grantee:26 privilege_type:25 is_grantable:16"});
-    AddSetFunction({2947, "txid_snapshot_xip", "2970", 20, 'i', true, 0, true, ""});
-    AddSetFunction({5064, "pg_snapshot_xip", "5038", 5069, 'i', true, 0, true, ""});
+    AddSetFunction({2947, "txid_snapshot_xip", "2970", 20, 'i', true, 0, true, "", 24});
+    AddSetFunction({5064, "pg_snapshot_xip", "5038", 5069, 'i', true, 0, true, "", 24});
     AddSetFunction({3035, "pg_listening_channels", "", 25, 's', true, 0, true, ""});
     AddSetFunction({2599, "pg_timezone_abbrevs", "", 2249, 's', true, 0, true, "abbrev:25 utc_offset:1186 is_dst:16"});
     AddSetFunction({2856, "pg_timezone_names", "", 2249, 's', true, 0, true,
                     "name:25 abbrev:25 utc_offset:1186 is_dst:16"});
     AddSetFunction({3423, "pg_partition_tree", "2205", 2249, 'v', true, 0, true,
-                    "relid:2205 parentrelid:2205 isleaf:16 level:23"});
+                    "relid:2205 parentrelid:2205 isleaf:16 level:23", 19});
     AddSetFunction({6119, "pg_get_publication_tables", "25", 2249, 's', true, 0, true, "relid:26 attrs:22 qual:25"});
     AddSetFunction(
         {3786, "pg_create_logical_replication_slot", "19 19 16 16", 2249, 'v', true, 2, true, "slot_name:19 lsn:3220"});
     AddSetFunction(
         {3878, "pg_replication_slot_advance", "19 3220", 2249, 'v', true, 0, true, "slot_name:19 end_lsn:3220"});
     AddSetFunction({15499, "pg_input_error_info", "25 25", 2249, 's', true, 0, false,
-                    "message:25 detail:25 hint:25 sql_error_code:25"});
+                    "message:25 detail:25 hint:25 sql_error_code:25", 22});
     AddSetFunction({3441, "pg_control_system", "", 2249, 'v', true, 0, false,
-                    "pg_control_version:23 catalog_version_no:23 system_identifier:20 pg_control_last_modified:1184"});
-    AddSetFunction({3713, "ts_token_type", "26", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25"});
-    AddSetFunction({3714, "ts_token_type", "25", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25"});
-    AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25"});
+                    "pg_control_version:23 catalog_version_no:23 system_identifier:20 pg_control_last_modified:1184",
+                    26});
+    AddSetFunction({3713, "ts_token_type", "26", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25", 22});
+    AddSetFunction({3714, "ts_token_type", "25", 2249, 's', true, 0, true, "tokid:23 alias:25 description:25", 22});
+    AddSetFunction({3716, "ts_parse", "25 25", 2249, 's', true, 0, true, "tokid:23 token:25", 19});
     AddSetFunction(
         {3322, "tsvector_unnest", "3614", 2249, 'i', true, 0, true, "lexeme:25 positions:1005 weights:1009"});
-    AddSetFunction({3425, "pg_partition_ancestors", "2205", 2205, 'v', true, 0, true, "relid:2205"});
+    AddSetFunction({3425, "pg_partition_ancestors", "2205", 2205, 'v', true, 0, true, "relid:2205", 19});
   }
 
   void AddSetFunction(const SetFunctionRow& row) {
@@ -293,6 +295,7 @@ class FunctionCatalogBuilder {
     f->volatility = VolatilityOf(row.volatility);
     f->strict = row.strict && row.returns_set;  // else NULL gives one row of nulls
     f->defaults = row.defaults;
+    f->cluster_version = row.cluster_version;
     f->rows = table_.FindRows(row.name);
     for (std::string_view rest = row.outputs; !rest.empty();) {
       const std::string_view output = rest.substr(0, rest.find(' '));

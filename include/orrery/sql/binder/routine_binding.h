@@ -85,11 +85,10 @@ struct RoutineUses {
   bool calls_stable = false;
   // Those that only the upkeep of indexes or of an online change calls, for which the role needs no privilege.
   std::vector<Oid> exempt;
-  // If the caller sets it to false, the binder sets it to true for a type or function of version_19.h.
-  std::optional<bool> needs_version_19;
-  std::optional<bool> needs_version_22;  // likewise for version_22.h
-  std::optional<bool> needs_version_24;  // and for the snapshot types
-  std::optional<bool> needs_version_26;  // see BindContext::NeedVersion26
+  // The caller clears these for a definition that nodes of earlier cluster versions must be able to read.
+  bool has_version_22 = true;
+  bool has_version_26 = true;
+  uint32_t needed_version = 0;  // the cluster version that the types, functions and syntax require
   std::vector<TriggeredChange> changes;
   std::vector<VariableUse> variables;
   // CALL: it is bound as a query of the input arguments.

@@ -15,8 +15,6 @@ inline constexpr Oid kHstoreArray = 14701;
 inline constexpr Oid kVector = 14800;
 inline constexpr Oid kVectorArray = 14801;
 inline constexpr Oid kHalfVector = 15600;
-// Whether the function is one of halfvec or a distance of bit strings.
-constexpr bool IsLaterVectorFunction(Oid function) { return function / 100 == kHalfVector / 100; }
 inline constexpr int32_t kVectorDimensionsMax = 16000;
 inline constexpr Oid kLtree = 14900;
 inline constexpr Oid kLquery = 14902;

@@ -79,6 +79,7 @@ struct Function {
     Oid type = 0;
   };
   std::vector<Output> outputs;  // OUT parameters: json_each's key and value. Empty: one value of type `result`
+  uint8_t cluster_version = 0;  // no stored definition may call the function before this version is active
 };
 
 // The form of a function that asks for a collation: that of its first argument's type (collation.h).

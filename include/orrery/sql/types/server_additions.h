@@ -17,6 +17,4 @@ inline constexpr std::string_view kPutExtensionFile = "extension.put";  // the n
 inline constexpr std::string_view kDumpConfiguration =
     "extension.config_dump";  // the relation's OID, and the condition
 
-bool IsServerAddition(const Function& function);
-
 }  // namespace orrery::sql

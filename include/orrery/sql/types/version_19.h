@@ -1,4 +1,4 @@
-// The types and functions that nodes before cluster version 19 lack. No stored definition may use them until that
+// The types and extensions that nodes before cluster version 19 lack. No stored definition may use them until that
 // version is active. Pure functions.
 #pragma once
 
@@ -9,7 +9,6 @@
 namespace orrery::sql {
 
 bool IsTypeOfVersion19(Oid type);
-bool IsFunctionOfVersion19(const Function& function);
 bool IsExtensionOfVersion19(std::string_view name);
 // 55000.
 Status AwaitsUpgrade(std::string_view what);

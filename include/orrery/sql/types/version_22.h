@@ -1,5 +1,4 @@
-// The functions that nodes before cluster version 22 lack. No stored definition may use them until that version is
-// active. Pure functions.
+// The functions of later releases of PostgreSQL, the first of which came with cluster version 22. Pure.
 #pragma once
 
 #include "orrery/sql/types/functions.h"
@@ -10,13 +9,6 @@ namespace orrery::sql {
 inline bool IsLaterFunction(const Function& function) {
   constexpr Oid kFirst = 15400, kEnd = 15500;
   return function.oid >= kFirst && function.oid < kEnd;
-}
-
-inline bool IsFunctionOfVersion22(const Function& function) {
-  const std::string_view name = function.name;
-  const bool is_of_xml = name.starts_with("xpath") || (name.starts_with("xml") && name != "xml" && name != "xml_send");
-  const bool is_of_search = name == "ts_token_type" || (name == "unaccent" && function.arguments.size() == 2);
-  return IsLaterFunction(function) || (function.oid < kFirstUserOid && (is_of_xml || is_of_search));
 }
 
 }  // namespace orrery::sql

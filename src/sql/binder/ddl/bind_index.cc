@@ -478,7 +478,7 @@ StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
   // During an upgrade, the index keeps the order of its type, which older nodes maintain.
   const RoutineUses* const uses = context_.options().routine_uses;
-  const bool is_upgraded = uses == nullptr || !uses->needs_version_22.has_value();
+  const bool is_upgraded = uses == nullptr || uses->has_version_22;
   if (is_upgraded && create.method.ends_with("gist") && !IsInverted(index) && BucketsOf(index.options) == 0)
     for (IndexPart& part : index.parts) part.by_length = HasLengthKey(TypeOfPart(table, part).oid);
   return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name, create.table.only},

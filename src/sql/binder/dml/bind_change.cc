@@ -159,7 +159,7 @@ StatusOr<RelationPtr> DmlBinder::InsertSelect(const ParsedInsert& insert, const 
   ASSIGN_OR_RETURN(std::vector<ExprPtr> exprs, InsertDefaults(insert, table));
   // Nodes before cluster version 26 do not know kInsertedQuery, so a rule stores no casts until then.
   const RoutineUses* const uses = context_.options().routine_uses;
-  const bool has_older_nodes = uses != nullptr && uses->needs_version_26.has_value();
+  const bool has_older_nodes = uses != nullptr && !uses->has_version_26;
   QueryNotes* const notes = context_.DefinesRule() && has_older_nodes ? nullptr : context_.mode().notes;
   for (size_t i = 0; i < output.result.size(); ++i) {
     const RelationColumn& column = output.root->columns[i];

@@ -363,7 +363,7 @@ class RoutineDefiner {
                             "return data type of cast function must match or be binary-coercible to target data type");
     out_.function = function.oid;
     const RoutineUses* const uses = context_.options().routine_uses;
-    const bool has_older_nodes = uses != nullptr && uses->needs_version_26.has_value();
+    const bool has_older_nodes = uses != nullptr && !uses->has_version_26;
     if (function.oid >= kFirstUserOid && arguments.size() == 1 && !has_older_nodes)
       out_.attributes.push_back(std::string(kAlwaysStoredAsCall) + "=call");
     return OkStatus();

@@ -182,7 +182,6 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
   }
   const SqlArguments arguments(program, values);
   RoutineUses uses;
-  uses.needs_version_26 = false;
   BinderOptions options = context.options();
   options.variables = &arguments;
   options.routine_uses = &uses;
@@ -216,7 +215,7 @@ Status CheckSqlBody(BindContext& context, RoutineDescriptor& routine) {
   if (routine.result != oid::kVoid)
     RETURN_IF_ERROR(CheckSqlResult(options.functions, routine.result, fields, result).status());
   if (!routine.has_standard_body) return OkStatus();
-  if (uses.needs_version_26 == true) context.NeedVersion26();
+  if (uses.needed_version >= 26) context.NeedVersion26();
   routine.needs.assign(needs.lower_bound(kFirstUserOid), needs.end());
   if (is_storable) RETURN_IF_ERROR(StoreBodyByIds(options, context.runtime_context(), routine));
   FixMeaning(uses, has_tables, routine);

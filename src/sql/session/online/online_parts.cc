@@ -23,14 +23,11 @@ Status OnlineParts::InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)
 StatusOr<std::optional<BoundDdl>> OnlineParts::BindStep(const BinderOptions& options, const ParsedStatement& statement,
                                                         SchemaSteps& steps) const {
   RoutineUses* const uses = options.routine_uses;
-  if (!state.IsActive(kv::Feature::kPartitions)) uses->needs_version_19 = false;
-  if (!state.IsActive(kv::Feature::kCompositeKeys)) uses->needs_version_22 = false;
-  if (!state.IsActive(kv::Feature::kSnapshots)) uses->needs_version_24 = false;
-  if (!state.IsActive(kv::Feature::kOrderedCounters)) uses->needs_version_26 = false;
+  uses->has_version_22 = state.IsActive(kv::Feature::kCompositeKeys);
+  uses->has_version_26 = state.IsActive(kv::Feature::kOrderedCounters);
   auto step = Binder(options).BindNextStep(state.context, statement, steps);
-  if (step.ok() && (uses->needs_version_19 == true || uses->needs_version_22 == true || uses->needs_version_24 == true))
-    return AwaitsUpgrade("a definition with a new type or function");
-  if (step.ok() && uses->needs_version_26 == true) return AwaitsUpgrade("this definition");
+  if (step.ok() && !state.IsActive(kv::Feature(uses->needed_version)))
+    return AwaitsUpgrade("a definition with a new type, function or clause");
   return step;
 }
 

@@ -21,6 +21,7 @@ struct FunctionRow {
   bool strict;
   bool variadic;
   uint8_t defaults;
+  uint8_t cluster_version = 0;  // see Function
 };
 
 // Of a function that gives rows. Its symbol is its name.
@@ -34,6 +35,7 @@ struct SetFunctionRow {
   uint8_t defaults;
   bool returns_set;          // false: one row, of type record
   std::string_view outputs;  // name:type, separated by blanks; empty: one value of type `result`
+  uint8_t cluster_version = 0;
 };
 
 struct OperatorRow {

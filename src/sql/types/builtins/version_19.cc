@@ -1,12 +1,8 @@
 #include "orrery/sql/types/version_19.h"
 
-#include <algorithm>
-
 #include "orrery/sql/types/array.h"
-#include "orrery/sql/types/large_objects.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_search.h"
-#include "sql/types/builtins/builtin_tables.h"
 
 namespace orrery::sql {
 
@@ -15,13 +11,6 @@ bool IsTypeOfVersion19(Oid type) {
   if (ElementTypeOf(type) != oid::kInvalid) type = BaseTypeOf(ElementTypeOf(type));
   return IsGeometricOrXml(type) || type == kTsVector || type == kTsQuery || type == kRegconfig ||
          type == kRegdictionary;
-}
-
-bool IsFunctionOfVersion19(const Function& function) {
-  if (function.oid >= kFirstUserOid) return false;
-  return std::ranges::count(DocumentFunctions(), function.oid, &FunctionRow::oid) > 0 ||
-         IsLargeObjectFunction(function) || function.name.starts_with("ts_") ||
-         function.name.starts_with("pg_partition_") || function.name == "make_range";
 }
 
 bool IsExtensionOfVersion19(std::string_view name) {

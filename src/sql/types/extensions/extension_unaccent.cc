@@ -30,7 +30,7 @@ Status Unaccent(EvalContext&, Args a, Datum* out) {
 
 constexpr FunctionRow kUnaccentFunctions[] = {
     {14500, "unaccent", "unaccent_dict", "25", 25, 'f', 's', true, false, 0},
-    {14502, "unaccent", "unaccent_dict", "3769 25", 25, 'f', 's', true, false, 0},
+    {14502, "unaccent", "unaccent_dict", "3769 25", 25, 'f', 's', true, false, 0, 22},
 };
 
 void RegisterUnaccent(EvaluatorTable& table) { table.Add("unaccent_dict", &Unaccent); }

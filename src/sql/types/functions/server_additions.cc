@@ -20,17 +20,17 @@ namespace {
 
 // The OIDs below 15500 are among those of IsLaterFunction, and the others among those of IsAdministrative.
 constexpr FunctionRow kAdditionRows[] = {
-    {15490, "system_user", "system_user", "", 25, 'f', 's', true, false, 0},
-    {15491, "unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0},
-    {15492, "icu_unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0},
-    {15493, "unicode_assigned", "unicode_assigned", "25", 16, 'f', 'i', true, false, 0},
-    {15494, "pg_column_toast_chunk_id", "no_chunk_id", "2276", 26, 'f', 's', true, false, 0},
-    {15983, "put_extension_file", "orrery_put_extension_file", "25 25", 2278, 'f', 'v', false, false, 0},
-    {15984, "next_cron_time", "orrery_next_cron_time", "25 1184", 1184, 'f', 'i', true, false, 0},
+    {15490, "system_user", "system_user", "", 25, 'f', 's', true, false, 0, 26},
+    {15491, "unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0, 26},
+    {15492, "icu_unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0, 26},
+    {15493, "unicode_assigned", "unicode_assigned", "25", 16, 'f', 'i', true, false, 0, 26},
+    {15494, "pg_column_toast_chunk_id", "no_chunk_id", "2276", 26, 'f', 's', true, false, 0, 26},
+    {15983, "put_extension_file", "orrery_put_extension_file", "25 25", 2278, 'f', 'v', false, false, 0, 26},
+    {15984, "next_cron_time", "orrery_next_cron_time", "25 1184", 1184, 'f', 'i', true, false, 0, 26},
 };
 constexpr SetFunctionRow kAdditionSetRows[] = {
-    {15495, kSeriesInZone, "1184 1184 1186 25", 1184, 'i', true, 0, true, ""},
-    {15496, kTablesOfPublications, "1009", 2249, 's', true, 0, true, "pubid:26 relid:26 attrs:22 qual:25"},
+    {15495, kSeriesInZone, "1184 1184 1186 25", 1184, 'i', true, 0, true, "", 26},
+    {15496, kTablesOfPublications, "1009", 2249, 's', true, 0, true, "pubid:26 relid:26 attrs:22 qual:25", 26},
 };
 
 Status SystemUserOf(EvalContext& context, Args, Datum* out) {
@@ -85,12 +85,6 @@ Status FileNodeOf(EvalContext& context, Args a, Datum* out) {
 
 std::span<const FunctionRow> ServerAdditionRows() { return kAdditionRows; }
 std::span<const SetFunctionRow> ServerAdditionSetRows() { return kAdditionSetRows; }
-
-bool IsServerAddition(const Function& function) {
-  return std::ranges::count(kAdditionRows, function.oid, &FunctionRow::oid) > 0 || function.name == kSeriesInZone ||
-         function.name == kTablesOfPublications || function.name == "pg_relation_filenode" ||
-         function.name == "pg_extension_config_dump";
-}
 
 void RegisterServerAdditions(EvaluatorTable& table) {
   table.Add("system_user", &SystemUserOf);

@@ -264,7 +264,7 @@ Status ChangeRanges(EvalContext& c, Args a, Datum* out) {
 
 std::span<const FunctionRow> OwnFunctionRows() {
   static constexpr FunctionRow kRows[] = {
-      {15300, "make_range", "make_range", "3831 2283 2283 25", 3831, 'f', 'i', false, false, 0},
+      {15300, "make_range", "make_range", "3831 2283 2283 25", 3831, 'f', 'i', false, false, 0, 19},
       {15301, "make_multirange", "make_multirange", "4537 2276", 4537, 'f', 'i', false, false, 0},
       {15950, kAuthenticationRules, kAuthenticationRules, "25", 2278, 'f', 'v', true, false, 0},
       {15990, "pg_stat_statements_reset", "reset_statements", "", 2278, 'f', 'v', true, false, 0},

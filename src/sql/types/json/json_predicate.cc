@@ -72,7 +72,7 @@ std::span<const FunctionRow> JsonPredicateRows() {
     std::array<FunctionRow, kPredicateCount * kTypes.size()> rows{};
     for (size_t i = 0; i < rows.size(); ++i) {
       const std::string_view name = kPredicates[i / kTypes.size()].function;
-      rows[i] = {Oid(kFirst + i), name, name, kTypes[i % kTypes.size()], oid::kBool, 'f', 'i', true, false, 0};
+      rows[i] = {Oid(kFirst + i), name, name, kTypes[i % kTypes.size()], oid::kBool, 'f', 'i', true, false, 0, 26};
     }
     return rows;
   }();
