@@ -25,6 +25,7 @@ int main(int argc, char** argv) {
 
   SetUnlessGiven("TZDIR", Join(bin, "../share/zoneinfo"));
   SetUnlessGiven("OPENSSL_CONF", "/dev/null");  // the system's is for another build of OpenSSL
+  SetUnlessGiven("OPENSSL_MODULES", Join(bin, "../lib/ossl-modules"));
   const char* const authorities[] = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                                      "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem", NULL};
   for (const char* const* file = authorities; *file != NULL; ++file)

@@ -52,7 +52,7 @@ add_system_files() {
   cp "$usr/bin/dbserver" "$usr/bin/dbctl"
   mkdir "$usr/libexec/loaders" "$usr/lib/locale"
   for program in dbserver dbctl; do ln -s ../../bin/orrery-loader "$usr/libexec/loaders/$program"; done
-  cp -a "$system_libraries/gconv" "$usr/lib/"
+  cp -a "$system_libraries/gconv" "$system_libraries/ossl-modules" "$usr/lib/"
   cp -aL /usr/lib/locale/C.utf8 "$usr/lib/locale/"
   cp -a /usr/share/zoneinfo "$usr/share/"
   rm -rf "$usr"/share/zoneinfo/{localtime,posix,right}

@@ -1,4 +1,4 @@
-// pgcrypto: digests, ciphers and random bytes, by OpenSSL. Public-key encryption is known only by name.
+// pgcrypto: digests, ciphers and random bytes, by OpenSSL.
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -9,6 +9,7 @@
 
 #include "sql/types/errors.h"
 #include "sql/types/extensions/extension_contents.h"
+#include "sql/types/extensions/legacy_ciphers.h"
 
 namespace orrery::sql {
 
@@ -60,7 +61,7 @@ Status KeyedDigest(EvalContext&, Args a, Datum* out) {
   return SetText({reinterpret_cast<const char*>(hash), size}, out);
 }
 
-// "aes-cbc/pad:pkcs" taken apart. `type` is null for a cipher that OpenSSL has no more.
+// "aes-cbc/pad:pkcs" taken apart.
 struct CipherChoice {
   const EVP_CIPHER* type = nullptr;
   size_t key_bytes = 0;
@@ -90,7 +91,11 @@ StatusOr<CipherChoice> ChooseCipher(std::string_view name, size_t key_bytes) {
   } else if (rest == "3des" || rest == "des3") {
     out.key_bytes = 24;
     out.type = by_block ? EVP_des_ede3_ecb() : EVP_des_ede3_cbc();
-  } else if (rest != "bf" && rest != "blowfish" && rest != "des" && rest != "cast5") {
+  } else if (rest == "bf" || rest == "blowfish" || rest == "des" || rest == "cast5") {
+    if (rest == "blowfish") rest = "bf";
+    out.key_bytes = rest == "des" ? 8 : std::clamp<size_t>(key_bytes, 1, rest == "bf" ? 56 : 16);
+    ASSIGN_OR_RETURN(out.type, FindLegacyCipher(rest + (by_block ? "-ecb" : "-cbc")));
+  } else {
     return CannotUse(name, "No such cipher algorithm");
   }
   return out;
@@ -111,9 +116,10 @@ std::optional<std::string> RunCipher(const CipherChoice& choice, Way way, std::s
   const auto block = size_t(EVP_CIPHER_get_block_size(choice.type));
   std::string padded_start(start.substr(0, block));
   padded_start.resize(block, '\0');
-  const int begun = EVP_CipherInit_ex(context.get(), choice.type, nullptr, CryptoBytes(padded_key),
-                                      CryptoBytes(padded_start), int(way));
-  if (begun != 1) return std::nullopt;
+  if (!context || EVP_CipherInit_ex(context.get(), choice.type, nullptr, nullptr, nullptr, int(way)) != 1 ||
+      EVP_CIPHER_CTX_set_key_length(context.get(), int(choice.key_bytes)) != 1 ||
+      EVP_CipherInit_ex(context.get(), nullptr, nullptr, CryptoBytes(padded_key), CryptoBytes(padded_start), -1) != 1)
+    return std::nullopt;
   EVP_CIPHER_CTX_set_padding(context.get(), choice.pads ? 1 : 0);
   std::string out(data.size() + block, '\0');
   auto* const at = reinterpret_cast<uint8_t*>(out.data());
@@ -132,7 +138,6 @@ Status Cipher(EvalContext&, Args a, Datum* out) {
   const std::string what = kWay == Way::kEncrypt ? "encrypt" : "decrypt";
   const std::string_view key = a[1].as_bytes();
   ASSIGN_OR_RETURN(const CipherChoice choice, ChooseCipher(a.back().as_bytes(), key.size()));
-  if (choice.type == nullptr) return CryptoFailed(what + " error: Cipher cannot be initialized");
   const auto done = RunCipher(choice, kWay, a[0].as_bytes(), key, a.size() > 3 ? a[2].as_bytes() : "");
   if (!done) return CryptoFailed(what + " error: " + (kWay == Way::kEncrypt ? "Encryption" : "Decryption") + " failed");
   return SetText(*done, out);

@@ -13,6 +13,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/password.h"
 #include "sql/types/binary_reader.h"
+#include "sql/types/extensions/legacy_ciphers.h"
 #include "sql/types/extensions/pgp_keys.h"
 #include "sql/types/extensions/pgp_packets.h"
 
@@ -40,7 +41,10 @@ struct PgpKey {
 
 // The key's bytes are zeros of the right length.
 StatusOr<PgpKey> KeyOfCipher(int number) {
-  if (number == 3 || number == 4) return UnsupportedError(number == 3 ? "the cipher CAST5" : "the cipher Blowfish");
+  if (number == 3 || number == 4) {
+    ASSIGN_OR_RETURN(const EVP_CIPHER* const cipher, FindLegacyCipher(number == 3 ? "cast5-cfb" : "bf-cfb"));
+    return PgpKey{cipher, 8, std::string(16, '\0')};
+  }
   if (number == 2) return PgpKey{EVP_des_ede3_cfb64(), 8, std::string(24, '\0')};
   if (number == 7) return PgpKey{EVP_aes_128_cfb128(), 16, std::string(16, '\0')};
   if (number == 8) return PgpKey{EVP_aes_192_cfb128(), 16, std::string(24, '\0')};
