@@ -16,6 +16,8 @@ inline SpecialForm FormOfArguments(Args args) { return SpecialForm::Decode(args.
 // json_constructors.cc
 Status EvaluateJsonConstructor(EvalContext& context, Args args, Datum* out);
 const Aggregate& JsonFormAggregate();
+// json_agg_strict, jsonb_object_agg_unique and their relatives.
+std::unique_ptr<const Aggregate> NewNamedJsonAggregate(std::string_view name);
 // The JSON text of a string or bytea, which is not checked.
 StatusOr<std::string_view> JsonTextOfString(const FormArgument& argument, const Datum& value);
 

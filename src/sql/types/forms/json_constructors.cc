@@ -1,6 +1,7 @@
 // The constructors of SQL/JSON. Each builds JSON text, and then converts it to the type of RETURNING.
 #include <algorithm>
 #include <cstring>
+#include <memory>
 #include <new>
 #include <string>
 #include <string_view>
@@ -90,7 +91,7 @@ Status SetFormResult(const EvalContext& context, Type type, std::string_view jso
   return OkStatus();
 }
 
-class JsonMembersAggregate final : public Aggregate {
+class JsonMembersAggregate : public Aggregate {
  public:
   size_t state_bytes() const override { return sizeof(State); }
   void Init(void* state) const override { new (state) State(); }
@@ -117,12 +118,12 @@ class JsonMembersAggregate final : public Aggregate {
     const State& own = *static_cast<const State*>(state);
     *out = Datum();
     if (own.form.empty()) return OkStatus();
-    const SpecialForm form = SpecialForm::Decode(own.form);
+    const SpecialForm form = FormOfState(own);
     ASSIGN_OR_RETURN(const std::string json, own.members.Finish(form));
     return SetFormResult(context, form.result, json, out);
   }
 
-  // The function has no OID, so only the process that has saved a state loads it.
+  // A special form has no OID, so only the process that has encoded it loads such a state.
   void Save(const void* state, std::string& out) const override {
     const State& own = *static_cast<const State*>(state);
     for (const std::string* const part : {&own.form, &own.members.text, &own.members.keys}) {
@@ -149,11 +150,40 @@ class JsonMembersAggregate final : public Aggregate {
     return own.form.capacity() + own.members.text.capacity() + own.members.keys.capacity();
   }
 
- private:
+ protected:
   struct State {
     std::string form;  // empty before the first row
     JsonMembers members;
   };
+
+  virtual SpecialForm FormOfState(const State& state) const { return SpecialForm::Decode(state.form); }
+};
+
+// An aggregate such as json_agg_strict, whose name stands for the clauses. Its states may come from other nodes, so
+// they contain no encoded form.
+class NamedJsonAggregate final : public JsonMembersAggregate {
+ public:
+  explicit NamedJsonAggregate(std::string_view name) {
+    const auto has = [&](std::string_view word) { return name.find(word) != std::string_view::npos; };
+    form_.options = {.kind = has("_object_") ? FormKind::kJsonObjectAgg : FormKind::kJsonArrayAgg,
+                     .absent_on_null = has("_strict"),
+                     .unique_keys = has("_unique")};
+    form_.result = {has("jsonb_") ? oid::kJsonb : oid::kJson};
+  }
+
+  Status Update(EvalContext& context, void* state, Args args) const override {
+    if (context.argument_types.size() != args.size()) return InternalError("an aggregate of JSON without its types");
+    State& own = *static_cast<State*>(state);
+    own.form = "named";
+    SpecialForm typed = form_;
+    for (const Oid type : context.argument_types) typed.arguments.push_back({.type = {type}});
+    return own.members.Add(context, typed, args, 0);
+  }
+
+ private:
+  SpecialForm FormOfState(const State&) const override { return form_; }
+
+  SpecialForm form_;
 };
 
 }  // namespace
@@ -183,6 +213,10 @@ Status EvaluateJsonConstructor(EvalContext& context, Args args, Datum* out) {
     if (!HasUniqueKeys(parsed)) return DuplicateJsonKey(form, "");
   }
   return SetFormResult(context, form.result, json, out);
+}
+
+std::unique_ptr<const Aggregate> NewNamedJsonAggregate(std::string_view name) {
+  return std::make_unique<NamedJsonAggregate>(name);
 }
 
 const Aggregate& JsonFormAggregate() {

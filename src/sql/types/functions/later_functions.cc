@@ -305,6 +305,14 @@ std::span<const FunctionRow> LaterFunctionRows() {
       {15434, "timezone", "timestamptz_timestamp", "1184", 1114, 'f', 's', true, false, 0, 26},
       {15435, "timezone", "timestamp_timestamptz", "1114", 1184, 'f', 's', true, false, 0, 26},
       {15436, "timezone", "timetz_at_local", "1266", 1266, 'f', 's', true, false, 0, 26},
+      {15472, "json_agg_strict", "", "2283", 114, 'a', 's', false, false, 0, 26},
+      {15473, "json_object_agg_strict", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15474, "json_object_agg_unique", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15475, "json_object_agg_unique_strict", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15476, "jsonb_agg_strict", "", "2283", 3802, 'a', 's', false, false, 0, 26},
+      {15477, "jsonb_object_agg_strict", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
+      {15478, "jsonb_object_agg_unique", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
+      {15479, "jsonb_object_agg_unique_strict", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
   };
   return kRows;
 }

@@ -4,6 +4,7 @@
 #include "sql/types/aggregates/aggregate_states.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/forms/form_evaluators.h"
 #include "sql/types/json/json_output.h"
 
 namespace orrery::sql {
@@ -148,6 +149,8 @@ const Aggregate* MakeJsonAggregate(std::string_view name, std::vector<std::uniqu
     keep.push_back(std::make_unique<JsonAggregate<JsonListState>>(shape));
   } else if (name == "jsonb_agg" || name == "jsonb_object_agg") {
     keep.push_back(std::make_unique<JsonAggregate<JsonbListState>>(shape));
+  } else if (name.ends_with("_strict") || name.ends_with("_unique")) {
+    keep.push_back(NewNamedJsonAggregate(name));
   } else {
     return nullptr;
   }
