@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/types/number_literals.h"
 #include "sql/parser/later_keywords.h"
-#include "sql/parser/number_literals.h"
 #include "sql/parser/postgres_raw_tree.h"
 #include "sql/parser/text_tokens.h"
 

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/jsonb.h"
+#include "orrery/sql/types/number_literals.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_search.h"
@@ -32,10 +33,25 @@ constexpr size_t kNameBytesMax = 63;
 constexpr uint8_t kJsonVersion = 1;  // of the binary forms of jsonb and jsonpath
 
 template <class T>
-StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name) {
-  ASSIGN_OR_RETURN(const int64_t v, ParseInteger(text, std::numeric_limits<T>::min(),
-                                                 std::numeric_limits<T>::max(), type_name));
-  return Datum::Int(v);
+StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name, Dialect dialect) {
+  constexpr int64_t kMin = std::numeric_limits<T>::min(), kMax = std::numeric_limits<T>::max();
+  const StatusOr<int64_t> value = ParseInteger(text, kMin, kMax, type_name);
+  if (value.ok()) return Datum::Int(*value);
+  const std::optional<std::string> plain = dialect == Dialect::k17 ? InputAsPlainDecimal(text) : std::nullopt;
+  if (!plain) return value.status();
+  const StatusOr<int64_t> converted = ParseInteger(*plain, kMin, kMax, type_name);
+  if (converted.ok()) return Datum::Int(*converted);
+  return converted.status().sqlstate() == "22003" ? ValueOutOfRange(type_name, text) : value.status();
+}
+
+StatusOr<Datum> ParseNumericInput(std::string_view text, Dialect dialect) {
+  const StatusOr<Numeric> value = Numeric::Parse(text);
+  if (value.ok()) return value->ToDatum();
+  const std::optional<std::string> plain = dialect == Dialect::k17 ? InputAsPlainDecimal(text) : std::nullopt;
+  if (!plain) return value.status();
+  const StatusOr<Numeric> converted = Numeric::Parse(*plain);
+  if (converted.ok()) return converted->ToDatum();
+  return converted.status().sqlstate() == "22003" ? converted.status() : value.status();
 }
 
 template <class T>
@@ -97,19 +113,16 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
       ASSIGN_OR_RETURN(const bool value, ParseBool(text));
       return Datum::Bool(value);
     }
-    case oid::kInt2: return ParseInt<int16_t>(text, "smallint");
-    case oid::kInt4: return ParseInt<int32_t>(text, "integer");
-    case oid::kInt8: return ParseInt<int64_t>(text, "bigint");
+    case oid::kInt2: return ParseInt<int16_t>(text, "smallint", context.dialect);
+    case oid::kInt4: return ParseInt<int32_t>(text, "integer", context.dialect);
+    case oid::kInt8: return ParseInt<int64_t>(text, "bigint", context.dialect);
     case oid::kOid: return IntDatum(ParseOid(text));
     case oid::kFloat4:
     case oid::kFloat8: {
       ASSIGN_OR_RETURN(const double value, ParseFloat(text, type.oid));
       return Datum::Float(value);
     }
-    case oid::kNumeric: {
-      ASSIGN_OR_RETURN(const Numeric value, Numeric::Parse(text));
-      return value.ToDatum();
-    }
+    case oid::kNumeric: return ParseNumericInput(text, context.dialect);
     case oid::kText:
     case oid::kVarchar:
     case oid::kBpchar:

@@ -12,4 +12,8 @@ bool IsPlainDecimal(std::string_view literal);
 // Returns nullopt if the type numeric cannot hold the value, or if MustStop() ends the conversion.
 std::optional<std::string> AsPlainDecimal(std::string_view literal);
 
+// The same for the input of a type, which may have spaces and a sign. Also returns nullopt if an underscore or a digit
+// is misplaced. The caller still has to parse the result.
+std::optional<std::string> InputAsPlainDecimal(std::string_view text);
+
 }  // namespace orrery::sql

@@ -1,18 +1,24 @@
-#include "sql/parser/number_literals.h"
+#include "orrery/sql/types/number_literals.h"
 
 #include <cstdint>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "orrery/base/work_limits.h"
-#include "sql/parser/text_tokens.h"
 
 namespace orrery::sql {
 namespace {
 
 // Returns 0 for a decimal literal.
 int BitsPerDigit(std::string_view literal) {
-  const char letter = literal.size() > 1 ? LowerAscii(literal[1]) : '0';
+  const char letter = literal.size() > 1 ? absl::ascii_tolower(uint8_t(literal[1])) : '0';
   return letter == 'x' ? 4 : letter == 'o' ? 3 : letter == 'b' ? 1 : 0;
+}
+
+// Returns 16 for a character that is no digit in any base.
+int ValueOfLiteralDigit(char c) {
+  if (!absl::ascii_isxdigit(uint8_t(c))) return 16;
+  return c <= '9' ? c - '0' : absl::ascii_tolower(uint8_t(c)) - 'a' + 10;
 }
 
 std::optional<std::string> DecimalOfDigits(std::string_view digits, int bits_per_digit) {
@@ -24,7 +30,7 @@ std::optional<std::string> DecimalOfDigits(std::string_view digits, int bits_per
   for (size_t at = 0; at < digits.size(); at += kDigitsPerStep) {
     const std::string_view step = digits.substr(at, kDigitsPerStep);
     uint64_t carry = 0;
-    for (const char c : step) carry = carry << bits_per_digit | uint64_t(c <= '9' ? c - '0' : LowerAscii(c) - 'a' + 10);
+    for (const char c : step) carry = carry << bits_per_digit | uint64_t(ValueOfLiteralDigit(c));
     for (uint32_t& limb : limbs) {
       carry += uint64_t{limb} << (step.size() * size_t(bits_per_digit));
       limb = uint32_t(carry % kLimbBase);
@@ -50,6 +56,23 @@ std::optional<std::string> AsPlainDecimal(std::string_view literal) {
   const int bits_per_digit = BitsPerDigit(literal);
   if (bits_per_digit == 0) return digits;
   return DecimalOfDigits(std::string_view(digits).substr(2), bits_per_digit);
+}
+
+std::optional<std::string> InputAsPlainDecimal(std::string_view text) {
+  const absl::string_view trimmed = absl::StripAsciiWhitespace({text.data(), text.size()});
+  text = {trimmed.data(), trimmed.size()};
+  const std::string sign(text.substr(0, text.starts_with('-') || text.starts_with('+') ? 1 : 0));
+  text.remove_prefix(sign.size());
+  const int bits = BitsPerDigit(text);
+  if (bits != 0 && (text[0] != '0' || text.size() == 2)) return std::nullopt;
+  const int base = bits == 0 ? 10 : 1 << bits;
+  const auto is_digit = [&](size_t i) { return i < text.size() && ValueOfLiteralDigit(text[i]) < base; };
+  for (size_t i = bits == 0 ? 0 : 2; i < text.size(); ++i) {
+    const bool fits = text[i] == '_' ? is_digit(i + 1) && (bits != 0 || is_digit(i - 1)) : bits == 0 || is_digit(i);
+    if (!fits) return std::nullopt;
+  }
+  const std::optional<std::string> digits = AsPlainDecimal(text);
+  return digits ? std::optional(sign + *digits) : std::nullopt;
 }
 
 }  // namespace orrery::sql
