@@ -27,6 +27,10 @@ class TsDictionary {
   // Appends the lexemes of a text. `position` counts its words, including stop words.
   Status Read(std::string_view text, int& position, std::vector<TsEntry>& out);
 
+  // The dialect of the caller's database, on which headlines depend.
+  Dialect dialect() const { return dialect_; }
+  void SetDialect(Dialect dialect) { dialect_ = dialect; }
+
  private:
   explicit TsDictionary(std::string_view language);
 
@@ -35,6 +39,7 @@ class TsDictionary {
   std::unique_ptr<TsDictionary> for_ascii_;                     // English, in some languages with another script
   std::shared_ptr<const std::vector<SearchMapping>> mappings_;  // null unless it is user-defined
   std::map<Oid, std::unique_ptr<TsDictionary>> mapped_;
+  Dialect dialect_ = Dialect::k15;
 };
 
 // ts_headline(): the part of a text that answers a query best, with the query's words marked.

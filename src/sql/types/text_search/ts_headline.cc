@@ -16,6 +16,7 @@ struct HeadlineOptions {
   int64_t max_words = 35, min_words = 15, short_word = 3, max_fragments = 0;
   std::string start = "<b>", stop = "</b>", delimiter = " ... ";
   bool whole_text = false;
+  Dialect dialect = Dialect::k15;
 
   Status Set(const std::string& name, const std::string& value) {
     const std::map<std::string, int64_t*> numbers = {{"maxwords", &max_words},
@@ -41,10 +42,11 @@ struct HeadlineOptions {
 
   Status Check() const {
     if (whole_text) return OkStatus();
-    if (min_words >= max_words) return InvalidParameter("MinWords should be less than MaxWords");
-    if (min_words <= 0) return InvalidParameter("MinWords should be positive");
-    if (short_word < 0) return InvalidParameter("ShortWord should be >= 0");
-    return max_fragments < 0 ? InvalidParameter("MaxFragments should be >= 0") : OkStatus();
+    const std::string must = dialect == Dialect::k15 ? " should be " : " must be ";
+    if (min_words >= max_words) return InvalidParameter("MinWords" + must + "less than MaxWords");
+    if (min_words <= 0) return InvalidParameter("MinWords" + must + "positive");
+    if (short_word < 0) return InvalidParameter("ShortWord" + must + ">= 0");
+    return max_fragments < 0 ? InvalidParameter("MaxFragments" + must + ">= 0") : OkStatus();
   }
 };
 
@@ -86,6 +88,50 @@ Status ReadHeadlineOptions(std::string_view text, HeadlineOptions& out) {
   }
   return out.Check();
 }
+
+// The occurrences of the lexemes and phrases through which a text matches a query, in the shape of the query.
+class MatchedTerms {
+ public:
+  static constexpr int kNone = INT32_MAX;
+
+  MatchedTerms(const TsQuery& query, const TsLookup& lookup) : is_or_(query.kind() == TsQuery::Kind::kOr) {
+    if (query.kind() == TsQuery::Kind::kNot || !MatchesQuery(query, lookup)) return;
+    if (!is_or_ && query.kind() != TsQuery::Kind::kAnd) {
+      own_ = FindOccurrences(query, lookup);
+      return;
+    }
+    for (const TsQuery& operand : {query.left(), query.right()}) {
+      MatchedTerms terms(operand, lookup);
+      if (!terms.operands_.empty() || !terms.own_.ends.empty()) operands_.push_back(std::move(terms));
+    }
+  }
+
+  // The first position by which all required terms have ended, at `from` or later.
+  int FirstEnd(int from) const {
+    SpendWork(8);
+    if (operands_.empty()) {
+      const auto end = std::ranges::lower_bound(own_.ends, from);
+      return end == own_.ends.end() ? kNone : *end;
+    }
+    const int left = operands_[0].FirstEnd(from), right = operands_.size() > 1 ? operands_[1].FirstEnd(from) : left;
+    return is_or_ ? std::min(left, right) : std::max(left, right);
+  }
+
+  // The last position from which all required terms start, at `to` or earlier; 0 if there is none.
+  int LastStart(int to) const {
+    if (operands_.empty()) {
+      const auto after = std::ranges::upper_bound(own_.ends, to + own_.width);
+      return after == own_.ends.begin() ? 0 : *std::prev(after) - own_.width;
+    }
+    const int left = operands_[0].LastStart(to), right = operands_.size() > 1 ? operands_[1].LastStart(to) : left;
+    return is_or_ ? std::max(left, right) : std::min(left, right);
+  }
+
+ private:
+  bool is_or_;
+  TsOccurrences own_;
+  std::vector<MatchedTerms> operands_;
+};
 
 class Headliner {
  public:
@@ -165,19 +211,35 @@ class Headliner {
     return s;
   }
 
-  bool Matches(std::span<const Hit> hits) const {
-    return MatchesQuery(query_, [&](const TsQuery& lexeme, std::vector<int>* positions) {
+  static TsLookup LookupAmong(std::span<const Hit> hits) {
+    return [hits](const TsQuery& lexeme, std::vector<int>* positions) {
+      SpendWork(hits.size());
       for (const Hit& hit : hits) {
         if (!lexeme.Admits(hit.lexeme)) continue;
         if (positions == nullptr) return TsFound::kYes;
         positions->push_back(hit.position);
       }
       return positions == nullptr || positions->empty() ? TsFound::kNo : TsFound::kYes;
-    });
+    };
+  }
+  bool Matches(std::span<const Hit> hits) const { return MatchesQuery(query_, LookupAmong(hits)); }
+
+  // From PostgreSQL 16 on, a cover contains no shorter one, may have any length, and the whole text has to match.
+  std::vector<Stretch> MinimalCovers() const {
+    const MatchedTerms terms(query_, LookupAmong(hits_));
+    std::vector<Stretch> out;
+    for (int start = 0, end = 0; (end = terms.FirstEnd(start)) != MatchedTerms::kNone; ++start) {
+      start = std::max(start, terms.LastStart(end));
+      const std::span<const Hit> hits(std::ranges::lower_bound(hits_, start, {}, &Hit::position),
+                                      std::ranges::upper_bound(hits_, end, {}, &Hit::position));
+      if (!hits.empty() && Matches(hits)) out.push_back({hits.front().piece, hits.back().piece});
+    }
+    return out;
   }
 
   // The shortest cover from each hit, unless it is far longer than the headline.
   std::vector<Stretch> Covers() const {
+    if (options_.dialect == Dialect::k17) return MinimalCovers();
     const double longest =
         std::max(10.0 * double(options_.max_words), 100.0) * std::max(double(options_.max_fragments), 1.0);
     std::vector<Stretch> out;
@@ -262,7 +324,7 @@ class Headliner {
 
 StatusOr<std::string> MakeHeadline(TsDictionary& dictionary, std::string_view text, const TsQuery& query,
                                    std::string_view options) {
-  HeadlineOptions read;
+  HeadlineOptions read{.dialect = dictionary.dialect()};
   RETURN_IF_ERROR(ReadHeadlineOptions(options, read));
   Headliner headliner(query, read);
   headliner.Read(dictionary, text);

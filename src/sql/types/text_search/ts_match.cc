@@ -75,6 +75,11 @@ bool MatchesTwoWords(const TsQuery& phrase, const TsVector& document) {
 
 }  // namespace
 
+TsOccurrences FindOccurrences(const TsQuery& query, const TsLookup& lookup) {
+  MatchEnds ends = EndsOf(query, lookup);
+  return ends.is_complement ? TsOccurrences() : TsOccurrences{std::move(ends.listed), ends.width};
+}
+
 bool MatchesQuery(const TsQuery& query, const TsLookup& lookup) {
   SpendWork(32);
   switch (query.kind()) {

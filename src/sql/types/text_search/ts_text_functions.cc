@@ -25,6 +25,7 @@ Status WithDictionary(EvalContext& context, Args a, Datum* out) {
   const bool is_given = a[0].kind() == Datum::Kind::kInt;
   ASSIGN_OR_RETURN(const Oid chosen, is_given ? Oid(a[0].as_int()) : CurrentSearchConfiguration(context));
   ASSIGN_OR_RETURN(TsDictionary dictionary, TsDictionary::Open(chosen, context.format.session));
+  dictionary.SetDialect(context.format.dialect);
   ASSIGN_OR_RETURN(*out, kFunction(dictionary, a.subspan(is_given ? 1 : 0)));
   return OkStatus();
 }

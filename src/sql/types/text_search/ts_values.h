@@ -74,6 +74,12 @@ enum class TsFound : uint8_t { kNo, kYes, kWithoutPositions };
 using TsLookup = std::function<TsFound(const TsQuery& lexeme, std::vector<int>* positions)>;
 bool MatchesQuery(const TsQuery& query, const TsLookup& lookup);
 bool MatchesQuery(const TsQuery& query, const TsVector& document);
+// Where a lexeme or a phrase occurs. A phrase of only negated lexemes has no occurrences.
+struct TsOccurrences {
+  std::vector<int> ends;  // ascending
+  int width = 0;          // from the first position of each to its last
+};
+TsOccurrences FindOccurrences(const TsQuery& query, const TsLookup& lookup);
 
 extern const TypeForms kTsVectorForms, kTsQueryForms, kRegconfigForms, kRegdictionaryForms;
 void RegisterSearchValueFunctions(EvaluatorTable& table);
