@@ -95,6 +95,22 @@ EXTENSION_TYPES = """\
     {15101, "_query_int", "query_int[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15100},
     {15600, "halfvec", "halfvec", -1, false, 'i', 'b', 'U', false, 15601, 46, 47, 2414, 2415, false, 0},
     {15601, "_halfvec", "halfvec[]", -1, false, 'i', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 15600},
+    {16000, "ean13", "ean13", 8, true, 'd', 'b', 'U', false, 16001, 46, 47, 2414, 2415, false, 0},
+    {16001, "_ean13", "ean13[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16000},
+    {16002, "isbn13", "isbn13", 8, true, 'd', 'b', 'U', false, 16003, 46, 47, 2414, 2415, false, 0},
+    {16003, "_isbn13", "isbn13[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16002},
+    {16004, "ismn13", "ismn13", 8, true, 'd', 'b', 'U', false, 16005, 46, 47, 2414, 2415, false, 0},
+    {16005, "_ismn13", "ismn13[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16004},
+    {16006, "issn13", "issn13", 8, true, 'd', 'b', 'U', false, 16007, 46, 47, 2414, 2415, false, 0},
+    {16007, "_issn13", "issn13[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16006},
+    {16008, "isbn", "isbn", 8, true, 'd', 'b', 'U', false, 16009, 46, 47, 2414, 2415, false, 0},
+    {16009, "_isbn", "isbn[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16008},
+    {16010, "ismn", "ismn", 8, true, 'd', 'b', 'U', false, 16011, 46, 47, 2414, 2415, false, 0},
+    {16011, "_ismn", "ismn[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16010},
+    {16012, "issn", "issn", 8, true, 'd', 'b', 'U', false, 16013, 46, 47, 2414, 2415, false, 0},
+    {16013, "_issn", "issn[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16012},
+    {16014, "upc", "upc", 8, true, 'd', 'b', 'U', false, 16015, 46, 47, 2414, 2415, false, 0},
+    {16015, "_upc", "upc[]", -1, false, 'd', 'b', 'A', false, 0, 750, 751, 2400, 2401, false, 16014},
 """
 
 
@@ -169,7 +185,7 @@ SYMBOL = """case when p.prokind = 'a' then 'agg_' || p.proname when p.proname ~ 
 CLUSTER_VERSION = f"""case
     when p.proname in ('xmlagg', 'xmlcomment', 'xmlconcat2', 'to_regcollation', 'pg_relation_filenode',
                        'pg_extension_config_dump', 'pg_last_xact_replay_timestamp') then 26
-    when (p.proargtypes::oid[] || p.prorettype) && array['txid_snapshot'::regtype, 'pg_snapshot']::oid[] then 24
+    when (p.proargtypes::oid[] || p.prorettype) && array['txid_snapshot', 'pg_snapshot']::regtype[]::oid[] then 24
     when p.proname in ('xmlexists', 'xmlvalidate', 'xpath', 'xpath_exists') then 22
     when (p.proargtypes::oid[] || p.prorettype) && array{list(DOCUMENTS)}::oid[]
          or p.proname in ('pg_partition_root', 'ts_match_tt') then 19 end"""

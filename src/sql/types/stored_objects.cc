@@ -179,7 +179,7 @@ std::vector<Oid> RoutinesNamedBy(std::string_view sql) {
 
 std::string ExtensionMarkOf(Oid function) {
   if (function >= kFirstUserOid) return "#" + std::to_string(function);
-  if (function < kExtensionFunctionOids || function >= kExtensionFunctionOidsEnd) return "";
+  if (!IsExtensionFunction(function)) return "";
   for (const ExtensionContents& contents : AllExtensionContents()) {
     const auto is_it = [&](const auto& row) { return row.oid == function; };
     if (std::ranges::none_of(contents.functions, is_it) && std::ranges::none_of(contents.set_functions, is_it))

@@ -9,6 +9,7 @@
 #include "sql/types/acl_forms.h"
 #include "sql/types/containers/range_forms.h"
 #include "sql/types/extensions/cube.h"
+#include "sql/types/extensions/isn.h"
 #include "sql/types/text_search/ts_values.h"
 
 namespace orrery::sql {
@@ -61,6 +62,7 @@ const TypeForms* FindForms(Oid type) {
     case kXmlType: return &kXmlForms;
     default:
       if (IsCollated(type)) return &kCollatedForms;
+      if (form >= IsnTypeOid(0) && form < kFirstIsnFunction) return FindIsnForms(form);
       return IsGeometricOrXml(form) ? FindShapeForms(form) : FindRangeForms(form);
   }
 }

@@ -9,7 +9,8 @@ namespace orrery::sql {
 constexpr std::string_view RequiredExtension(std::string_view name) { return name == "earthdistance" ? "cube" : ""; }
 
 constexpr bool IsExtensionOfVersion26(std::string_view name) {
-  return name == "amcheck" || name == "bloom" || name == "cube" || name == "earthdistance" || name == "pgstattuple";
+  return name == "amcheck" || name == "bloom" || name == "cube" || name == "earthdistance" || name == "isn" ||
+         name == "pgstattuple";
 }
 
 }  // namespace orrery::sql

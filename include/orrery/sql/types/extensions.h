@@ -23,7 +23,10 @@ inline constexpr std::string_view kFirstExtension = "plpgsql";
 
 // Functions of extensions have OIDs from here on, below those of users' objects.
 inline constexpr uint32_t kExtensionFunctionOids = 14400;
-inline constexpr uint32_t kExtensionFunctionOidsEnd = 15200;
+constexpr bool IsExtensionFunction(uint32_t oid) {
+  const bool is_of_halfvec = oid >= 15600 && oid < 15700, is_of_isn = oid >= 16000 && oid < 16384;
+  return (oid >= kExtensionFunctionOids && oid < 15200) || is_of_halfvec || is_of_isn;
+}
 // The bit in BuildFunctionCatalog's `extensions` that makes a stable function of an extension immutable; 0 if it has
 // none. Applications declare that of unaccent, in order to index its results.
 constexpr uint32_t ImmutableBitOf(uint32_t function) {
@@ -32,5 +35,7 @@ constexpr uint32_t ImmutableBitOf(uint32_t function) {
 }
 // Of tsm_system_rows: returns its argument if that is a valid sample size.
 inline constexpr uint32_t kSystemRowsFunction = 15190;
+// Of isn: while it is on, input may have a wrong check digit.
+inline constexpr std::string_view kWeakIsnSetting = "isn.weak";
 
 }  // namespace orrery::sql

@@ -214,7 +214,7 @@ StatusOr<ExprPtr> FunctionResolver::ScalarCall(const ParsedExpr& expr, const Res
 bool FunctionResolver::IsOfExtension(std::string_view function) const {
   const auto overloads = Overloads(function);
   return std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) {
-    return f->oid >= kExtensionFunctionOids && f->oid < kExtensionFunctionOidsEnd;
+    return IsExtensionFunction(f->oid);
   });
 }
 

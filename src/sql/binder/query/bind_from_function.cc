@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/stored_names.h"
@@ -33,7 +34,9 @@ StatusOr<TablePtr> QueryBinder::PopulatedTable(const ParsedExpr& call) {
     return out;
   const std::vector<std::string>& type = call.args[0]->type.names;
   const std::string schema = type.size() > 1 ? type[type.size() - 2] : "";
-  if (schema == "pg_catalog" || FindTypeByName(type.back())) return out;
+  const ExtensionType* const brought = FindExtensionType(type.back());
+  const bool is_absent = brought != nullptr && !context_.options().functions.FindFunction(brought->function);
+  if (schema == "pg_catalog" || (FindTypeByName(type.back()) && !is_absent)) return out;
   if (schema != kRelationsById) {
     ASSIGN_OR_RETURN(const Oid made, catalog_.MadeType(call.args[0]->type));
     if (made != oid::kInvalid) return out;

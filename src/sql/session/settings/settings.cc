@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/retained_memory.h"
 #include "sql/session/settings/setting_values.h"
@@ -20,10 +21,11 @@ std::string_view Trim(std::string_view s) {
   return s;
 }
 
-// The settings of pgvector. They have no default value, because the default depends on the index.
+// The settings of extensions. They have no default value, because that of pgvector's depends on the index.
 const SettingDefinition* FindExtensionSetting(std::string_view lower) {
   static constexpr SettingDefinition kSettings[] = {
       {.name = "hnsw.ef_search", .kind = SettingDefinition::Kind::kInt, .min = 1},
+      {.name = kWeakIsnSetting, .kind = SettingDefinition::Kind::kBool},
       {.name = "ivfflat.probes", .kind = SettingDefinition::Kind::kInt, .min = 1}};
   const auto* const found = std::ranges::find(kSettings, lower, &SettingDefinition::name);
   return found == std::end(kSettings) ? nullptr : found;
@@ -610,6 +612,7 @@ void Settings::Changed() {
                   Get("datestyle").value_or("") + '\0' + Get("intervalstyle").value_or("") + '\0' +
                   Get("bytea_output").value_or("") + '\0' +
                   Get("extra_float_digits").value_or("") + (hot_.quotes_all_identifiers ? "q" : "");
+  if (Get(kWeakIsnSetting) == "on") hot_.plan_key += 'w';
   RefreshPlanner();
 }
 

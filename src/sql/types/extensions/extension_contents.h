@@ -27,6 +27,7 @@ enum ExtensionBit : uint32_t {
   kEarthDistanceExtension = 8192,
   kAmcheckExtension = 16384,
   kTupleStatisticsExtension = 32768,
+  kIsnExtension = 65536,
 };
 
 struct ExtensionContents {
@@ -54,12 +55,13 @@ ExtensionContents TablefuncContents();
 ExtensionContents CubeContents();
 ExtensionContents EarthDistanceContents();
 ExtensionContents AmcheckContents();
+ExtensionContents IsnContents();
 ExtensionContents TupleStatisticsContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
   return {FuzzyStringsContents(),    TrigramsContents(),  CryptoContents(), UnaccentContents(), UuidContents(),
           CitextContents(),          HstoreContents(),    VectorContents(), LtreeContents(),    IntarrayContents(),
           SystemRowsContents(),      TablefuncContents(), CubeContents(),   AmcheckContents(),  EarthDistanceContents(),
-          TupleStatisticsContents(), HalfVectorContents()};
+          TupleStatisticsContents(), HalfVectorContents(), IsnContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

@@ -5,6 +5,7 @@
 #include "orrery/sql/types/extension_types.h"
 #include "sql/types/extensions/cube.h"
 #include "sql/types/extensions/extension_contents.h"
+#include "sql/types/extensions/isn.h"
 
 namespace orrery::sql {
 
@@ -20,6 +21,7 @@ std::span<const BuiltinExtension> BuiltinExtensions() {
       {"fuzzystrmatch", "1.1", "determine similarities and distance between strings", kFuzzyStringsExtension},
       {"hstore", "1.8", "data type for storing sets of (key, value) pairs", kHstoreExtension},
       {"intarray", "1.5", "functions, operators, and index support for 1-D arrays of integers", kIntarrayExtension},
+      {"isn", "1.2", "the standard numbers of books, music, serials and other products", kIsnExtension},
       {"ltree", "1.2", "data type for hierarchical tree-like structures", kLtreeExtension},
       {"pg_stat_statements", "1.10", "statistics of the statements that the cluster has run"},
       {"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams", kTrigramsExtension},
@@ -41,6 +43,10 @@ const BuiltinExtension* FindBuiltinExtension(std::string_view name) {
   return found == all.end() ? nullptr : &*found;
 }
 
+static constexpr ExtensionType IsnExtensionType(size_t position) {
+  return {kIsnTypes[position].name, IsnTypeOid(position), IsnTypeOid(position) + 1, kFirstIsnFunction, "isn"};
+}
+
 std::span<const ExtensionType> ExtensionTypes() {
   static constexpr ExtensionType kAll[] = {{kCitextName, kCitext, kCitextArray, 14510},
                                            {"cube", kCubeType, kCubeType + 1, kCubeMarkFunction},
@@ -51,7 +57,10 @@ std::span<const ExtensionType> ExtensionTypes() {
                                            {"ltree", kLtree, kLtree + 1, 14910},
                                            {"lquery", kLquery, kLquery + 1, 14910, "ltree"},
                                            {"ltxtquery", kLtxtquery, kLtxtquery + 1, 14910, "ltree"},
-                                           {"query_int", kIntegerQuery, kIntegerQuery + 1, 15110, "intarray"}};
+                                           {"query_int", kIntegerQuery, kIntegerQuery + 1, 15110, "intarray"},
+                                           IsnExtensionType(0), IsnExtensionType(1), IsnExtensionType(2),
+                                           IsnExtensionType(3), IsnExtensionType(4), IsnExtensionType(5),
+                                           IsnExtensionType(6), IsnExtensionType(7)};
   return kAll;
 }
 
