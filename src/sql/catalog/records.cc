@@ -91,6 +91,7 @@ std::string CommentKey(const CommentId& id) {
   return key;
 }
 kv::Span AllComments() { return WholeIndex(kCommentTableId, 1); }
+kv::Span AllExtensionFiles() { return WholeIndex(kCommentTableId, 2); }
 kv::Span CommentsOf(DescriptorId owner) {
   std::string prefix = IndexPrefix(kCommentTableId, 1);
   ordered::AppendUint(prefix, owner.value());

@@ -46,6 +46,8 @@ struct HoldRecord {
 inline constexpr DescriptorId kAccessTableId{6};
 std::string RoleKey(RoleId id);
 kv::Span AllRoles();
+// They are in a table of the catalog, so that backups and standbys have them (extension_files.h).
+kv::Span AllExtensionFiles();
 // With kAllDatabases, these are the keys of an undivided catalog.
 std::string TypeKey(DescriptorId database, DescriptorId id);
 kv::Span TypeRecords(DescriptorId database);

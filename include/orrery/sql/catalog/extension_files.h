@@ -1,5 +1,5 @@
 // The control files and scripts of extensions that are written in SQL and PL/pgSQL. The server bundles some, and an
-// administrator stores others in cluster records (docs/formats/keys.md), where every node finds them. Thread-safe.
+// administrator stores others in the catalog (docs/formats/catalog.md), where every node finds them. Thread-safe.
 #pragma once
 
 #include <optional>

@@ -13,11 +13,11 @@
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/extensions/bundled_extensions.h"
+#include "sql/catalog/records.h"
 
 namespace orrery::sql {
 namespace {
 
-constexpr std::string_view kPackageRecords = "extension/";
 constexpr size_t kControlBytesMax = 64 << 10, kScriptBytesMax = 3 << 20, kScriptsMax = 1000, kFileNameBytesMax = 200;
 
 struct PackageRecord {
@@ -32,9 +32,9 @@ struct PackageRecord {
   }
 };
 
-std::string PackageKey(std::string_view name) { return kv::ClusterKey(std::string(kPackageRecords).append(name)); }
+std::string PackageKey(std::string_view name) { return AllExtensionFiles().start.append("p").append(name); }
 std::string ScriptKey(const std::string& name, const std::string& script) {
-  return kv::ClusterKey("extension_script/" + name + "--" + script);
+  return AllExtensionFiles().start + "s" + name + "--" + script;
 }
 
 Status BadControlFile(const std::string& name, const std::string& problem) {

@@ -82,6 +82,7 @@ class ImageReader {
       else gone_.insert(relation.id);
       return OkStatus();
     }
+    if (extension_files_.Contains(key)) out_.extension_files.emplace_back(key, value);
     if (comments_.Contains(key)) return Append(value, "comment", out_.comments);
     if (dependencies_.Contains(key)) return Append(value, "dependency", out_.dependencies);
     return catalogs_.Add(key,
@@ -115,6 +116,7 @@ class ImageReader {
   const kv::Span descriptors_ = AllDescriptors();
   const kv::Span comments_ = AllComments();
   const kv::Span dependencies_ = AllNeeds();
+  const kv::Span extension_files_ = AllExtensionFiles();
   CatalogRecords catalogs_;
   std::set<DescriptorId> gone_;
   BackedUpCatalog out_;

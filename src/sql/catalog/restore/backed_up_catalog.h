@@ -22,6 +22,7 @@ struct BackedUpCatalog {
   std::vector<TableDescriptor> relations;  // by id
   std::vector<CommentRecord> comments;
   std::vector<DependencyRecord> dependencies;
+  std::vector<std::pair<std::string, std::string>> extension_files;  // keys and values
 
   // Null if there is none.
   const TableDescriptor* Find(DescriptorId id) const;

@@ -192,6 +192,16 @@ Status ClusterRestore::WriteComments() {
   return Write(write);
 }
 
+// A script may have megabytes, so each file is written separately.
+Status ClusterRestore::WriteExtensionFiles() {
+  kv::Batch write;
+  for (const auto& [key, value] : backup_.extension_files) {
+    write.Put(key, value);
+    RETURN_IF_ERROR(Write(write));
+  }
+  return OkStatus();
+}
+
 Status ClusterRestore::WriteDependencies() {
   kv::Batch write;
   for (const DependencyRecord& dependency : backup_.dependencies) {
@@ -234,6 +244,7 @@ Status ClusterRestore::Run(Mode mode) {
   RETURN_IF_ERROR(WriteSchemas(*access));
   RETURN_IF_ERROR(WriteRelations(std::move(relations)));
   RETURN_IF_ERROR(WriteComments());
+  RETURN_IF_ERROR(WriteExtensionFiles());
   return WriteDependencies();
 }
 

@@ -31,6 +31,7 @@ class ClusterRestore {
   Status WriteSchemas(const Access& before);
   Status WriteRelations(std::vector<TableDescriptor> relations);
   Status WriteComments();
+  Status WriteExtensionFiles();
   Status WriteDependencies();
   std::string DatabaseOf(const TableDescriptor& relation) const;
   Status WriteIfMany(kv::Batch& write);
