@@ -14,7 +14,8 @@ namespace {
 Status CheckReversible(MigrationSide& source) {
   ASSIGN_OR_RETURN(const std::string may_subscribe,
                    source.Value("SELECT current_setting('is_superuser')::bool OR EXISTS (SELECT FROM pg_roles "
-                                "WHERE rolname = 'pg_create_subscription' AND pg_has_role(oid, 'USAGE'))"));
+                                "WHERE rolname = 'pg_create_subscription' AND pg_has_role(oid, 'USAGE') "
+                                "AND version() NOT LIKE '%OrreryDB%')"));
   if (may_subscribe != "t") return FailedPreconditionError("--reverse needs a role that may subscribe on the source");
   ASSIGN_OR_RETURN(const auto tables,
                    source.Query(absl::StrCat("SELECT c.oid::regclass", kUserRelations,

@@ -19,9 +19,10 @@ inline constexpr RoleId kMonitor = 3373;            // pg_monitor
 inline constexpr RoleId kDatabaseOwner = 6171;      // pg_database_owner: whoever owns the database is a member
 inline constexpr RoleId kReadAllData = 6181;        // pg_read_all_data
 inline constexpr RoleId kWriteAllData = 6182;       // pg_write_all_data
+inline constexpr RoleId kSubscriber = 6304;         // pg_create_subscription
 inline constexpr RoleId kMaintainer = 6337;         // pg_maintain
 // Whether PostgreSQL added the predefined role after release 15. It can be granted from cluster version 26 on.
-constexpr bool IsLaterRole(RoleId role) { return role == 4550 || role == 6304 || role == kMaintainer; }
+constexpr bool IsLaterRole(RoleId role) { return role == 4550 || role == kSubscriber || role == kMaintainer; }
 
 enum class ObjectKind : uint8_t { kTable, kColumn, kSequence, kSchema, kDatabase, kFunction, kLanguage, kType };
 

@@ -44,8 +44,17 @@ class ReplicationDdl {
     return PermissionDenied("database", found != nullptr ? found->name : "");
   }
 
+  // A subscription applies changes in a session of the node, to which quotas and fences do not apply.
+  Status CheckSupportsOwner(RoleId role) const {
+    if (!statement_.is_subscription || access_.IsSuperuser(role) || !access_.Inherits(role, kSubscriber))
+      return OkStatus();
+    return UnsupportedError("a subscription through the role pg_create_subscription")
+        .WithHint("The owner of a subscription must be a superuser.");
+  }
+
   Status Create(const std::string& name) {
     if (!ddl_.scope.catalog().has_partitions()) return AwaitsUpgrade(statement_.command);
+    RETURN_IF_ERROR(CheckSupportsOwner(ddl_.scope.role()));
     if (statement_.is_subscription) RETURN_IF_ERROR(CheckSuperuserTo(ddl_, "create subscriptions"));
     RETURN_IF_ERROR(CheckMayCreate(ddl_.scope.role()));
     Object object;
@@ -70,6 +79,7 @@ class ReplicationDdl {
     ASSIGN_OR_RETURN(object.owner, roles.Find(statement_.owner));
     if (access_.Find(object.owner) == nullptr) return {Code::kNotFound, "42704", "role \"public\" does not exist"};
     RETURN_IF_ERROR(roles.CheckMember(object.owner));
+    RETURN_IF_ERROR(CheckSupportsOwner(object.owner));
     if (statement_.is_subscription && !access_.IsSuperuser(object.owner))
       return {Code::kPermissionDenied, "42501",
               "permission denied to change owner of subscription \"" + object.name + "\""};

@@ -12,10 +12,10 @@ Status CheckSubscriptionOptionNames(const ReplicationStatement& statement) {
     case kCreate:
       return CheckOptionNames(
           statement, {"connect", "enabled", "create_slot", "slot_name", "copy_data", "synchronous_commit", "binary",
-                      "streaming", "two_phase", "disable_on_error"});
+                      "streaming", "two_phase", "disable_on_error", "origin", "failover", "run_as_owner", "password_required"});
     case kSetOptions:
       return CheckOptionNames(statement,
-                              {"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error"});
+                              {"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error", "origin", "failover", "run_as_owner", "password_required"});
     case kEnable: return OkStatus();
     case kSkip: return CheckOptionNames(statement, {"lsn"});
     case kRefresh: return CheckOptionNames(statement, {"copy_data"});
@@ -23,11 +23,24 @@ Status CheckSubscriptionOptionNames(const ReplicationStatement& statement) {
   }
 }
 
-Status SetSubscriptionOptions(const ReplicationStatement& statement, SubscriptionDescriptor& subscription) {
-  for (const std::string name : {"binary", "streaming", "two_phase"}) {
+// These options can have only one value.
+Status CheckFixedOptions(const ReplicationStatement& statement) {
+  const auto refuse = [](const std::string& option) { return UnsupportedError("the subscription option " + option); };
+  if (TextOption(statement, "streaming") == "parallel") return refuse("streaming");
+  for (const std::string name : {"binary", "streaming", "two_phase", "failover"}) {
     ASSIGN_OR_RETURN(const bool is_on, FlagOption(statement, name, false));
-    if (is_on) return UnsupportedError("the subscription option " + name);
+    if (is_on) return refuse(name);
   }
+  for (const std::string name : {"run_as_owner", "password_required"}) {
+    ASSIGN_OR_RETURN(const bool is_on, FlagOption(statement, name, true));
+    if (!is_on) return refuse(name + " = false");
+  }
+  const std::string origin = TextOption(statement, "origin").value_or("any");
+  return origin == "any" ? OkStatus() : refuse("origin = " + origin);
+}
+
+Status SetSubscriptionOptions(const ReplicationStatement& statement, SubscriptionDescriptor& subscription) {
+  RETURN_IF_ERROR(CheckFixedOptions(statement));
   ASSIGN_OR_RETURN(subscription.enabled, FlagOption(statement, "enabled", subscription.enabled));
   ASSIGN_OR_RETURN(subscription.disable_on_error,
                    FlagOption(statement, "disable_on_error", subscription.disable_on_error));

@@ -89,7 +89,7 @@ constexpr ColumnEdit kColumnEdits[] = {
     {"pg_stats", "", "range_bounds_histogram text"},
     {"pg_subscription", "substream", "substream char!", "subtwophasestate", &LetterOfFlag},
     {"pg_subscription", "", "subpasswordrequired bool!", "subconninfo", &AlwaysTrue},
-    {"pg_subscription", "", "subrunasowner bool!", "subconninfo", &AlwaysFalse},
+    {"pg_subscription", "", "subrunasowner bool!", "subconninfo", &AlwaysTrue},
     {"pg_subscription", "", "subfailover bool!", "subconninfo", &AlwaysFalse},
     {"pg_subscription", "", "suborigin text", "", &AnyOrigin},
 };
