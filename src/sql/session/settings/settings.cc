@@ -273,6 +273,15 @@ Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
   return UnsupportedError(std::string(d.name) + " = " + std::string(value));
 }
+
+// The settings of pg_cron would otherwise be accepted as custom parameters, and have no effect.
+Status CheckNotOfCron(const std::string& key) {
+  static constexpr std::string_view kNames[] = {
+      "database_name", "enable_superuser_jobs", "host",     "launch_active_jobs",    "log_min_messages", "log_run",
+      "log_statement", "max_running_jobs",      "timezone", "use_background_workers"};
+  if (!key.starts_with("cron.") || std::ranges::count(kNames, key.substr(key.find('.') + 1)) == 0) return OkStatus();
+  return UnsupportedError("the parameter " + key);
+}
 }  // namespace
 
 StatusOr<std::string> Settings::Validate(const SettingDefinition& d, std::string_view value) const {
@@ -308,6 +317,7 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
   std::string canonical(value);
   if (definition == nullptr) {
     if (key.find('.') == std::string::npos) return Unrecognized(name);
+    RETURN_IF_ERROR(CheckNotOfCron(key));
     if (const SettingDefinition* const known = FindExtensionSetting(key); known != nullptr && !value.empty()) {
       ASSIGN_OR_RETURN(canonical, Validate(*known, value));
     }
@@ -346,7 +356,7 @@ Status Settings::CheckStored(std::string_view name, std::string_view value) cons
   // It is stored as name=value, and would be read as another parameter.
   if (key.find('=') != std::string::npos)
     return {Code::kInvalidArgument, "42602", "invalid configuration parameter name \"" + std::string(name) + "\""};
-  if (definition == nullptr) return key.find('.') == std::string::npos ? Unrecognized(name) : OkStatus();
+  if (definition == nullptr) return key.find('.') == std::string::npos ? Unrecognized(name) : CheckNotOfCron(key);
   if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
   return Validate(*definition, value).status();
 }
