@@ -10,6 +10,7 @@
 #include "orrery/base/status.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/session/client_session.h"
 #include "sql/session/retained_memory.h"
@@ -88,6 +89,7 @@ class SessionTransaction {
     ++serial;
     replaced_functions.clear();
     written_storages.clear();
+    row_changes.clear();
     deferred = {};
     large_objects.clear();
     key_moves.reset();
@@ -133,6 +135,7 @@ class SessionTransaction {
   std::vector<SessionSavepoint> savepoints;
   // Storages whose rows the transaction itself has written, noted once it has changed a schema.
   std::vector<DescriptorId> written_storages;
+  std::vector<std::pair<DescriptorId, RowChanges>> row_changes;  // for pg_stat_xact_all_tables
   DeferredKeys deferred;
   std::vector<OpenLargeObject> large_objects;  // by descriptor
   std::unique_ptr<KeyMoves> key_moves;  // null until a cursor is declared

@@ -20,6 +20,7 @@ namespace orrery::sql {
 
 class CatalogReader;
 struct ExtensionPackage;
+struct RowChanges;
 class StatisticsBook;
 
 // One setting as pg_settings shows it.
@@ -156,6 +157,7 @@ struct VirtualContext {
   StatisticsBook* statistics = nullptr;  // null: none are known
   std::function<std::vector<ScanCount>(const runtime::Context&)> scans = {};  // one for each node and index
   std::function<StatusOr<std::vector<ExtensionPackage>>()> extension_packages = {};
+  std::function<RowChanges(DescriptorId)> own_changes = {};  // of the current transaction
   bool wants_later_columns = false;  // set while a catalog is read in the shape of PostgreSQL 17 (later_catalogs.h)
 };
 

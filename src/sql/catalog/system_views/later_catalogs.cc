@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/finding_table.h"
+#include "orrery/sql/catalog/wait_events.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 
 namespace orrery::sql {
@@ -94,7 +95,7 @@ constexpr ColumnEdit kColumnEdits[] = {
     {"pg_subscription", "", "suborigin text", "", &AnyOrigin},
 };
 
-// These describe processes and buffers that this server does not have.
+// The first two describe processes and buffers that this server does not have.
 constexpr RelationSpec kCheckpointer = {
     15880, 'v', "pg_stat_checkpointer",
     "num_timed int8, num_requested int8, restartpoints_timed int8, restartpoints_req int8, restartpoints_done int8, "
@@ -110,11 +111,11 @@ constexpr Schema kCatalogSchema = {"pg_catalog", kPgCatalogSchemaId};
 
 class FixedRows final : public VirtualTable {
  public:
-  explicit FixedRows(std::vector<Row> rows) : rows_(std::move(rows)) {}
+  explicit FixedRows(StatusOr<std::vector<Row>> rows) : rows_(std::move(rows)) {}
   StatusOr<std::vector<Row>> Rows(const runtime::Context&, VirtualContext&) const override { return rows_; }
 
  private:
-  const std::vector<Row> rows_;
+  const StatusOr<std::vector<Row>> rows_;
 };
 
 class ReshapedTable final : public FindingTable {
@@ -211,7 +212,7 @@ TablePtr LaterForm(const TablePtr& earlier) {
   return later;
 }
 
-TablePtr WithFixedRows(const RelationSpec& relation, std::vector<Row> rows) {
+TablePtr WithFixedRows(const RelationSpec& relation, StatusOr<std::vector<Row>> rows) {
   auto table = MakeVirtualTable(kCatalogSchema, relation);
   table->virtual_table = std::make_shared<FixedRows>(std::move(rows));
   return table;
@@ -224,9 +225,13 @@ std::vector<TablePtr> LaterCatalogs(const std::vector<TablePtr>& earlier) {
   later.reserve(earlier.size());
   for (const TablePtr& table : earlier) later.push_back(LaterForm(table));
   const Datum zero = Datum::Int(0), no_time = Datum::Float(0);
-  later.push_back(WithFixedRows(kCheckpointer, {{zero, zero, zero, zero, zero, no_time, no_time, zero, Datum()}}));
-  later.push_back(WithFixedRows(kStatIo, {}));
-  later.push_back(WithFixedRows(kWaitEvents, {}));
+  later.push_back(WithFixedRows(kCheckpointer, std::vector<Row>{{zero, zero, zero, zero, zero, no_time, no_time, zero, Datum()}}));
+  later.push_back(WithFixedRows(kStatIo, UnsupportedError("the view pg_stat_io").WithHint("Use the metrics of the nodes.")));
+  std::vector<Row> waits;
+  waits.reserve(kShownWaitEvents.size());
+  for (const ShownWaitEvent& wait : kShownWaitEvents)
+    waits.push_back({Text(wait.type), Text(wait.name), Text(wait.description)});
+  later.push_back(WithFixedRows(kWaitEvents, std::move(waits)));
   return later;
 }
 

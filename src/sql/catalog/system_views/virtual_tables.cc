@@ -200,6 +200,7 @@ class ComputedTable final : public FindingTable {
     RETURN_IF_ERROR(SetClusterLists(source, view));
     SetScans(context, source, view);
     view.statistics = source.statistics;
+    view.own_changes = source.own_changes;
     view.statistics_of = [&](const Table& table) {
       return source.statistics == nullptr ? nullptr : source.statistics->Find(context, table.id());
     };

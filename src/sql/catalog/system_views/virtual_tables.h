@@ -98,6 +98,7 @@ struct CatalogView {
   std::span<const Datum> wanted_kinds = {};  // if rows are filtered by FindingColumn::By::kKind
   bool wants_later_columns = false;          // see later_catalogs.h
   std::vector<ExtensionPackage> extension_packages = {};  // for makers that show them
+  std::function<RowChanges(DescriptorId)> own_changes = {};
   Dialect dialect() const { return access->DialectOf(database); }
 };
 // Whether the reader may want rows of this kind.

@@ -54,6 +54,17 @@ void StatTables(const CatalogView& view, std::vector<Row>& rows) {
   }
 }
 
+// Scans are not counted for each transaction.
+void TransactionStatTables(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (table->is_view()) continue;
+    const RowChanges changes = view.own_changes ? view.own_changes(table->id()) : RowChanges();
+    rows.push_back({Datum::Int(TableOid(*table)), Text(table->schema_name), Text(table->name()), Datum(), Datum(),
+                    Datum(), Datum(), Datum::Int(int64_t(changes.inserted)), Datum::Int(int64_t(changes.updated)),
+                    Datum::Int(int64_t(changes.deleted)), Datum::Int(0)});
+  }
+}
+
 // Values as an array's text, as psql shows anyarray. A long one may have been cut off: it is left out.
 Datum Values(const CatalogView& view, Oid type, const std::vector<std::string>& keys) {
   if (keys.empty()) return Datum();
@@ -138,6 +149,8 @@ constexpr RowMaker kStatisticsMakers[] = {
     {"pg_catalog.pg_stat_wal", kNoTables, &WalStatistics},
     {"pg_catalog.pg_stat_bgwriter", kNoTables, &BackgroundWriter},
     {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_xact_all_tables", kTables, &TransactionStatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_xact_user_tables", kTables, &TransactionStatTables, kByAnalyzedTable},
     {"pg_catalog.pg_statistic_ext", kTables, &StatisticsObjects, kByTableOfObject},
     {"pg_catalog.pg_stats", kTables, &Stats, kByDescribedTable},
 };

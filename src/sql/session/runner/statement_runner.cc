@@ -210,6 +210,11 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
   context->statistics = state_.shared.services.statistics;
   context->activity = [this] { return ClusterActivityWithLockWaits(state_); };
   context->scans = state_.shared.services.scans;
+  context->own_changes = [this](DescriptorId table) {
+    for (const auto& [id, changes] : transaction_.row_changes)
+      if (id == table) return changes;
+    return RowChanges();
+  };
   if (state_.shared.services.list_locks) {
     context->locks = [this] { return state_.shared.services.list_locks(state_.context); };
   }
@@ -249,17 +254,27 @@ void StatementRunner::NoteChanges(const PhysicalPlan& plan, uint64_t rows) const
   StatisticsBook* const book = state_.shared.services.statistics;
   if (book == nullptr || plan.read_only || rows == 0 || !plan.root) return;
   const PhysicalNode& root = *plan.root;
+  const auto note = [&](DescriptorId table, const RowChanges& changes) {
+    book->NoteChanges(table, changes);
+    if (transaction_.state() == SessionTransaction::State::kNone && !transaction_.txn) return;  // it has committed
+    auto& all = transaction_.row_changes;
+    const auto found = std::ranges::find_if(all, [&](const auto& counted) { return counted.first == table; });
+    RowChanges& own = found != all.end() ? found->second : all.emplace_back(table, RowChanges()).second;
+    own.inserted += changes.inserted;
+    own.updated += changes.updated;
+    own.deleted += changes.deleted;
+  };
   switch (root.kind) {
-    case PhysicalKind::kInsert: return book->NoteChanges(root.As<PhysicalInsert>().table->id(), {.inserted = rows});
+    case PhysicalKind::kInsert: return note(root.As<PhysicalInsert>().table->id(), {.inserted = rows});
     case PhysicalKind::kPointInsert:
-      return book->NoteChanges(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
-    case PhysicalKind::kUpdate: return book->NoteChanges(root.As<PhysicalUpdate>().table->id(), {.updated = rows});
+      return note(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
+    case PhysicalKind::kUpdate: return note(root.As<PhysicalUpdate>().table->id(), {.updated = rows});
     case PhysicalKind::kPointUpdate:
-      return book->NoteChanges(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
-    case PhysicalKind::kDelete: return book->NoteChanges(root.As<PhysicalDelete>().table->id(), {.deleted = rows});
+      return note(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
+    case PhysicalKind::kDelete: return note(root.As<PhysicalDelete>().table->id(), {.deleted = rows});
     case PhysicalKind::kPointDelete:
-      return book->NoteChanges(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
-    case PhysicalKind::kMerge: return book->NoteChanges(root.As<PhysicalMerge>().table->id(), {.updated = rows});
+      return note(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
+    case PhysicalKind::kMerge: return note(root.As<PhysicalMerge>().table->id(), {.updated = rows});
     default: return;
   }
 }

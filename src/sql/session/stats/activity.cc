@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include "orrery/sql/catalog/wait_events.h"
+
 namespace orrery::sql {
 
 void SessionActivity::Open(const SessionStart& start, int32_t pid, TimestampUs now, DescriptorId database) {
@@ -71,17 +73,13 @@ void SessionActivity::ShowSender(std::string_view stream) {
 }
 
 ActivityRow SessionActivity::Row() const {
-  static constexpr std::pair<const char*, const char*> kWaits[runtime::kWaitEventCount + 1] = {
-      {"Lock", "transactionid"},
-      {"Timeout", "PgSleep"},
-      {"IPC", "RangeLease"},
-      {"LWLock", "Latch"},
-      {"IPC", "SyncRep"},
-      {"IPC", "RemoteRequest"},
-      {"", ""}};
+  static_assert(kShownWaitEvents[runtime::kWaitEventCount - 1].name == "RemoteRequest");
   runtime::MutexLock lock(mutex_);
   ActivityRow row = row_;
-  std::tie(row.wait_type, row.wait_event) = kWaits[size_t(waits_->current())];
+  if (const auto wait = size_t(waits_->current()); wait < runtime::kWaitEventCount) {
+    row.wait_type = kShownWaitEvents[wait].type;
+    row.wait_event = kShownWaitEvents[wait].name;
+  }
   row.query_id = query_id_;
   if (!stream_) return row;
   row.wait_type = "Activity";
