@@ -297,6 +297,7 @@ void Connection::Impl::OpenSession(const runtime::Context& context) {
   AppendInt32(output_, session_->backend_pid());
   AppendInt32(output_, session_->cancel_secret());
   EndMessage(output_, key);
+  session_->SendLoginNotices(sink_);
   phase_ = Phase::kReady;
   ReadyForQuery();
 }

@@ -12,9 +12,33 @@
 namespace orrery::sql {
 namespace {
 
+// Stores the first notices of login triggers until the client can receive them.
+class LoginNotices final : public NoAnswer {
+ public:
+  void SendNotice(const ClientNotice& notice) override {
+    constexpr size_t kNoticesMax = 100;
+    if (notices_.size() < kNoticesMax) notices_.push_back(notice);
+  }
+  bool Rewind(uint64_t) override {
+    notices_.clear();
+    return true;
+  }
+  void PassTo(ResultSink& sink) {
+    for (const ClientNotice& notice : std::exchange(notices_, {})) sink.SendNotice(notice);
+  }
+
+ private:
+  std::vector<ClientNotice> notices_;
+};
+
 class ContainedSession final : public TerminableSession {
  public:
   explicit ContainedSession(std::unique_ptr<Session> session) : session_(std::move(session)) {}
+
+  Status FireLoginTriggers() {
+    return Run([&] { return session_->FireLoginTriggers(login_notices_); });
+  }
+  void SendLoginNotices(ResultSink& sink) override { login_notices_.PassTo(sink); }
 
   StatusOr<Progress> Query(const runtime::Context& context, std::string_view text, ResultSink& sink) override {
     if (Logs()) {
@@ -158,13 +182,16 @@ class ContainedSession final : public TerminableSession {
   }
 
   const std::unique_ptr<Session> session_;
+  LoginNotices login_notices_;
   Status failure_;
 };
 
 }  // namespace
 
-std::unique_ptr<ClientSession> NewContainedSession(std::unique_ptr<Session> session) {
-  return std::make_unique<ContainedSession>(std::move(session));
+StatusOr<std::unique_ptr<ClientSession>> NewContainedSession(std::unique_ptr<Session> session) {
+  auto contained = std::make_unique<ContainedSession>(std::move(session));
+  RETURN_IF_ERROR(contained->FireLoginTriggers());
+  return std::unique_ptr<ClientSession>(std::move(contained));
 }
 
 Status UseForCommands(ClientSession& session, const bool& is_removing) {

@@ -10,6 +10,7 @@ namespace orrery::sql {
 
 class Session;
 
-std::unique_ptr<ClientSession> NewContainedSession(std::unique_ptr<Session> session);
+// Fails if a login trigger does.
+StatusOr<std::unique_ptr<ClientSession>> NewContainedSession(std::unique_ptr<Session> session);
 
 }  // namespace orrery::sql

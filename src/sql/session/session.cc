@@ -32,6 +32,7 @@
 #include "sql/session/online/change_job.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal.h"
+#include "sql/session/routines/ddl_triggers.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/scope.h"
 #include "sql/session/session_roles.h"
@@ -125,6 +126,17 @@ Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
     RETURN_IF_ERROR(state_.settings.SetDefault(name, value));
   }
   return OkStatus();
+}
+
+Status Session::FireLoginTriggers(ResultSink& sink) {
+  if (state_.is_node || !HasLoginTrigger(*roles_.known(), state_.slot->database())) return OkStatus();
+  Scope scope(*this, &sink);
+  return scope.Finish(controller_.WithRetries(Commit::kWithStatement, &sink, [&](kv::Txn&) {
+    RETURN_IF_ERROR(names_.Refresh());
+    RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).Fire({"login", "LOGIN"}));
+    state_.SendNotes(sink);
+    return controller_.CommitStatement();
+  }));
 }
 
 Status Session::UseForCommands(const bool& is_removing) {

@@ -64,6 +64,8 @@ class Session final : public ClientSession {
   ~Session() override;
   // Whom `access` lets in, and the parameters of the start-up packet.
   Status ApplyStart(const SessionStart& start, AccessPtr access);
+  // Runs them in a transaction of their own. After an error, the client must not get the session.
+  Status FireLoginTriggers(ResultSink& sink);
   // Continues an online schema change whose client is gone.
   Status ResumeJob(jobs::Job& job);
   // Ends the session after a request was unwound (containment.h).

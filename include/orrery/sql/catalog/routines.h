@@ -169,4 +169,7 @@ std::string RoutineKindName(RoutineKind kind);
 // The user-defined types in a stored expression or query.
 std::vector<Oid> TypesNamedBy(std::string_view sql);
 
+// Whether the database has an event trigger ON login, enabled or not.
+bool HasLoginTrigger(const Access& access, DescriptorId database);
+
 }  // namespace orrery::sql

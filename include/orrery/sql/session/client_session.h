@@ -119,6 +119,8 @@ struct StatementDescription {
 class ClientSession {
  public:
   virtual ~ClientSession() = default;
+  // Sends the notices that login triggers have raised while the session was opened.
+  virtual void SendLoginNotices(ResultSink&) {}
 
   // Simple protocol: all statements of `text`. After kCopyIn the rest follows within CopyDone.
   virtual StatusOr<Progress> Query(const runtime::Context& context, std::string_view text, ResultSink& sink) = 0;

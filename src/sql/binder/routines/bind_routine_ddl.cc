@@ -372,7 +372,11 @@ class RoutineDefiner {
   Status DefineEventTrigger() {
     out_.body = create_.body.value_or("");
     if (out_.body == "table_rewrite") return UnsupportedError("event table_rewrite");
-    if (out_.body != "ddl_command_start" && out_.body != "ddl_command_end" && out_.body != "sql_drop")
+    const bool is_login = out_.body == "login";
+    if (is_login) context_.NeedVersion26();
+    if (is_login && !create_.attributes.empty())
+      return context_.Error("0A000", "tag filtering is not supported for login event triggers");
+    if (!is_login && out_.body != "ddl_command_start" && out_.body != "ddl_command_end" && out_.body != "sql_drop")
       return context_.Error("42601", "unrecognized event name \"" + out_.body + "\"");
     for (const CreateRoutine::Attribute& filter : create_.attributes) {
       if (filter.name != "tag") return context_.Error("42601", "unrecognized filter variable \"" + filter.name + "\"");

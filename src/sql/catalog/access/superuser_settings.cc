@@ -14,6 +14,7 @@ bool IsSuperuserSetting(std::string_view name) {
       "compute_query_id",
       "deadlock_timeout",
       "dynamic_library_path",
+      "event_triggers",
       "jit_dump_bitcode",
       "lc_messages",
       "lo_compat_privileges",

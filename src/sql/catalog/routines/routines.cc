@@ -132,4 +132,10 @@ std::string RoutineKindName(RoutineKind kind) {
   return size_t(kind) < std::size(kNames) ? kNames[size_t(kind)] : "routine";
 }
 
+bool HasLoginTrigger(const Access& access, DescriptorId database) {
+  return std::ranges::any_of(RoutinesOf(access), [&](const RoutinePtr& routine) {
+    return routine->kind == RoutineKind::kEventTrigger && routine->database == database && routine->body == "login";
+  });
+}
+
 }  // namespace orrery::sql

@@ -49,7 +49,7 @@ constexpr ColumnEdit kColumnEdits[] = {
     {"pg_collation", "colliculocale", "colllocale text", "collversion"},
     {"pg_collation", "", "collicurules text", "collversion"},
     {"pg_constraint", "coninhcount", "coninhcount int2!", "connoinherit"},
-    {"pg_database", "", "dathasloginevt bool!", "datconnlimit", &AlwaysFalse},
+    {"pg_database", "", "dathasloginevt bool", "datconnlimit", nullptr, true},
     {"pg_database", "daticulocale", "datlocale text", "datcollversion"},
     {"pg_database", "", "daticurules text", "datcollversion"},
     {"pg_hba_file_rules", "", "rule_number int4", "line_number", nullptr, true},

@@ -6,6 +6,7 @@
 
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/types/array.h"
@@ -46,6 +47,8 @@ void Database(const CatalogView& view, std::vector<Row>& rows) {
          Datum::Int(database.sessions_max ? int64_t(*database.sessions_max) : -1), Datum::Int(0), Datum::Int(0),
          Datum::Int(kDefaultTablespace), locale, locale, provided.empty() ? Datum() : Text(provided),
          version.empty() ? Datum() : Text(version), GrantItems(database.grants)});
+    if (view.wants_later_columns && database.id == view.database)  // the triggers of other databases are not known
+      rows.back().push_back(Datum::Bool(HasLoginTrigger(*view.access, database.id)));
   }
 }
 

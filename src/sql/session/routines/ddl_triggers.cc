@@ -113,6 +113,7 @@ void DescribeEffects(const DdlObjects& before, const DdlObjects& after, EventTri
 }  // namespace
 
 Status DdlTriggers::Fire(const EventTriggerCall& call) {
+  if (state_.settings.Get("event_triggers") == "off") return OkStatus();
   ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
   const DescriptorId database = catalog_.Get().database();
   std::map<std::string, Oid> functions;

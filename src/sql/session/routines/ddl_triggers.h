@@ -15,10 +15,9 @@ class DdlTriggers {
 
   Status RunStatement(const CompiledStatement& statement, StatementHooks::Step change);
   Status RunTruncate(const TruncateTablesCommand& command, StatementHooks::Step truncate);
-
- private:
   Status Fire(const EventTriggerCall& call);
 
+ private:
   SessionState& state_;
   CurrentTransaction& transaction_;
   SessionRoles& roles_;

@@ -17,7 +17,7 @@ std::vector<SettingDefinition> LaterSettingDefinitions() {
   constexpr std::string_view kInert = "Accepted for PostgreSQL's clients; has no effect on this server.";
   std::vector<SettingDefinition> all = {
       {"createrole_self_grant", K::kString, "", "Sets the options with which a role is granted to its creator."},
-      {"event_triggers", K::kBool, "on", "Shows that event triggers fire."},
+      {"event_triggers", K::kBool, "on", "Lets event triggers fire."},
       {"scram_iterations", K::kInt, "4096", "Shows the iteration count of new password verifiers.", kFixed, true},
       {"reserved_connections", K::kInt, "0", "Shows the connections for pg_use_reserved_connections.", kFixed},
       {"allow_alter_system", K::kBool, "off", "Shows whether ALTER SYSTEM is allowed.", kFixed},

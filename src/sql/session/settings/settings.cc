@@ -267,7 +267,6 @@ Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   static constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
       {"array_nulls", "off"},
       {"default_with_oids", "on"},
-      {"event_triggers", "off"},
       {"transform_null_equals", "on"},
   };
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
