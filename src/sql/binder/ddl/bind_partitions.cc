@@ -126,11 +126,12 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
   if (table.strategy == PartitionStrategy::kList && create.partition_key.size() > 1)
     return context_.Error("42P17", "cannot use \"list\" partition strategy with more than one column");
   for (const ParsedIndexElement& element : create.partition_key) {
-    if (!element.collation.empty() || !element.operator_class.empty())
-      return UnsupportedError("a collation or operator class in a partition key");
     if (!element.expr && std::ranges::count(table.columns, element.column, &ColumnDescriptor::name) == 0)
       return context_.Error("42703", "column \"" + element.column + "\" named in partition key does not exist");
     ASSIGN_OR_RETURN(const IndexPart part, indexes_.IndexPartOf(element, "btree", table));
+    if (!element.collation.empty() || !part.operator_class.empty()) context_.NeedVersion26();
+    if (part.collation != 0 && NondeterministicCollation(TypeOfPart(table, part).collation) != 0)
+      return UnsupportedError("a nondeterministic collation in a partition key");
     bool reads_column = false;
     for (const ColumnDescriptor& column : table.columns) {
       if (!UsesColumn(SqlOfPart(table, part), column.name)) continue;
@@ -144,7 +145,7 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
       return UnsupportedError("partitioning by type " + std::string(TypeName(type)));
     const uint32_t own = part.column_id != 0 ? TypeOfPart(table, part).collation : part.own_collation;
     if (table.strategy == PartitionStrategy::kRange && ElementTypeOf(type) != oid::kInvalid && IsCollatable(type) &&
-        SortsByRules(own != 0 ? own : context_.options().collation))
+        SortsByRules(part.collation != 0 ? part.collation : own != 0 ? own : context_.options().collation))
       return UnsupportedError("range partitioning by an array with an ICU collation");
     if (table.strategy == PartitionStrategy::kHash && !HasPartitionHash(type))
       return UnsupportedError("hash partitioning by type " + std::string(TypeName(type)));

@@ -131,6 +131,10 @@ std::string ExclusionDefinition(const Table& table, const IndexDescriptor& index
          (index.initially_deferred ? " INITIALLY DEFERRED" : "");
 }
 
+std::string PartitionKeyColumn(const Table& table, const IndexPart& part, const DefinitionNames& names) {
+  return PartWithOrder(table, {}, part, Parentheses::kAll, names);
+}
+
 std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses,
                         const DefinitionNames& names) {
   if (position == 0) return "";

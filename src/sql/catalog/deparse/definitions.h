@@ -42,6 +42,8 @@ std::string IndexDefinition(const Table& table, const IndexDescriptor& index, Ta
 // The column at `position` (from 1) of the index; empty if there is none.
 std::string IndexColumn(const Table& table, const IndexDescriptor& index, size_t position, Parentheses parentheses,
                         const DefinitionNames& names);
+// With its collation and operator class.
+std::string PartitionKeyColumn(const Table& table, const IndexPart& part, const DefinitionNames& names);
 // "PRIMARY KEY (a, b)", "UNIQUE (a) INCLUDE (b)".
 std::string KeyDefinition(const Table& table, const IndexDescriptor& index);
 // "CHECK ((a > 0)) NOT VALID", pretty: "CHECK (a > 0) NOT VALID".

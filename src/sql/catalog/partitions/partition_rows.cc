@@ -6,6 +6,7 @@
 #include "orrery/sql/types/collation.h"
 #include "sql/catalog/deparse/definitions.h"
 #include "sql/catalog/object_oids.h"
+#include "sql/catalog/system_views/operator_classes.h"
 
 namespace orrery::sql {
 namespace {
@@ -35,9 +36,10 @@ void PartitionedTableRows(const CatalogView& view, std::vector<Row>& rows) {
       const Type type = TypeOfPart(d, part);
       const TypeInfo* const info = FindType(type.oid);
       columns.push_back(part.column_id);
-      classes.push_back(DefaultOperatorClass(type.oid));
-      collations.push_back(type.collation == 0 && info != nullptr && info->has_collation ? kDefaultCollation
-                                                                                         : type.collation);
+      constexpr Oid kBtreeMethod = 403;
+      classes.push_back(FindOperatorClass(kBtreeMethod, part.operator_class, type.oid));
+      const Oid collation = part.collation != 0 ? part.collation : type.collation;
+      collations.push_back(collation == 0 && info != nullptr && info->has_collation ? kDefaultCollation : collation);
       if (part.column_id == 0) expressions.push_back(part.expression_sql);
     }
     const bool has_default = !d.children.empty() && d.children.back().bound.is_default;
@@ -91,10 +93,9 @@ void ShowHierarchy(const Relations& relations, const Table& table, const IndexDe
 std::optional<std::string> PartitionKeyText(const Table& table, const DefinitionNames& names) {
   constexpr const char* kStrategies[] = {"", "RANGE (", "LIST (", "HASH ("};
   if (!table.descriptor.is_partitioned()) return std::nullopt;
-  const IndexDescriptor key{.parts = table.descriptor.partition_key};
   std::vector<std::string> parts;
-  while (parts.size() < key.parts.size())
-    parts.push_back(IndexColumn(table, key, parts.size() + 1, Parentheses::kAll, names));
+  parts.reserve(table.descriptor.partition_key.size());
+  for (const IndexPart& part : table.descriptor.partition_key) parts.push_back(PartitionKeyColumn(table, part, names));
   return kStrategies[size_t(table.descriptor.strategy)] + absl::StrJoin(parts, ", ") + ")";
 }
 

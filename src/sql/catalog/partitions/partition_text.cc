@@ -6,6 +6,8 @@
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
@@ -25,6 +27,11 @@ std::string BoundLiteral(Oid type, const PartitionValue& stored) {
 
 std::string JoinedConditions(const std::vector<std::string>& conditions, const char* word) {
   return conditions.size() == 1 ? conditions[0] : "(" + absl::StrJoin(conditions, word) + ")";
+}
+
+std::string StoredCollationName(Oid collation) {
+  if (collation < kFirstUserOid) return QuoteIdentifier(FindCollation(collation)->name);
+  return std::string(kCollationsByOid) + ".\"" + std::to_string(collation) + "\"";
 }
 
 class ConditionWriter {
@@ -87,7 +94,12 @@ class ConditionWriter {
     return text[0] == '\'' && IsBuiltIn(part) ? text + "::" + FormatType(type) : text;
   }
   std::string Test(size_t part, const std::string& rest) const {
-    return "(" + SqlOfPart(table_, table_.partition_key[part]) + " " + rest + ")";
+    const IndexPart& key = table_.partition_key[part];
+    const Oid collation = key.operator_class.ends_with("_pattern_ops") ? FindSystemCollation("C")->oid : key.collation;
+    std::string operand = SqlOfPart(table_, key);
+    if (collation != 0 && (rest[0] == '<' || rest[0] == '>'))  // equality is the same under all that a key can have
+      operand = "(" + operand + " COLLATE " + StoredCollationName(collation) + ")";
+    return "(" + operand + " " + rest + ")";
   }
 
   const TableDescriptor& table_;
