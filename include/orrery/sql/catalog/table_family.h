@@ -44,6 +44,8 @@ struct TableFamily {
 
 // `tables` are in the order of TableFamily::members.
 TablePtr MakeFamilyTable(const std::vector<TablePtr>& tables);
+// A column of the family, as the members that have it describe it. Precondition: it is not `tableoid`.
+const ColumnDescriptor& OwnColumnOf(const TableFamily& family, uint32_t ordinal);
 // The ordinals of the columns that identify a row of any table.
 std::vector<uint32_t> IdentityOf(const Table& table);
 

@@ -2,6 +2,7 @@
 // the parser's own, so that no name a client writes can be mistaken for them.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "orrery/sql/parser/parsed_expression.h"
@@ -14,6 +15,11 @@ inline constexpr std::string_view kCurrentOf = "WHERE CURRENT OF";
 // knows them again. They are columns named kRowKeyColumn, which nobody is shown.
 inline constexpr std::string_view kRowKeys = "row keys";
 inline constexpr std::string_view kRowKeyColumn = "\x01key";
+// For a table with descendants, the first has the column number 0 and is the tableoid. The others, which are the keys
+// of all members, have these names.
+inline std::string FamilyKeyName(const auto& column) {
+  return std::string(kRowKeyColumn) + (column.hidden ? '-' : '+') + std::to_string(column.type) + ' ' + column.name;
+}
 
 inline bool IsWord(const ParsedExpr& expr, std::string_view word) {
   return expr.kind == ParsedExpr::Kind::kKeyword && expr.text == word;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/cursor_words.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/query/query_binder.h"
@@ -119,15 +120,18 @@ void QueryBinder::AddRowKeys(Block& block) const {
   std::vector<Target> keys;
   const std::vector<RelationColumn>& given = block.relation->columns;
   for (const Relation* scan : scans.found) {
-    if (scan->table->family || (locks && scan->lock.strength == RowLock::kNone)) continue;
-    for (const Table::KeyPart& part : scan->table->key()) {
-      const RelationColumn& column = scan->columns[part.ordinal];
+    if (locks && scan->lock.strength == RowLock::kNone) continue;
+    for (const uint32_t ordinal : IdentityOf(*scan->table)) {
+      const RelationColumn& column = scan->columns[ordinal];
       if (std::ranges::find(given, column.id, &RelationColumn::id) == given.end()) return;
       Target& key = keys.emplace_back();
       key.expr = MakeColumn(column.id, column.type, column.name);
       key.name = kRowKeyColumn;
       key.table_oid = uint32_t(scan->table->id().value());
-      key.number = uint16_t(scan->table->columns()[part.ordinal].id);
+      key.number = uint16_t(scan->table->columns()[ordinal].id);
+      if (!scan->table->family) continue;
+      if (ordinal == scan->table->family->tableoid) key.number = 0;
+      else key.name = FamilyKeyName(OwnColumnOf(*scan->table->family, ordinal));
     }
   }
   for (Block::Sort& sort : block.sort) sort.target += sort.target >= block.visible ? keys.size() : 0;

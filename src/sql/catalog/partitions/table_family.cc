@@ -54,6 +54,13 @@ TablePtr MakeFamilyTable(const std::vector<TablePtr>& tables) {
   return out;
 }
 
+const ColumnDescriptor& OwnColumnOf(const TableFamily& family, uint32_t ordinal) {
+  const auto has_it = [&](const TableFamily::Member& one) { return std::ranges::count(one.ordinals, ordinal) > 0; };
+  const auto member = std::ranges::find_if(family.members, has_it);
+  ORRERY_ASSERT(member != family.members.end(), "a column of a family belongs to a member");
+  return member->table->columns()[size_t(std::ranges::find(member->ordinals, ordinal) - member->ordinals.begin())];
+}
+
 std::vector<uint32_t> IdentityOf(const Table& table) {
   if (table.family) return table.family->identity;
   std::vector<uint32_t> out;

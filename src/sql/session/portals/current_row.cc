@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -10,6 +12,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/binder/bound_statement.h"
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "orrery/sql/parser/cursor_words.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -31,6 +34,39 @@ const ParsedExpr* ConditionOf(const ParsedNode& node) {
   return nullptr;
 }
 
+// Whether `table` is `root`, or one of its descendants that the query reads.
+bool IsReadThrough(const CompiledStatement& query, DescriptorId root, DescriptorId table) {
+  std::map<DescriptorId, const Table*> unvisited;
+  for (const TableUse& use : query.uses)
+    if (use.table && table != root) unvisited[use.table->id()] = use.table.get();
+  std::vector<DescriptorId> above{table};
+  for (size_t i = 0; i < above.size(); ++i) {
+    if (const auto found = unvisited.extract(above[i]))
+      std::ranges::copy(found.mapped()->descriptor.parents, std::back_inserter(above));
+  }
+  return std::ranges::count(above, root) > 0;
+}
+
+// The member of the target that has the cursor's row; null if the row is in another table.
+const Table* MemberWithRow(const Table& target, const Datum& tableoid) {
+  const DescriptorId id(tableoid.is_null() ? 0 : uint64_t(tableoid.as_int()));
+  if (!target.family) return id == target.id() ? &target : nullptr;
+  const auto found = target.family->by_id.find(id);
+  return found == target.family->by_id.end() ? nullptr : target.family->members[found->second].table.get();
+}
+
+// The values of IdentityOf(target) for a row of its member. They are all NULL if the row has been deleted.
+std::vector<Datum> IdentityOfRow(const Table& target, const Table& member, std::vector<Datum> key) {
+  if (!target.family) return key;
+  const TableFamily& family = *target.family;
+  std::vector<Datum> own(member.columns().size()), row(target.columns().size()), out;
+  for (size_t i = 0; i < key.size(); ++i) own[member.key()[i].ordinal] = key[i];
+  if (!key[0].is_null()) family.Widen(family.members[family.by_id.at(member.id())], own, row);
+  out.reserve(family.identity.size());
+  for (const uint32_t ordinal : family.identity) out.push_back(row[ordinal].Owned());
+  return out;
+}
+
 }  // namespace
 
 Status CurrentRow::Bound(const ParsedStatement& parsed, const BoundStatement& bound, size_t given,
@@ -42,7 +78,7 @@ Status CurrentRow::Bound(const ParsedStatement& parsed, const BoundStatement& bo
   const auto* const update = std::get_if<BoundUpdate>(&bound.node);
   const auto* const deletion = std::get_if<BoundDelete>(&bound.node);
   const TablePtr target = update ? update->table : deletion ? deletion->table : nullptr;
-  if (!is_it || !target || bound.parameter_types.size() != given + target->key().size())
+  if (!is_it || !target || bound.parameter_types.size() != given + IdentityOf(*target).size())
     return UnsupportedError("WHERE CURRENT OF inside of another statement");
   out.cursor = condition->names[0];
   out.cursor_target = target;
@@ -73,7 +109,12 @@ StatusOr<size_t> CurrentRow::FindKey(const Portal& portal, const Table& table) c
   size_t count = 0;
   size_t found = 0;
   for (size_t i = 0; i < portal.keys.size(); ++i) {
-    if (portal.keys[i].table_oid != table.id().value() || portal.keys[i].column_number != first_column) continue;
+    const ResultColumn& key = portal.keys[i];
+    const DescriptorId scanned(key.table_oid);
+    const bool is_start = key.column_number == 0
+                              ? IsReadThrough(*portal.compiled, scanned, table.id())
+                              : !table.family && scanned == table.id() && key.column_number == first_column;
+    if (!is_start || key.name != kRowKeyColumn) continue;
     ++count;
     found = i;
   }
@@ -103,9 +144,23 @@ StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compile
     keys = row.subspan(row.size() - portal.keys.size());
   }
   std::vector<Datum> out(given.begin(), given.end());
-  for (size_t i = 0; i < compiled.cursor_target->key().size(); ++i) out.push_back(keys[begin + i].Owned());
-  if (moves != nullptr)
-    moves->Follow(*compiled.cursor_target, portal.key_moves_before, std::span(out).subspan(given.size()));
+  const Table& target = *compiled.cursor_target;
+  const bool reads_family = portal.keys[begin].column_number == 0;
+  const Table* const member = reads_family ? MemberWithRow(target, keys[begin]) : &target;
+  if (member == nullptr) {
+    out.resize(given.size() + IdentityOf(target).size());
+    return out;
+  }
+  const auto columns = std::span(portal.keys).subspan(begin);
+  std::vector<Datum> key;
+  for (const Table::KeyPart& part : member->key()) {
+    const auto named = std::ranges::find(columns, FamilyKeyName(member->columns()[part.ordinal]), &ResultColumn::name);
+    const size_t offset = reads_family ? size_t(named - columns.begin()) : key.size();
+    if (offset >= columns.size()) return BadCursor(portal.name, "was declared before the key of its table changed");
+    key.push_back(keys[begin + offset].Owned());
+  }
+  if (moves != nullptr) moves->Follow(*member, portal.key_moves_before, key);
+  std::ranges::move(IdentityOfRow(target, *member, std::move(key)), std::back_inserter(out));
   return out;
 }
 

@@ -169,6 +169,10 @@ Status CursorRunner::Declare(const ParsedDeclareCursor& node, const CompiledStat
   portal.charge = std::move(charge);
   if (!transaction_.key_moves) transaction_.key_moves = std::make_unique<KeyMoves>(state_.memory);
   for (const ResultColumn& key : portal.keys) transaction_.key_moves->Watch(DescriptorId(key.table_oid));
+  if (std::ranges::count(portal.keys, 0, &ResultColumn::column_number) > 0) {  // it reads descendants
+    for (const TableUse& use : compiled->uses)
+      if (use.table) transaction_.key_moves->Watch(use.table->id());
+  }
   portal.key_moves_before = transaction_.key_moves->position();
   portal.cursor = node;
   portal.transition = state_.transition;
