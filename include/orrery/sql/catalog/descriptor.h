@@ -47,6 +47,7 @@ struct ColumnDescriptor {
   uint32_t collation = 0;               // pg_collation.oid; 0: the database's. From cluster version 6 on
   std::optional<ColumnTuning> tuning;   // absent: nobody has changed any of it
   bool only_inherited = false;          // it is dropped with the parents' column. From cluster version 19 on
+  bool inherits_identity = false;       // a partition uses its parent's sequence. From cluster version 26 on
   Type full_type() const { return {type, typmod, collation}; }
   bool is_identity() const {
     return generated == Generated::kIdentityAlways || generated == Generated::kIdentityByDefault;
@@ -56,7 +57,7 @@ struct ColumnDescriptor {
     int32_t shifted = typmod + 1;
     v(1, id); v(2, name); v(3, type); v(4, shifted); v(5, not_null); v(6, hidden); v(7, default_sql);
     v(8, missing); v(9, generated); v(10, sequences); v(11, grants); v(12, collation);
-    v(13, tuning); v(14, only_inherited);
+    v(13, tuning); v(14, only_inherited); v(15, inherits_identity);
     if (shifted != typmod + 1) typmod = shifted - 1;
   }
 };

@@ -93,6 +93,7 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
     if (!copy.is_identity()) continue;
     ColumnSequence& sequence = command.sequences.emplace_back();
     sequence.column_id = copy.id;
+    sequence.options.type = copy.type;
     for (const DescriptorId id : column.sequences) {
       ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableById(context_.runtime_context(), id));
       if (use.table && use.table->descriptor.sequence.identity)

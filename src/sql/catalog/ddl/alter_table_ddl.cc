@@ -279,7 +279,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
   if (ordinal < 0) return a.NoSuchColumn(action.name);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
   RETURN_IF_ERROR(CheckTypeMayChange(ddl_, {ObjectClass::kColumn, a.descriptor.id, column.id}, action.name, &a));
-  if (column.is_identity()) {
+  if (column.is_identity() && !column.inherits_identity) {
     ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl_).IdentityOf(column));
     RETURN_IF_ERROR(
         SequenceDdl(ddl_).ChangeOptions(sequence, {.type = action.type.oid}, SequenceChange::kAlterIdentity));

@@ -49,7 +49,7 @@ class AlterRules {
 
   Status operator()(const AddColumnCommand& action) const {
     if (own_.is_partition) return HierarchyError("cannot add column to a partition", "42809");
-    if (action.column.is_identity() && !own_.children.empty())
+    if (action.column.is_identity() && !own_.children.empty() && !SharesIdentities())
       return HierarchyError("cannot recursively add identity column to table that has child tables");
     return skips_children_ ? HierarchyError("column must be added to child tables too") : OkStatus();
   }
@@ -76,6 +76,17 @@ class AlterRules {
     if (!above.empty() && IsNotNull(*above[0], action.name))
       return HierarchyError("column \"" + action.name + "\" is marked NOT NULL in parent table");
     return CheckReachesPartitions("remove constraint");
+  }
+  Status operator()(const IdentityCommand& action) const {
+    using enum IdentityCommand::Kind;
+    const std::string cannot = action.kind == kAdd   ? "cannot add identity to a column"
+                               : action.kind == kSet ? "cannot change identity column"
+                                                     : "cannot drop identity from a column";
+    if (skips_partitions_ && SharesIdentities()) return HierarchyError(cannot + " of only the partitioned table");
+    const int ordinal = table_->FindColumn(action.column);
+    const bool is_refused = action.kind == kAdd ? own_.is_partition && ddl_.schemas.dialect() == Dialect::k17
+                                                : ordinal >= 0 && own_.columns[size_t(ordinal)].inherits_identity;
+    return is_refused ? HierarchyError(cannot + " of a partition") : OkStatus();
   }
   Status operator()(const AddPrimaryKeyCommand& action) const {
     for (const std::string& column : action.columns) RETURN_IF_ERROR(CheckPartitionsNotNull(column));
@@ -117,6 +128,7 @@ class AlterRules {
   Status operator()(const auto&) const { return OkStatus(); }
 
  private:
+  bool SharesIdentities() const { return own_.is_partitioned() && ddl_.schemas.dialect() == Dialect::k17; }
   static bool IsNotNull(const Table& table, const std::string& column) {
     const int ordinal = table.FindColumn(column);
     return ordinal >= 0 && table.columns()[size_t(ordinal)].not_null;
@@ -169,6 +181,7 @@ class DescendantAlterer {
       action.computed_sql = *action.column.default_sql;
     }
     action.column.only_inherited = true;
+    action.column.inherits_identity = action.column.is_identity();
     return Apply(action);
   }
   // Also for the generated columns that were dropped with it.

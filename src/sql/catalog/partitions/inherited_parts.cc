@@ -53,12 +53,41 @@ Status InheritChecks(const std::vector<TablePtr>& parents, TableDescriptor& chil
   return OkStatus();
 }
 
+void DropInheritedIdentity(ColumnDescriptor& column) {
+  if (!std::exchange(column.inherits_identity, false)) return;
+  column.generated = Generated::kNever;
+  column.default_sql.reset();
+}
+
+// In PostgreSQL 17, partitions share the identity of their parent. A link that was made under 15 stays as it is.
+Status InheritIdentities(Dialect dialect, const Table& parent, const Table* former, TableDescriptor& partition) {
+  for (ColumnDescriptor& column : partition.columns) {
+    const int ordinal = column.hidden ? -1 : parent.FindColumn(column.name);
+    if (ordinal < 0) continue;
+    const ColumnDescriptor& from = parent.columns()[size_t(ordinal)];
+    if (column.is_identity() && !column.inherits_identity) {
+      if (former != nullptr || dialect == Dialect::k15) continue;
+      return {Code::kFailedPrecondition, "55000",
+              "table \"" + partition.name + "\" being attached contains an identity column \"" + column.name + "\""};
+    }
+    if (!from.is_identity()) DropInheritedIdentity(column);
+    const int earlier = former != nullptr ? former->OrdinalOfId(from.id) : -1;
+    const bool is_new = from.is_identity() && (earlier < 0 || !former->columns()[size_t(earlier)].is_identity());
+    if (!column.inherits_identity && (!is_new || dialect == Dialect::k15)) continue;
+    column.inherits_identity = true;
+    column.generated = from.generated;
+    column.default_sql = from.default_sql;
+  }
+  return OkStatus();
+}
+
 class PartitionCopier {
  public:
   PartitionCopier(const DdlContext& ddl, const Table& parent, const Table* former, Alteration& child)
       : ddl_(ddl), parent_(parent), former_(former), child_(child), own_(child.descriptor) {}
 
   Status Run() {
+    RETURN_IF_ERROR(InheritIdentities(ddl_.schemas.dialect(), parent_, former_, own_));
     RETURN_IF_ERROR(DropIndexes());
     for (const Table::Index& index : ShownIndexes(parent_))
       if (!index.descriptor.is_pending()) RETURN_IF_ERROR(CopyIndex(index.descriptor));
@@ -193,6 +222,10 @@ std::string InheritableParts(const TableDescriptor& table) {
     for (const IndexDescriptor& index : table.indexes) parts.parents.push_back(index.id);
     parts.foreign_keys = table.foreign_keys;
     parts.triggers = table.triggers;
+    for (const ColumnDescriptor& column : table.columns) {
+      if (column.is_identity())
+        parts.columns.push_back({.id = column.id, .default_sql = column.default_sql, .generated = column.generated});
+    }
   }
   return wire::Encode(parts);
 }
@@ -231,6 +264,7 @@ void AdoptInheritedParts(TableDescriptor& table, const std::vector<TablePtr>& pa
     column.only_inherited &= CountInheritedColumn(parents, column.name) > 0;
   for (CheckDescriptor& check : table.checks) check.only_inherited &= CountInheritedCheck(parents, check.name) > 0;
   table.is_partition = false;
+  std::ranges::for_each(table.columns, DropInheritedIdentity);
   table.primary_key_marks.parent = {};
   for (IndexDescriptor& index : table.indexes) index.marks.parent = {};
   for (ForeignKeyDescriptor& key : table.foreign_keys) key.copy_of = {};

@@ -19,6 +19,7 @@ StatusOr<TablePtr> OnlineDdl::Change(const runtime::Context& context, Descriptor
   RETURN_IF_ERROR(edit(*before, after));
   for (const ColumnDescriptor& column : after.columns) {
     const int ordinal = before->OrdinalOfId(column.id);
+    if (column.inherits_identity) continue;
     if (!column.is_identity() || ordinal < 0 || before->columns()[size_t(ordinal)].type == column.type) continue;
     ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl).IdentityOf(column));
     RETURN_IF_ERROR(SequenceDdl(ddl).ChangeOptions(sequence, {.type = column.type}, SequenceChange::kAlterIdentity));
