@@ -76,6 +76,7 @@ std::optional<CommentTarget> TargetOfComment(::ObjectType type) {
     case OBJECT_DOMCONSTRAINT: return CommentTarget::kDomainConstraint;
     case OBJECT_EXTENSION: return CommentTarget::kExtension;
     case OBJECT_COLLATION: return CommentTarget::kCollation;
+    case OBJECT_LANGUAGE: return CommentTarget::kLanguage;
     default: return std::nullopt;
   }
 }
@@ -111,6 +112,7 @@ ParsedNode PostgresTree::Comment(const ::CommentStmt* node) {
   switch (*target) {
     case CommentTarget::kSchema:
     case CommentTarget::kDatabase:
+    case CommentTarget::kLanguage:
     case CommentTarget::kExtension: out.object.name = Text(strVal(node->object)); break;
     case CommentTarget::kType:
     case CommentTarget::kDomain: out.object = name_of_type(node->object); break;

@@ -73,6 +73,7 @@ AlterRoleSetting Setting(const ::VariableSetStmt* node) {
   AlterRoleSetting out;
   if (node->kind != VAR_RESET_ALL) out.name = Text(node->name);
   if (node->kind == VAR_SET_VALUE) out.value = SettingValue(node);
+  out.from_current = node->kind == VAR_SET_CURRENT;
   return out;
 }
 
@@ -154,12 +155,10 @@ ParsedNode PostgresTree::Role(const ::Node* node) {
     }
     case T_AlterRoleSetStmt: {
       const auto* const alter = As<::AlterRoleSetStmt>(node);
-      if (alter->setstmt->kind == VAR_SET_CURRENT) return ParsedUnsupported{UnsupportedError("SET … FROM CURRENT")};
       return SetForRole(alter);
     }
     case T_AlterDatabaseSetStmt: {
       const auto* const alter = As<::AlterDatabaseSetStmt>(node);
-      if (alter->setstmt->kind == VAR_SET_CURRENT) return ParsedUnsupported{UnsupportedError("SET … FROM CURRENT")};
       return SetForDatabase(alter);
     }
     case T_DropRoleStmt: {

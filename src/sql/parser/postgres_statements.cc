@@ -552,7 +552,7 @@ ParsedNode PostgresTree::Set(const ::VariableSetStmt* node) {
     case VAR_SET_DEFAULT: out.kind = Kind::kDefault; break;
     case VAR_RESET: out.kind = Kind::kReset; break;
     case VAR_RESET_ALL: out.kind = Kind::kResetAll; break;
-    case VAR_SET_CURRENT: return ParsedUnsupported{UnsupportedError("SET … FROM CURRENT")};
+    case VAR_SET_CURRENT: out.kind = Kind::kCurrent; break;
     case VAR_SET_MULTI:
       if (out.name == "TRANSACTION SNAPSHOT") {
         out.kind = Kind::kTransaction;

@@ -161,6 +161,9 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
   out.session_role = session_role();
   if (auto* const setting = std::get_if<AlterRoleSetting>(&out.action); setting && !setting->name.empty()) {
     RETURN_IF_ERROR(CheckMaySet(setting->name));
+    if (setting->from_current) setting->value = state_.settings.Get(ToLower(setting->name));
+    if (setting->from_current && !setting->value)
+      return Status(Code::kNotFound, "42704", "unrecognized configuration parameter \"" + setting->name + "\"");
     if (setting->value && !setting->role && !setting->database.empty() && IsPlacementSetting(ToLower(setting->name))) {
       RETURN_IF_ERROR(CheckPlacementValue(ToLower(setting->name), *setting->value));
     } else if (!setting->role && !setting->database.empty() && ToLower(setting->name) == kDialectSetting) {

@@ -101,6 +101,7 @@ enum class CommentTarget : uint8_t {
   kDomainConstraint,
   kExtension,
   kCollation,
+  kLanguage,
 };
 struct CommentOn {
   CommentTarget target = CommentTarget::kTable;

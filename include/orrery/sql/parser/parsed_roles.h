@@ -59,6 +59,7 @@ struct AlterRoleSetting {
   std::string database;                // empty: in all
   std::string name;                    // in lower case; empty: RESET ALL
   std::optional<std::string> value;    // absent: RESET
+  bool from_current = false;           // the session fills in the value
 };
 struct DropRoles {
   std::vector<ParsedRoleName> roles;

@@ -204,7 +204,7 @@ struct ParsedTransaction {
   bool chain = false;
 };
 struct ParsedSet {
-  enum class Kind : uint8_t { kValue, kDefault, kReset, kResetAll, kTransaction, kSessionCharacteristics };
+  enum class Kind : uint8_t { kValue, kCurrent, kDefault, kReset, kResetAll, kTransaction, kSessionCharacteristics };
   Kind kind = Kind::kValue;
   std::string name;                  // lower case; "timezone" for SET TIME ZONE
   std::vector<std::string> values;   // as text

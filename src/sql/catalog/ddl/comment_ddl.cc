@@ -174,11 +174,26 @@ Status CommentDdl::CommentOnCollation(const CommentOn& command) {
   const std::string& name = command.object.name;
   const auto found = CollationDdl(ddl_).FindMade(*access, command.object);
   if (found == access->descriptor().collations.end()) {
-    if (FindSystemCollation(name) != nullptr) return UnsupportedError("COMMENT ON a built-in collation");
+    if (const Collation* const built_in = FindSystemCollation(name)) {
+      if (!IsOwner(*access, ddl_.scope.role(), kRoleOid)) return NotOwner("collation", name);
+      return Comment(command, {ddl_.scope.database(), kCollationClass, DescriptorId(built_in->oid), 0});
+    }
     return {Code::kNotFound, "42704", "collation \"" + name + "\" for encoding \"UTF8\" does not exist"};
   }
   if (!IsOwner(*access, ddl_.scope.role(), found->owner)) return NotOwner("collation", name);
   return Comment(command, {ddl_.scope.database(), kCollationClass, found->id, 0});
+}
+
+Status CommentDdl::CommentOnLanguage(const CommentOn& command) {
+  if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("COMMENT ON LANGUAGE");
+  constexpr std::pair<std::string_view, Oid> kLanguages[] = {{"internal", 12}, {"c", 13}, {"sql", 14}, {"plpgsql", 13567}};
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
+  for (const auto& [name, id] : kLanguages) {
+    if (name != command.object.name) continue;
+    if (!IsOwner(*access, ddl_.scope.role(), kRoleOid)) return NotOwner("language", name);
+    return Comment(command, {ddl_.scope.database(), kLanguageClass, DescriptorId(id), 0});
+  }
+  return {Code::kNotFound, "42704", "language \"" + command.object.name + "\" does not exist"};
 }
 
 Status CommentDdl::Run(const CommentOn& command) {
@@ -190,6 +205,7 @@ Status CommentDdl::Run(const CommentOn& command) {
     case CommentTarget::kDomain:
     case CommentTarget::kDomainConstraint: return CommentOnType(command);
     case CommentTarget::kCollation: return CommentOnCollation(command);
+    case CommentTarget::kLanguage: return CommentOnLanguage(command);
     case CommentTarget::kExtension: return CommentOnExtension(command);
     case CommentTarget::kSchema: {
       ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));

@@ -26,6 +26,7 @@ class CommentDdl {
   Status CommentOnPart(const CommentOn& command);
   Status CommentOnType(const CommentOn& command);
   Status CommentOnCollation(const CommentOn& command);
+  Status CommentOnLanguage(const CommentOn& command);
   Status CommentOnExtension(const CommentOn& command);
 
   const DdlContext ddl_;

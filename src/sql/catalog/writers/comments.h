@@ -18,6 +18,7 @@ inline constexpr uint32_t kRelationClass = 1259;
 inline constexpr uint32_t kRoleClass = 1260;  // whose comments are in their descriptors
 inline constexpr uint32_t kDatabaseClass = 1262;
 inline constexpr uint32_t kConstraintClass = 2606;
+inline constexpr uint32_t kLanguageClass = 2612;
 inline constexpr uint32_t kSchemaClass = 2615;
 inline constexpr uint32_t kExtensionClass = 3079;
 inline constexpr uint32_t kPolicyClass = 3256;

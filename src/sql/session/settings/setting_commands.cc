@@ -43,6 +43,10 @@ Status SettingCommands::RunSet(const ParsedSet& node, ResultSink& sink) {
       RETURN_IF_ERROR(node.local ? state_.settings.ResetLocally(node.name) : state_.settings.Reset(node.name));
       if (node.name == "transaction_timeout") controller_.AdoptTransactionTimeout();
       break;
+    case ParsedSet::Kind::kCurrent: {
+      ASSIGN_OR_RETURN(const std::string value, info_.ShowValue(node.name));
+      return SetParameter(node.name, value, scope);
+    }
     case ParsedSet::Kind::kValue: {
       std::string value;
       for (const std::string& part : node.values) {
