@@ -48,7 +48,7 @@ struct DefaultGrants {
 };
 // GRANT and REVOKE on what is there by itself. Types that users make have theirs in TypeDescriptor.
 struct BuiltInGrants {
-  enum class Kind : uint8_t { kFunction = 0, kType = 1, kLanguage = 2 };
+  enum class Kind : uint8_t { kFunction = 0, kType = 1, kLanguage = 2, kCatalog = 3 };
   DescriptorId database;
   Kind kind = Kind::kFunction;
   uint32_t oid = 0;

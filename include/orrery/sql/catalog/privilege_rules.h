@@ -51,7 +51,8 @@ inline RoleId OwnerOf(const TableDescriptor& table) { return table.owner != 0 ? 
 inline ObjectKind KindOf(const TableDescriptor& table) {
   return table.kind == RelationKind::kSequence ? ObjectKind::kSequence : ObjectKind::kTable;
 }
-std::vector<Grant> GrantsInForce(const Table& table);  // of system catalogs too
+std::vector<Grant> GrantsInForce(const Table& table);  // of a system catalog: the initial ones
+std::vector<Grant> GrantsInForce(const Access& access, const Table& table);
 bool IsOwner(const Access& access, RoleId role, RoleId owner);
 HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& table);
 // Whether the role may VACUUM, ANALYZE, REINDEX or REFRESH the relation. Its owner always may.

@@ -156,10 +156,17 @@ std::vector<Grant> GrantsInForce(const Table& table) {
   return out;
 }
 
+std::vector<Grant> GrantsInForce(const Access& access, const Table& table) {
+  if (!IsSystemCatalog(table)) return GrantsInForce(table);
+  const std::optional<Grants>& changed = GrantsOfBuiltIn(access, access.database_catalog()->database,
+                                                         BuiltInGrants::Kind::kCatalog, Oid(table.id().value()));
+  return changed ? changed->list : GrantsInForce(table);
+}
+
 HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& table) {
   const ObjectKind kind = KindOf(table.descriptor);
   HeldPrivileges out =
-      PrivilegesOf(access, role, kind, OwnerOf(table.descriptor), std::span<const Grant>(GrantsInForce(table)));
+      PrivilegesOf(access, role, kind, OwnerOf(table.descriptor), std::span<const Grant>(GrantsInForce(access, table)));
   if (role == kEverybody) return out;
   if (!(out.held & kSelect) && access.Inherits(role, kReadAllData)) out.held |= kSelect;
   constexpr Privileges kWrites = kInsert | kUpdate | kDelete;

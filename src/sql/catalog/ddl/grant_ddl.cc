@@ -182,6 +182,8 @@ StatusOr<std::vector<TablePtr>> GrantDdl::Relations(const GrantPrivileges& state
   for (const ParsedTableName& schema : statement.objects) {
     const DescriptorId id = ddl_.schemas.FindSchema(schema.name);
     if (!id) return NoSuchSchema(schema.name);
+    if (statement.revoke && statement.target != GrantTarget::kSequence && IsSystemSchema(id))
+      ddl_.Warn("01006", "no privileges were revoked in schema \"" + schema.name + "\": name each system catalog");
     RETURN_IF_ERROR(ddl_.privileges.CheckSchema(ddl_.context, id, kUsage));
     ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
     for (const TablePtr& table : tables) {
@@ -254,7 +256,7 @@ Status GrantDdl::ChangeRelation(const Change& change, const TablePtr& table, Gra
     ddl_.Warn("0LP01", "sequence \"" + table->name() + "\" only supports USAGE, SELECT, and UPDATE privileges");
     privileges &= AllPrivileges(kind);
   }
-  if (table->virtual_table && !is_sequence) return UnsupportedError("changing privileges of system catalogs");
+  if (table->virtual_table && !is_sequence) return ChangeCatalog(change, privileges, *table);
   TableDescriptor after = table->descriptor;
   const std::vector<Grant> before = GrantsInForce(kind, OwnerOf(after), after.grants, dialect);
   if (privileges != 0) {

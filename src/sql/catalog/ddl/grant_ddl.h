@@ -55,6 +55,8 @@ class GrantDdl {
   // grant_ddl_objects.cc: functions, languages and types.
   Status ChangeObjects(const GrantPrivileges& statement);
   Status ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, const GrantedObject& object);
+  Status ChangeCatalog(const Change& change, Privileges privileges, const Table& table);
+  Status StoreBuiltIn(const BuiltInGrants& changed);
   Status ChangeUserRoutines(const Change& change, const GrantPrivileges& statement);
   Status ChangeType(const Change& change, const GrantPrivileges& statement, const GrantedObject& object);
   Status ChangeDatabase(const GrantPrivileges& statement);

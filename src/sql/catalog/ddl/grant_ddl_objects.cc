@@ -9,8 +9,10 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/grant_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -33,14 +35,32 @@ Status GrantDdl::ChangeBuiltIn(const Change& change, BuiltInGrants::Kind kind, c
   std::string name = is_function                   ? object.signature
                      : of == ObjectKind::kLanguage ? object.name
                                                    : FormatType({object.oid, -1});
+  return StoreBuiltIn({ddl_.scope.database(), kind, object.oid, Grants{std::move(grants)}, std::move(name)});
+}
+
+Status GrantDdl::StoreBuiltIn(const BuiltInGrants& changed) {
   return AccessWriter(ddl_).ChangeAccess([&](AccessDescriptor& after) {
     const auto key = [](const BuiltInGrants& b) { return std::tuple(b.database, b.kind, b.oid); };
-    const auto wanted = std::tuple(ddl_.scope.database(), kind, object.oid);
-    auto at = std::ranges::lower_bound(after.built_ins, wanted, {}, key);
-    if (at == after.built_ins.end() || key(*at) != wanted)
-      at = after.built_ins.insert(at, {ddl_.scope.database(), kind, object.oid, std::nullopt, std::move(name)});
-    at->grants = Grants{std::move(grants)};
+    const auto at = std::ranges::lower_bound(after.built_ins, key(changed), {}, key);
+    if (at == after.built_ins.end() || key(*at) != key(changed)) after.built_ins.insert(at, changed);
+    else *at = changed;
   });
+}
+
+Status GrantDdl::ChangeCatalog(const Change& change, Privileges privileges, const Table& table) {
+  if (table.descriptor.schema == kOrrerySchemaId) return UnsupportedError("changing privileges in schema orrery");
+  if (!change.of_columns.empty()) return UnsupportedError("a privilege on a column of a system catalog");
+  if (!change.revoke && privileges != privilege::kSelect)
+    return UnsupportedError("a privilege other than SELECT on a system catalog");
+  if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("a privilege on a system catalog");
+  ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
+  const std::vector<Grant> before = GrantsInForce(*access, table);
+  std::vector<Grant> grants = before;
+  const Object object{ObjectKind::kTable, kRoleOid, KindName(table), table.name(), "", &table};
+  RETURN_IF_ERROR(Apply(change, privileges, object, {}, grants));
+  if (grants == before) return OkStatus();
+  return StoreBuiltIn({ddl_.scope.database(), BuiltInGrants::Kind::kCatalog, Oid(table.id().value()),
+                       Grants{std::move(grants)}, table.name()});
 }
 
 Status GrantDdl::ChangeType(const Change& change, const GrantPrivileges& statement, const GrantedObject& object) {

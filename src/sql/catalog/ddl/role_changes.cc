@@ -535,7 +535,7 @@ std::vector<std::string> RoleChanges::DependentsOf(RoleId role, const std::vecto
   add_owned(access_->descriptor().publications, "publication");
   add_owned(access_->descriptor().subscriptions, "subscription");
   for (const BuiltInGrants& built_in : access_->descriptor().built_ins) {
-    constexpr std::string_view kWords[] = {"function ", "type ", "language "};
+    constexpr std::string_view kWords[] = {"function ", "type ", "language ", "table "};
     if (!HasGrantee(built_in.grants, role)) continue;
     if (built_in.database != actor_.database) ++elsewhere[built_in.database];
     else out.push_back("privileges for " + std::string(kWords[size_t(built_in.kind)]) + built_in.name);

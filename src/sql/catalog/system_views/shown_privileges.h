@@ -13,7 +13,7 @@ namespace orrery::sql {
 // An array of aclitems; NULL where nobody has changed the object's grants.
 Datum GrantItems(const std::vector<Grant>& grants);
 Datum GrantItems(const std::optional<Grants>& grants);
-Datum RelationGrants(const Table& relation);
+Datum RelationGrants(const Access& access, const Table& relation);
 // Puts them into the column `acl` of rows that begin with the objects' OIDs.
 void ShowBuiltInGrants(const CatalogView& view, BuiltInGrants::Kind kind, size_t acl, std::vector<Row>& rows);
 

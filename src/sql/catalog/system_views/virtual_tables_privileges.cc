@@ -22,8 +22,8 @@ Datum GrantItems(const std::vector<Grant>& grants) {
 
 Datum GrantItems(const std::optional<Grants>& grants) { return grants ? GrantItems(grants->list) : Datum(); }
 
-Datum RelationGrants(const Table& relation) {
-  if (relation.virtual_table && !relation.is_sequence()) return GrantItems(GrantsInForce(relation));
+Datum RelationGrants(const Access& access, const Table& relation) {
+  if (relation.virtual_table && !relation.is_sequence()) return GrantItems(GrantsInForce(access, relation));
   return GrantItems(relation.descriptor.grants);
 }
 
@@ -69,7 +69,7 @@ void TableGrantRows(const CatalogView& view, std::vector<Row>& rows) {
   ForAllTables(view, [&](const Table& table) {
     if (RelationKindLetter(table) == 'm') return;  // the standard does not know them
     ForShownGrants(
-        view, OwnerOf(table.descriptor), GrantsInForce(table),
+        view, OwnerOf(table.descriptor), GrantsInForce(*view.access, table),
         [&](const std::string& grantor, const std::string& grantee, std::string_view privilege, bool may) {
           rows.push_back({Text(grantor), Text(grantee), Text(view.database_name), Text(table.schema_name),
                           Text(table.name()), Text(privilege), YesOrNo(may), YesOrNo(privilege == "SELECT")});
@@ -82,7 +82,7 @@ void ColumnGrantRows(const CatalogView& view, std::vector<Row>& rows) {
     if (RelationKindLetter(table) == 'm') return;
     for (const ColumnDescriptor& column : table.columns()) {
       if (column.hidden) continue;
-      std::vector<Grant> grants = GrantsInForce(table);
+      std::vector<Grant> grants = GrantsInForce(*view.access, table);
       for (Grant& grant : grants) grant.privileges &= AllPrivileges(ObjectKind::kColumn);
       if (column.grants) {
         for (const Grant& own : column.grants->list) {
@@ -210,7 +210,8 @@ void InitialPrivileges(const CatalogView& view, std::vector<Row>& rows) {
     constexpr Privileges kAll = privilege::kUsage | privilege::kCreate;
     return GrantItems(std::vector<Grant>{{owner, owner, kAll, 0}, {kEverybody, owner, privilege::kUsage, 0}});
   };
-  for (const TablePtr& table : view.virtual_tables) add(kRelations, Oid(table->id().value()), RelationGrants(*table));
+  for (const TablePtr& table : view.virtual_tables)
+    add(kRelations, Oid(table->id().value()), GrantItems(GrantsInForce(*table)));
   const Datum by_superuser = grants_of(kRoleOid);
   const Datum by_owner = grants_of(kDatabaseOwner);
   ForSchemas(view, [&](const SchemaDescriptor& schema) {

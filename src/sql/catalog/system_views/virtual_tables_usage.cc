@@ -79,7 +79,7 @@ class RoleDependencies {
     for (const CollationDescriptor& c : rest.collations)
       AddOwned({database_of(c.schema), kCollation, c.id.value()}, c.owner);
     for (const ExtensionDescriptor& e : rest.extensions) AddOwned({e.database, kExtension, e.id}, e.owner);
-    constexpr Class kOfBuiltIn[] = {kFunction, kType, kLanguage};
+    constexpr Class kOfBuiltIn[] = {kFunction, kType, kLanguage, kRelation};
     for (const BuiltInGrants& b : rest.built_ins)
       AddOwned({b.database, kOfBuiltIn[int(b.kind)], b.oid}, kRoleOid, b.grants);
   }
