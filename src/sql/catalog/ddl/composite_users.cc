@@ -40,10 +40,10 @@ Status CheckHasNoTypedTable(const DdlContext& ddl, const TypeDescriptor& type, b
   const auto is_typed = [&](const TablePtr& table) { return table->descriptor.of_type == type.id.value(); };
   if (std::ranges::none_of(tables, is_typed)) return OkStatus();
   const Status refusal =
-      cascade ? UnsupportedError("ALTER TYPE with CASCADE to typed tables")
+      cascade ? UnsupportedError("ALTER TYPE with CASCADE to a typed table of another database or session")
               : Status(Code::kFailedPrecondition, "2BP01",
                        "cannot alter type \"" + type.name + "\" because it is the type of a typed table");
-  return refusal.WithHint("Use ALTER TABLE ... NOT OF, alter the type and the tables, and use ALTER TABLE ... OF.");
+  return cascade ? refusal : refusal.WithHint("Use ALTER ... CASCADE to alter the typed tables too.");
 }
 
 }  // namespace orrery::sql

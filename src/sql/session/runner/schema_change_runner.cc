@@ -64,6 +64,7 @@
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/runner/statement_runner.h"
+#include "sql/session/runner/typed_table_cascade.h"
 #include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_info_source.h"
@@ -337,6 +338,9 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
   for (const Type& type : types) steps.parameter_types.push_back(type.oid);
   const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
+  ASSIGN_OR_RETURN(const auto cascade, CascadeToTypedTables(state_.context, catalog_.Get(), roles_.acting(), written));
+  for (const ParsedStatement& part : cascade) RETURN_IF_ERROR(RunSchemaChange(part, sink, tag));
+  if (!cascade.empty()) return OkStatus();
   const bool has_query = HasQuery(statement.node);
   RETURN_IF_ERROR(UpgradeDefinitionsBefore(state_.context, statement.node, state_.shared.services,
                                            compiler_.OptionsFor(BindAs::kServer), catalog_.Get()));
