@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
@@ -130,12 +131,16 @@ std::string ChooseName(const TableDescriptor& child, const std::vector<uint32_t>
   }
 }
 
-Status CheckTypes(const TableDescriptor& child, const TableDescriptor& parent, const ForeignKeyDescriptor& key) {
+Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const TableDescriptor& parent, const ForeignKeyDescriptor& key) {
   for (size_t i = 0; i < key.columns.size(); ++i) {
     const ColumnDescriptor& from = ColumnOf(child, key.columns[i]);
     const ColumnDescriptor& to = ColumnOf(parent, key.parent_columns[i]);
-    if (NondeterministicCollation(from.collation) != NondeterministicCollation(to.collation))
-      return UnsupportedError("a foreign key between a nondeterministic collation and another one");
+    if (NondeterministicCollation(from.collation) != NondeterministicCollation(to.collation)) {
+      // Equal values of the child could refer to different parents.
+      if (NondeterministicCollation(from.collation) != 0)
+        return UnsupportedError("a foreign key from a nondeterministic collation to another one");
+      if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("a foreign key between these collations");
+    }
     if (KeyTypesFit(from.type, to.type)) continue;
     return KeyError("42804", "foreign key constraint \"" + key.name + "\" cannot be implemented")
         .WithDetail("Key columns \"" + from.name + "\" and \"" + to.name + "\" are of incompatible types: " +
@@ -188,7 +193,7 @@ Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child
   if (!command.name.empty() && HasConstraint(child, key.name))
     return Status(Code::kAlreadyExists, "42710",
                   "constraint \"" + key.name + "\" for relation \"" + child.name + "\" already exists");
-  return CheckTypes(child, parent, key);
+  return CheckTypes(ddl_, child, parent, key);
 }
 
 void EraseReference(TableDescriptor& parent, DescriptorId child, DescriptorId key) {
@@ -308,14 +313,14 @@ Status ForeignKeyDdl::CheckKeysOfType(Alteration& a, const ColumnDescriptor& col
   for (const ForeignKeyDescriptor& key : a.descriptor.foreign_keys) {
     if (!Contains(key.columns, column.id)) continue;
     ASSIGN_OR_RETURN(const TableDescriptor parent, other(key.parent));
-    RETURN_IF_ERROR(CheckTypes(a.descriptor, parent, key));
+    RETURN_IF_ERROR(CheckTypes(ddl_, a.descriptor, parent, key));
     if (values_change && !key.not_valid) ddl_.result.unchecked.push_back({a.descriptor.id, key.id});
   }
   for (const ReferenceDescriptor& reference : a.descriptor.referenced_by) {
     ASSIGN_OR_RETURN(const TableDescriptor child, other(reference.child));
     const ForeignKeyDescriptor* const key = FindKey(child, reference.foreign_key);
     if (key == nullptr || !Contains(key->parent_columns, column.id)) continue;
-    RETURN_IF_ERROR(CheckTypes(child, a.descriptor, *key));
+    RETURN_IF_ERROR(CheckTypes(ddl_, child, a.descriptor, *key));
     if (!values_change || key->not_valid) continue;
     if (child.id != a.descriptor.id) RETURN_IF_ERROR(writer_.ChangeOther(child.id, [](TableDescriptor&) {}));
     ddl_.result.unchecked.push_back(reference);

@@ -171,6 +171,8 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
 Status DescriptorWriter::CheckClusterVersion(const TableDescriptor& after) const {
   if (!ddl_.scope.catalog().has_partitions() && NeedsPartitionsVersion(after))
     return {Code::kFailedPrecondition, "55000", "this table definition has to wait until the upgrade is finalized"};
+  if (!ddl_.scope.catalog().has_version_26() && HasNondeterministicDeferrableKey(after))
+    return AwaitsUpgrade("a nondeterministic collation in a deferrable constraint");
   if (!ddl_.scope.catalog().has_version_26() && !after.system_columns.empty())
     return AwaitsUpgrade("a privilege on a system column");
   if (!ddl_.scope.catalog().has_version_26() && after.is_partitioned() &&

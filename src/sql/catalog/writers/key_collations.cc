@@ -62,7 +62,7 @@ static Status CheckNondeterministicKeys(const TableDescriptor& table) {
     for (const IndexPart& part : index.parts) {
       if (collation_of(part) == 0 || IsInverted(index)) continue;
       const ColumnDescriptor* const column = column_of(part);
-      if (index.is_exclusion() || index.is_deferrable()) return refuse("an exclusion or deferrable constraint");
+      if (index.is_exclusion()) return refuse("an exclusion constraint");
       if (part.operator_class.ends_with("_pattern_ops")) return refuse("operator class " + part.operator_class);
       if (ElementTypeOf(column != nullptr ? column->type : part.type) != oid::kInvalid)
         return refuse("an index on an array");
@@ -74,6 +74,15 @@ static Status CheckNondeterministicKeys(const TableDescriptor& table) {
     }
   }
   return OkStatus();
+}
+
+bool HasNondeterministicDeferrableKey(const TableDescriptor& table) {
+  return std::ranges::any_of(table.columns, [&](const ColumnDescriptor& column) {
+    const auto has_it = [&](const IndexDescriptor& index) {
+      return index.is_deferrable() && std::ranges::count(index.parts, column.id, &IndexPart::column_id) > 0;
+    };
+    return NondeterministicCollation(column.collation) != 0 && std::ranges::any_of(table.indexes, has_it);
+  });
 }
 
 Status SettleKeyCollations(const TableDescriptor* before, TableDescriptor& after) {

@@ -16,4 +16,6 @@ void RegisterKeyCollations(const TableDescriptor& table);
 // table. 55000 if its keys are of another version than this node's and stay where they are.
 Status SettleKeyCollations(const TableDescriptor* before, TableDescriptor& after);
 
+bool HasNondeterministicDeferrableKey(const TableDescriptor& table);
+
 }  // namespace orrery::sql

@@ -24,6 +24,8 @@
 #include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "sql/session/commands/trigger_commands.h"
 #include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/statement_runner.h"
@@ -69,9 +71,17 @@ std::string ValuesOfKeys(size_t rows, size_t width) {
   return sql;
 }
 
+// A child's column is compared under the collation of the parent's, if that has another equality.
+std::string CollateAsParent(const ForeignKeyUse& use, size_t position) {
+  const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
+  const Oid collation = NondeterministicCollation(ColumnById(*use.parent, key.parent_columns[position]).collation);
+  if (collation == 0 || collation == ColumnById(*use.child, key.columns[position]).collation) return "";
+  return " COLLATE " + std::string(kCollationsByOid) + ".\"" + std::to_string(collation) + "\"";
+}
+
 // `new_keys`: k3 and k4, or $3 and $4, are what the keys become.
 KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::span<const Oid> types, Changes changes,
-                 bool new_keys) {
+                 bool new_keys, const ForeignKeyUse* of_child = nullptr) {
   KeyQuery out;
   const size_t width = columns.size() * (new_keys ? 2 : 1);
   const bool many = changes.size() > 1;
@@ -99,7 +109,7 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
     const std::string column = "t." + QuoteIdentifier(ColumnById(table, columns[i]).name);
     if (i > 0) out.condition += " AND ";
     if (!many && value(changes[0]).is_null()) out.condition += NullTestOperand(column, type) + " IS NULL";
-    else out.condition += column + (many ? " = k.k" : " = $") + number;
+    else out.condition += column + (of_child ? CollateAsParent(*of_child, i) : "") + (many ? " = k.k" : " = $") + number;
   }
   if (many)
     out.source =
@@ -197,7 +207,7 @@ class ForeignKeyEnforcer::Round {
       }
       columns += column;
       is_set += NullTestOperand(column, ColumnById(*use.child, key.columns[i]).type) + " IS NOT NULL";
-      match += of_parent + " = " + column;
+      match += of_parent + " = " + column + CollateAsParent(use, i);
     }
     FirstRow orphan;
     RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + QualifiedName(*use.child) + " c WHERE (" + is_set +
@@ -389,7 +399,7 @@ class ForeignKeyEnforcer::Round {
   StatusOr<bool> HaveChildren(const ForeignKeyWork& work, Changes changes, std::string_view lock) {
     const Table& child = *work.use.child;
     const KeyQuery query =
-        QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns), changes, false);
+        QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns), changes, false, &work.use);
     FirstRow found;
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : ", ") +
                             query.source + " WHERE " + query.condition + " LIMIT 1" + std::string(lock),
@@ -461,7 +471,7 @@ class ForeignKeyEnforcer::Round {
     const bool cascades = work.action() == ForeignKeyAction::kCascade;
     const bool takes_new = cascades && !deletes;
     const KeyQuery query =
-        QueryOf(child, key.columns, TypesOf(*work.use.parent, key.parent_columns), changes, takes_new);
+        QueryOf(child, key.columns, TypesOf(*work.use.parent, key.parent_columns), changes, takes_new, &work.use);
     std::string sql;
     if (cascades && deletes) {
       sql = "DELETE FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : " USING ");
