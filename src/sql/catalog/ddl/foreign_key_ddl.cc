@@ -163,7 +163,7 @@ Status CheckActions(const TableDescriptor& child, const ForeignKeyDescriptor& ke
 }
 
 // Everything but the ids of key and parent.
-Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child, const TableDescriptor& parent,
+Status Resolve(const DdlContext& ddl, const AddForeignKeyCommand& command, const TableDescriptor& child, const TableDescriptor& parent,
                ForeignKeyDescriptor& key) {
   ASSIGN_OR_RETURN(key.columns, ColumnIds(child, command.columns));
   ASSIGN_OR_RETURN(key.set_columns, ColumnIds(child, command.set_columns));
@@ -193,7 +193,7 @@ Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child
   if (!command.name.empty() && HasConstraint(child, key.name))
     return Status(Code::kAlreadyExists, "42710",
                   "constraint \"" + key.name + "\" for relation \"" + child.name + "\" already exists");
-  return CheckTypes(ddl_, child, parent, key);
+  return CheckTypes(ddl, child, parent, key);
 }
 
 void EraseReference(TableDescriptor& parent, DescriptorId child, DescriptorId key) {
@@ -230,7 +230,7 @@ Status ForeignKeyDdl::AddForeignKey(const AddForeignKeyCommand& command, const s
   }
   ForeignKeyDescriptor key = command.options;
   key.parent = is_self ? child.id : parent->id();
-  RETURN_IF_ERROR(Resolve(command, child, is_self ? child : parent->descriptor, key));
+  RETURN_IF_ERROR(Resolve(ddl_, command, child, is_self ? child : parent->descriptor, key));
   if (!is_self)
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *parent, privilege::kReferences, key.parent_columns));
   ASSIGN_OR_RETURN(key.id, ddl_.scope.NewId(ddl_.context, 1));

@@ -21,7 +21,18 @@ bool CascadesToTables(const TypeStatement& statement) {
 ParsedNode SameChangeOfTable(const TypeStatement& statement, const ParsedTableName& table) {
   if (const auto* const rename = std::get_if<RenameInType>(&statement.action))
     return ParsedRename{ParsedRename::Kind::kColumn, table, false, rename->old_name, rename->new_name};
-  return ParsedAlterTable{.table = table, .commands = std::get<AlterAttributes>(statement.action).commands};
+  ParsedAlterTable out{.table = table};
+  for (const ParsedAlterTable::Command& from : std::get<AlterAttributes>(statement.action).commands) {
+    out.commands.push_back({.kind = from.kind, .name = from.name, .if_exists = from.if_exists, .cascade = true});
+    out.commands.back().column = {.name = from.column.name, .type = from.column.type, .collation = from.column.collation};
+  }
+  return out;
+}
+
+ParsedNode ChangeOfTableType(const ParsedTableName& table, ParsedAlterTable::Kind kind, const ParsedTypeName& type) {
+  ParsedAlterTable out{.table = table};
+  out.commands.push_back({.kind = kind, .column = {.type = type}});
+  return out;
 }
 
 }  // namespace
@@ -45,11 +56,11 @@ StatusOr<std::vector<ParsedStatement>> CascadeToTypedTables(const runtime::Conte
     out.push_back({statement.source, statement.begin, statement.size, 0, std::move(node), statement.dialect});
   };
   using Kind = ParsedAlterTable::Kind;
-  for (const ParsedTableName& table : tables) add(ParsedAlterTable{table, false, {{.kind = Kind::kNotOfType}}});
+  for (const ParsedTableName& table : tables) add(ChangeOfTableType(table, Kind::kNotOfType, {}));
   add(*change);
   for (const ParsedTableName& table : tables) {
     add(SameChangeOfTable(**change, table));
-    add(ParsedAlterTable{table, false, {{.kind = Kind::kOfType, .column = {.type = (*change)->type}}}});
+    add(ChangeOfTableType(table, Kind::kOfType, (*change)->type));
   }
   return out;
 }
