@@ -119,6 +119,7 @@ class VolatileSource {
   virtual SequenceSource* sequences() { return nullptr; }
 };
 
+class AssignedRowValues;  // assigned_rows.h
 class EvalCache;  // eval_cache.h: compiled patterns and looked-up zones of one executor
 class RoutineCaller;  // routine_caller.h
 
@@ -133,6 +134,7 @@ struct EvalContext {
   std::span<const Oid> argument_types;
   const Datum* checked_value = nullptr;  // VALUE in the condition of a domain
   const Datum* let_value = nullptr;      // of the innermost Expr::Kind::kLet
+  AssignedRowValues* assigned_rows = nullptr;
   uint32_t aggregate_owner = 0;  // not 0: this role needs the privilege for the next routine, a support function
   RoutineCaller* routines = nullptr;     // null: user-defined routines cannot be called
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/types/assigned_rows.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/dml/row_binder.h"
@@ -35,9 +36,49 @@ ExprPtr FieldOf(const RelationColumn& row, size_t number, const std::vector<Type
 
 }  // namespace
 
+namespace {
+
+// With a number, it returns whether that subquery has yet to run. With a row as well, it returns the subquery's row.
+Status UseAssignedRow(EvalContext& context, std::span<const Datum> args, Datum* out) {
+  if (context.assigned_rows == nullptr) return InternalError("an assigned row is read outside of its assignment");
+  const int64_t number = args[0].as_int();
+  *out = args.size() == 1 ? Datum::Bool(!context.assigned_rows->Has(number))
+                          : context.assigned_rows->First(number, args[1]).Owned();
+  return OkStatus();
+}
+
+Function AssignedRowFunction(std::string_view name, std::vector<Oid> arguments, Oid result) {
+  return {.name = name,
+          .arguments = std::move(arguments),
+          .result = result,
+          .volatility = Volatility::kVolatile,
+          .strict = false,
+          .evaluate = &UseAssignedRow};
+}
+
+// assigned_row(n, CASE WHEN needs_row(n) THEN subquery END)
+ExprPtr EvaluatedOnce(const ExprPtr& subquery, size_t position) {
+  static const Function kNeedsRow = AssignedRowFunction("needs_row", {oid::kInt8}, oid::kBool);
+  static const Function kAssignedRow = AssignedRowFunction("assigned_row", {oid::kInt8, oid::kRecord}, oid::kRecord);
+  const ExprPtr number = MakeConstant({oid::kInt8}, Datum::Int(int64_t(position)));
+  const auto is_needed = New(Expr::Kind::kFunction, {oid::kBool}, subquery->position);
+  is_needed->function = &kNeedsRow;
+  is_needed->args = {number};
+  const auto row = New(Expr::Kind::kCase, subquery->type, subquery->position);
+  row->args = {is_needed, subquery, MakeConstant(subquery->type, Datum())};
+  auto out = New(Expr::Kind::kFunction, subquery->type, subquery->position);
+  out->function = &kAssignedRow;
+  out->args = {number, row};
+  return out;
+}
+
+}  // namespace
+
 ExprPtr AssignmentBinder::WithRows(const ExprPtr& expr, const AssignedRows& rows) {
-  for (size_t i = 0; i < rows.columns.size(); ++i)
-    if (expr->kind == Expr::Kind::kColumn && expr->column == rows.columns[i].id) return rows.exprs[i];
+  for (size_t i = 0; i < rows.columns.size(); ++i) {
+    if (expr->kind == Expr::Kind::kColumn && expr->column == rows.columns[i].id)
+      return HasSideEffects(*rows.exprs[i]->query) ? EvaluatedOnce(rows.exprs[i], i) : rows.exprs[i];
+  }
   return MapChildren(expr, [&](const ExprPtr& child) { return WithRows(child, rows); });
 }
 

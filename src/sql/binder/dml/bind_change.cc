@@ -279,10 +279,7 @@ StatusOr<BoundOnConflict> DmlBinder::OnConflict(const ParsedOnConflict& conflict
   ASSIGN_OR_RETURN(out.set, assignments_.Assignments(conflict.set, *table, scope, rows));
   // There is no relation to compute a row in: each column asks the subquery for itself.
   for (const ExprPtr& row : rows.exprs)
-    if (HasSideEffects(*row->query))
-      return context_.Error("0A000",
-                            "assignment of a volatile subquery to several columns in ON CONFLICT is not supported",
-                            row->position);
+    if (HasSideEffects(*row->query)) context_.NeedVersion26();
   for (BoundAssignment& assignment : out.set) assignment.expr = AssignmentBinder::WithRows(assignment.expr, rows);
   if (conflict.where) {
     scope.clause = "WHERE";

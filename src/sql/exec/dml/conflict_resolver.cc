@@ -8,6 +8,7 @@
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/types/assigned_rows.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
 
@@ -254,6 +255,7 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
     }
   }
   std::vector<Datum> row(existing.begin(), existing.end());
+  AssignedRowValues assigned_rows(expr.eval);
   for (const PhysicalAssignment& assignment : clause_.set) {
     RETURN_IF_ERROR(Evaluate(*assignment.expr, expr, both, &row[assignment.ordinal]));
   }

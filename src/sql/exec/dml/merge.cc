@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/exec/row_store.h"
 #include "orrery/sql/exec/seeded_paths.h"
+#include "orrery/sql/types/assigned_rows.h"
 #include "sql/exec/checkpoint.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
@@ -184,6 +185,7 @@ class MergeOperator final : public RowOperator {
   Status Take(ExecState& state, const Action& action, const std::string& key, std::span<const Datum> row) {
     const std::span<const Datum> old = row.first(width_);
     std::vector<Datum> after(old.begin(), old.end());
+    AssignedRowValues assigned_rows(state.expr.eval);
     for (const PhysicalAssignment& assignment : action.set) {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*assignment.expr, state.expr, row, &value));
