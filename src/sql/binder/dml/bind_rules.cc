@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/sequence_source.h"
@@ -45,7 +46,7 @@ StatusOr<std::shared_ptr<const ExclusionRule>> RowBinder::Exclusion(const Table&
   const auto count = uint32_t(index.parts.size());
   for (uint32_t i = 0; i < count; ++i) {
     const IndexPart& part = index.parts[i];
-    if (part.exclusion_operator == "=") continue;
+    if (part.exclusion_operator == "=" && !IsInverted(index)) continue;  // the entries that are searched are equal
     const Type type = TypeOfPart(table.descriptor, part);
     ASSIGN_OR_RETURN(tests.emplace_back(),
                      expressions_.functions().ApplyOperator(part.exclusion_operator, MakeSlot(i, type),

@@ -1,5 +1,6 @@
 // Exclusion constraints (docs/design/indexes.md). A writer locks the values that the constraint compares for equality,
-// and then searches the latest committed entries with those values.
+// and then searches the latest committed entries with those values. An index on shapes has no such entries, so
+// the writer locks the whole constraint and searches the table.
 #include "sql/exec/dml/exclusion_check.h"
 
 #include <set>
@@ -8,6 +9,7 @@
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/exclusions.h"
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/exec/error_values.h"
 #include "orrery/sql/exec/foreign_keys.h"
@@ -33,13 +35,14 @@ class ExclusionCheck {
         index_(table_.indexes[use.foreign_key]),
         row_keys_(table_, use.foreign_key),
         reader_(RowReader::Full(table_)),
-        equal_count_(size_t(std::ranges::count(index_.descriptor.parts, "=", &IndexPart::exclusion_operator))) {}
+        searches_table_(IsInverted(index_.descriptor)),
+ equal_count_(searches_table_ ? 0 : size_t(std::ranges::count(index_.descriptor.parts, "=", &IndexPart::exclusion_operator))) {}
 
   StatusOr<Key> KeyOf(std::span<const Datum> row) {
     ASSIGN_OR_RETURN(const bool is_indexed, rule_.exprs.predicate ? IsTrue(*rule_.exprs.predicate, expr_, row) : true);
-    Key key(is_indexed ? index_.parts.size() : 0);
+    Key key(is_indexed ? index_.descriptor.parts.size() : 0);
     for (size_t i = 0; i < key.size(); ++i) {
-      if (index_.parts[i].ordinal != Table::KeyPart::kExpression) key[i] = row[index_.parts[i].ordinal];
+      if (const uint32_t column = index_.descriptor.parts[i].column_id) key[i] = row[size_t(table_.OrdinalOfId(column))];
       else RETURN_IF_ERROR(Evaluate(*rule_.exprs.parts[i], expr_, row, &key[i]));
       if (key[i].is_null()) return Key();
       key[i] = key[i].Owned();
@@ -139,9 +142,9 @@ class ExclusionCheck {
 
   StatusOr<Rival> Search(const Key& key, std::string_view own) {
     constexpr uint64_t kPageRows = 256;
-    const std::string start = Encode(key, equal_count_);
+    const std::string start = searches_table_ ? table_.indexes[0].key_prefix : Encode(key, equal_count_);
     std::optional<kv::Span> rest = kv::Span{start, ordered::PrefixEnd(start)};
-    if (ConflictsAreAdjacent(table_.descriptor, index_.descriptor)) {
+    if (!searches_table_ && ConflictsAreAdjacent(table_.descriptor, index_.descriptor)) {
       rest->start = Encode(key, key.size());
       std::optional<kv::Span> before = kv::Span{start, rest->start};
       ASSIGN_OR_RETURN(Rival rival, SearchPage(key, own, kv::Direction::kReverse, 1, before));
@@ -167,7 +170,8 @@ class ExclusionCheck {
       kv::Batch rows;
       for (auto entry = page.rows.Begin(); entry.Next();) {
         std::string row_key;
-        RETURN_IF_ERROR(row_keys_.Append(entry.key(), entry.value(), row_key));
+        if (searches_table_) row_key = entry.key();
+        else RETURN_IF_ERROR(row_keys_.Append(entry.key(), entry.value(), row_key));
         rows.Get(row_key);
       }
       ASSIGN_OR_RETURN(const std::vector<Key> others, KeysOf(rows));
@@ -192,6 +196,7 @@ class ExclusionCheck {
   const Table::Index& index_;
   const EntryRowKey row_keys_;
   const RowReader reader_;
+  const bool searches_table_;
   const size_t equal_count_;
 };
 
@@ -201,7 +206,7 @@ Status LockBeforeExclusionEntries(const runtime::Context& context, ExecEnv& env,
                                   const kv::Batch& batch) {
   std::set<std::string_view> prefixes;
   for (const Table::Index& index : table.indexes) {
-    if (!index.descriptor.is_exclusion()) continue;
+    if (!index.descriptor.is_exclusion() || IsInverted(index.descriptor)) continue;
     for (const kv::Request& request : batch.requests) {
       const auto* const put = std::get_if<kv::PutRequest>(&request);
       if (put == nullptr || !put->key.starts_with(index.key_prefix)) continue;
