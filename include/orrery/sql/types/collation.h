@@ -90,4 +90,7 @@ inline Oid EqualityType(Type type) {
   return collation == 0 || IsCollated(type.oid) ? type.oid : CollatedType(type.oid, collation);
 }
 
+// As Collation::builtin_locale, it has the rules of the built-in C.UTF-8, but is shown with the provider libc.
+inline constexpr std::string_view kLibcUtf8Locale = "C.utf8";
+
 }  // namespace orrery::sql

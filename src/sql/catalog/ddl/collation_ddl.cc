@@ -66,6 +66,10 @@ StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, Collati
     return std::string();
   }
   if (provider == "libc" && IsOfC(locale)) return std::string();
+  if (provider == "libc" && (locale == kLibcUtf8Locale || locale == "C.UTF-8")) {
+    made.builtin_locale = kLibcUtf8Locale;
+    return std::string();
+  }
   if (provider == "libc") return UnsupportedError("a collation of libc's locale " + locale);
   RETURN_IF_ERROR(CheckIcuLocale(locale));
   return locale;
