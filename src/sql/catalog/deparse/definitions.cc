@@ -12,6 +12,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
+#include "orrery/sql/types/vector_lists.h"
 #include "sql/catalog/deparse/view_origins.h"
 #include "sql/catalog/relations.h"
 
@@ -50,7 +51,7 @@ std::string PartWithOrder(const Table& table, const IndexDescriptor& index, cons
   const bool is_default = std::ranges::find(kDefaults, part.operator_class) != std::end(kDefaults);
   const std::string_view extension = part.operator_class == "gin_trgm_ops"                    ? "pg_trgm"
                                      : part.operator_class.starts_with("citext_")             ? "citext"
-                                     : part.operator_class.starts_with("vector_")             ? "vector"
+                                     : MetricOfClass(part.operator_class)                     ? "vector"
                                      : part.operator_class.find("__int") != std::string::npos ? "intarray"
                                                                                               : "";
   if (!part.operator_class.empty() && !is_default)

@@ -19,6 +19,8 @@ constexpr FunctionRow kAmcheckFunctions[] = {
     {14577, "bt_index_parent_check", "bt_index_check", "2205", 2278, 'f', 'v', true, false, 0},
     {14578, "bt_index_parent_check", "bt_index_check", "2205 16", 2278, 'f', 'v', true, false, 0},
     {14579, "bt_index_parent_check", "bt_index_check", "2205 16 16", 2278, 'f', 'v', true, false, 0},
+    {14581, "bt_index_check", "bt_index_check", "2205 16 16", 2278, 'f', 'v', true, false, 0},
+    {14582, "bt_index_parent_check", "bt_index_check", "2205 16 16 16", 2278, 'f', 'v', true, false, 0},
     {14580, "verify_heapam", "verify_heapam", "2205", 2249, 'f', 'v', true, false, 0},
 };
 constexpr FunctionRow kPageFunctions[] = {

@@ -443,6 +443,14 @@ Status ToHalves(EvalContext& context, Args a, Datum* out) {
   return OkStatus();
 }
 
+Status MultiplyHalves(EvalContext& context, Args a, Datum* out) {
+  Datum product;
+  RETURN_IF_ERROR((OfHalves<CombineVectors<std::multiplies<>>, 2>(context, a, &product)));
+  ASSIGN_OR_RETURN(*out, NarrowedVector(product));
+  if (std::ranges::count(HalvesOf(*out), 0) == std::ranges::count(FloatsOf(product), 0.0F)) return OkStatus();
+  return {Code::kOutOfRange, "22003", "value out of range: underflow"};
+}
+
 Status SameVector(EvalContext&, Args a, Datum* out) {
   *out = a[0].Owned();
   return OkStatus();
@@ -465,7 +473,7 @@ void RegisterHalfVectorFunctions(EvaluatorTable& table) {
   table.Add("halfvec_negative_inner_product", &OfHalves<MeasureVectors<NegativeInnerProduct>, 2>);
   table.Add("halfvec_add", &ToHalves<OfHalves<CombineVectors<std::plus<>>, 2>>);
   table.Add("halfvec_sub", &ToHalves<OfHalves<CombineVectors<std::minus<>>, 2>>);
-  table.Add("halfvec_mul", &ToHalves<OfHalves<CombineVectors<std::multiplies<>>, 2>>);
+  table.Add("halfvec_mul", &MultiplyHalves);
   table.Add("halfvec_concat", &ToHalves<OfHalves<ConcatenateVectors, 2>>);
   table.Add("halfvec_l2_normalize", &ToHalves<OfHalves<NormalizeVector, 1>>);
   table.Add("halfvec_subvector", &ToHalves<OfHalves<PartOfVector, 1>>);
