@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/sql/types/dialect.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/text/string_helpers.h"
 
@@ -110,7 +111,7 @@ struct ReadDate {
 };
 // 22007 where the text does not follow the template, 22008 for fields out of
 // range.
-StatusOr<ReadDate> ReadByPicture(const DatePicture &picture, std::string_view text);
+StatusOr<ReadDate> ReadByPicture(const DatePicture& picture, std::string_view text, Dialect dialect);
 // The same by the SQL standard: every character of the template must match, and nothing may remain of either.
 StatusOr<ReadDate> ReadByStrictPicture(const DatePicture& picture, std::string_view text);
 

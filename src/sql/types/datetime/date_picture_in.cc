@@ -2,8 +2,10 @@
 #include <charconv>
 #include <span>
 
+#include "absl/strings/ascii.h"
 #include "sql/types/datetime/date_picture.h"
 #include "sql/types/datetime/datetime_words.h"
+#include "sql/types/datetime/zone_abbreviations.h"
 #include "sql/types/text/string_helpers.h"
 #include "sql/types/text/utf8.h"
 
@@ -35,7 +37,8 @@ struct RawFields {
 
 class Reader {
  public:
-  Reader(const DatePicture &picture, std::string_view text) : picture_(picture), in_(text) {}
+  Reader(const DatePicture &picture, std::string_view text, Dialect dialect = Dialect::k15)
+      : picture_(picture), in_(text), dialect_(dialect) {}
 
   StatusOr<RawFields> Read() {
     for (size_t i = 0; i < picture_.size() && !in_.empty(); ++i) {
@@ -286,6 +289,7 @@ class Reader {
         return IntegerInto(fields_.seconds_of_day, node);
       case DateField::kZoneName:
       case DateField::kZoneOffset:
+        if (dialect_ == Dialect::k17) return Zone(node);
         return Status(
             Code::kUnimplemented, "0A000",
             "formatting field " + Quoted(node.keyword->name) + " is only supported in to_char");
@@ -354,6 +358,31 @@ class Reader {
     }
   }
 
+  // OF reads hours with optional minutes. TZ also reads the longest abbreviation that has a fixed offset.
+  Status Zone(const DateNode& node) {
+    constexpr size_t kAbbreviationBytesMax = 10;
+    if (node.keyword->field == DateField::kZoneOffset || in_.empty() || !absl::ascii_isalpha(uint8_t(in_[0]))) {
+      RETURN_IF_ERROR(ZoneHours(node));
+      if (!in_.starts_with(':')) return OkStatus();
+      Advance(1);
+      return IntegerInto(fields_.zone_minutes, node, 2);
+    }
+    for (size_t size = std::min(in_.size(), kAbbreviationBytesMax); size > 0; --size) {
+      const std::string name = absl::AsciiStrToLower(std::string(in_.substr(0, size)));
+      if (!ZoneOfAbbreviation(name).empty()) return UnsupportedError("the varying time zone " + Quoted(name) + " for TZ");
+      const auto zone = TimeZoneDatabase::FindAbbreviation(name);
+      if (!zone.ok()) continue;
+      const int minutes = (*zone)->AtInstant(0).offset_seconds / 60;
+      fields_.zone_sign = minutes < 0 ? -1 : 1;
+      fields_.zone_hours = std::abs(minutes) / 60;
+      fields_.zone_minutes = std::abs(minutes) % 60;
+      Advance(size);
+      return OkStatus();
+    }
+    return Status(Code::kInvalidArgument, "22007", "invalid value " + Quoted(in_) + " for " + Quoted(node.keyword->name))
+        .WithDetail("Time zone abbreviation is not recognized.");
+  }
+
   Status ZoneHours(const DateNode &node) {
     if (!in_.empty() && (in_[0] == '+' || in_[0] == '-' || in_[0] == ' ')) {
       fields_.zone_sign = in_[0] == '-' ? -1 : 1;
@@ -403,6 +432,7 @@ class Reader {
 
   const DatePicture &picture_;
   std::string_view in_;
+  const Dialect dialect_;
   RawFields fields_;
   size_t index_ = 0;    // of the current node
   int skipped_ = 0;     // characters skipped beyond those of the template
@@ -555,8 +585,8 @@ class Assembler {
 
 }  // namespace
 
-StatusOr<ReadDate> ReadByPicture(const DatePicture &picture, std::string_view text) {
-  ASSIGN_OR_RETURN(const RawFields fields, Reader(picture, text).Read());
+StatusOr<ReadDate> ReadByPicture(const DatePicture& picture, std::string_view text, Dialect dialect) {
+  ASSIGN_OR_RETURN(const RawFields fields, Reader(picture, text, dialect).Read());
   return Assembler(fields, text).Assemble();
 }
 

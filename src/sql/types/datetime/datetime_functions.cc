@@ -195,19 +195,25 @@ Interval AgeOf(int64_t later, int64_t earlier) {
 }
 
 // PostgreSQL 15 takes infinity for the last moment that there is; before the calendar there is none.
-StatusOr<Interval> CheckedAge(int64_t x, int64_t y) {
+StatusOr<Interval> CheckedAge(const EvalContext& c, int64_t x, int64_t y) {
+  if (c.format.dialect == Dialect::k17 && (!IsFiniteTimestamp(x) || !IsFiniteTimestamp(y))) {
+    if (x == y) return IntervalOutOfRange();
+    return InfiniteInterval(x > y ? 1 : -1);
+  }
   if (x == kTimestampMinusInfinity || y == kTimestampMinusInfinity) return TimestampOutOfRange();
   return AgeOf(x, y);
 }
 
-Status Age(EvalContext&, Args a, Datum* out) {
-  ASSIGN_OR_RETURN(const Interval age, CheckedAge(a[0].as_int(), a[1].as_int()));
+Status Age(EvalContext& c, Args a, Datum* out) {
+  ASSIGN_OR_RETURN(const Interval age, CheckedAge(c, a[0].as_int(), a[1].as_int()));
   *out = Datum::OfInterval(age);
   return OkStatus();
 }
 
 // The last moment is one of a winter, too.
-StatusOr<int64_t> LocalForAge(int64_t utc, const TimeZone& zone) {
+StatusOr<int64_t> LocalForAge(int64_t utc, const FormatContext& format) {
+  const TimeZone& zone = *format.time_zone;
+  if (format.dialect == Dialect::k17 && !IsFiniteTimestamp(utc)) return utc;
   if (utc != kTimestampInfinity) return LocalFromUtc(utc, zone);
   constexpr int64_t kLastDay = 9'223'371'244'800'000'000;  // of the year 294276
   ASSIGN_OR_RETURN(const int64_t local, LocalFromUtc(kLastDay, zone));
@@ -215,9 +221,9 @@ StatusOr<int64_t> LocalForAge(int64_t utc, const TimeZone& zone) {
 }
 
 Status AgeInZone(EvalContext& c, Args a, Datum* out) {
-  ASSIGN_OR_RETURN(const int64_t x, LocalForAge(a[0].as_int(), *c.format.time_zone));
-  ASSIGN_OR_RETURN(const int64_t y, LocalForAge(a[1].as_int(), *c.format.time_zone));
-  ASSIGN_OR_RETURN(const Interval age, CheckedAge(x, y));
+  ASSIGN_OR_RETURN(const int64_t x, LocalForAge(a[0].as_int(), c.format));
+  ASSIGN_OR_RETURN(const int64_t y, LocalForAge(a[1].as_int(), c.format));
+  ASSIGN_OR_RETURN(const Interval age, CheckedAge(c, x, y));
   *out = Datum::OfInterval(age);
   return OkStatus();
 }
@@ -225,7 +231,7 @@ Status AgeInZone(EvalContext& c, Args a, Datum* out) {
 // age(t): from t to the current date's midnight.
 Status AgeOfToday(EvalContext& c, int64_t local, Datum* out) {
   ASSIGN_OR_RETURN(const int64_t now, LocalFromUtc(c.format.transaction_time, *c.format.time_zone));
-  ASSIGN_OR_RETURN(const Interval age, CheckedAge(DateFromTimestamp(now) * kMicrosPerDay, local));
+  ASSIGN_OR_RETURN(const Interval age, CheckedAge(c, DateFromTimestamp(now) * kMicrosPerDay, local));
   *out = Datum::OfInterval(age);
   return OkStatus();
 }

@@ -150,11 +150,14 @@ StatusOr<Interval> ScaleInterval(const Interval& i, double factor) {
 
 namespace {
 
-Status SubtractTimestamps(EvalContext&, Args a, Datum* out) {
+Status SubtractTimestamps(EvalContext& context, Args a, Datum* out) {
   const int64_t x = a[0].as_int();
   const int64_t y = a[1].as_int();
   if (!IsFiniteTimestamp(x) || !IsFiniteTimestamp(y)) {
-    return Status(Code::kOutOfRange, "22008", "cannot subtract infinite timestamps");
+    if (context.format.dialect == Dialect::k15)
+      return Status(Code::kOutOfRange, "22008", "cannot subtract infinite timestamps");
+    *out = Datum::OfInterval(InfiniteInterval(x > y ? 1 : -1));
+    return x == y ? IntervalOutOfRange() : OkStatus();
   }
   int64_t difference = 0;
   if (__builtin_sub_overflow(x, y, &difference)) return IntervalOutOfRange();

@@ -331,7 +331,7 @@ class Reader {
       out_.offset = (*abbreviation)->AtInstant(0).offset_seconds;
       return DateFault::kNone;
     }
-    const DateWord word = FindDateWord(text);
+    const DateWord word = FindDateWord(text == "+infinity" && context_.dialect == Dialect::k17 ? text.substr(1) : text);
     switch (word.kind) {
       case DateWord::Kind::kIgnored: return DateFault::kNone;
       case DateWord::Kind::kSpecial: return Special(DateSpecial(word.value), given);

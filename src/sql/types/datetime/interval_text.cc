@@ -166,6 +166,14 @@ class Reader {
   bool is_ago_ = false;
 };
 
+// PostgreSQL 17 requires a number before each unit, and allows "ago" only at the end.
+bool HasStrayWord(const std::vector<DateTimeField>& fields) {
+  const auto is_word = [&](size_t i) { return absl::ascii_isalpha(uint8_t(fields[i].text[0])); };
+  for (size_t i = 0; i < fields.size(); ++i)
+    if (fields[i].text == "ago" ? i + 1 < fields.size() : is_word(i) && (i == 0 || is_word(i - 1))) return true;
+  return false;
+}
+
 }  // namespace
 
 StatusOr<Interval> ParseInterval(std::string_view text, int32_t typmod, const FormatContext& context) {
@@ -174,6 +182,8 @@ StatusOr<Interval> ParseInterval(std::string_view text, int32_t typmod, const Fo
   IntervalFields sum;
   const auto fields = SplitDateTime(text, kBytesMax);
   IntervalFault fault = fields ? Reader(range, context.interval_style, sum).Read(*fields) : IntervalFault::kSyntax;
+  if (fault == IntervalFault::kNone && context.dialect == Dialect::k17 && HasStrayWord(*fields))
+    fault = IntervalFault::kSyntax;
   if (fault == IntervalFault::kSyntax) {
     sum = IntervalFields();
     fault = ReadIsoInterval(text, sum);

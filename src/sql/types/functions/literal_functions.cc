@@ -17,7 +17,7 @@ namespace {
 bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // pg_size_bytes('1.5 GB').
-Status SizeBytes(EvalContext&, Args a, Datum* out) {
+Status SizeBytes(EvalContext& context, Args a, Datum* out) {
   const std::string_view text = TrimSpace(a[0].as_bytes());
   const Status bad = InvalidParameter("invalid size: \"" + std::string(a[0].as_bytes()) + "\"");
   size_t end = !text.empty() && (text[0] == '-' || text[0] == '+') ? 1 : 0;
@@ -38,12 +38,15 @@ Status SizeBytes(EvalContext&, Args a, Datum* out) {
   std::string unit(TrimSpace(text.substr(end)));
   const std::string written = unit;
   for (char& c : unit) c = AsciiLower(c);
+  const bool knows_b = context.format.dialect == Dialect::k17;
+  if (knows_b && unit == "b") unit.clear();
   constexpr std::string_view kUnits[] = {"bytes", "kb", "mb", "gb", "tb", "pb"};
   size_t power = 0;
   while (!unit.empty() && power < std::size(kUnits) && kUnits[power] != unit) ++power;
   if (power == std::size(kUnits)) {
     return bad.WithDetail("Invalid size unit: \"" + written + "\".")
-        .WithHint("Valid units are \"bytes\", \"kB\", \"MB\", \"GB\", \"TB\", and \"PB\".");
+        .WithHint(std::string("Valid units are \"bytes\", ") + (knows_b ? "\"B\", " : "") +
+                  "\"kB\", \"MB\", \"GB\", \"TB\", and \"PB\".");
   }
   ASSIGN_OR_RETURN(size, Numeric::Multiply(size, Numeric::FromInt(int64_t(1) << (10 * power))));
   ASSIGN_OR_RETURN(const int64_t bytes, size.ToInt64());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/json_text.h"
+#include "orrery/sql/types/number_literals.h"
 #include "sql/types/text/utf8.h"
 
 namespace orrery::sql {
@@ -104,8 +105,18 @@ Status JsonPathLexer::Advance() {
 Status JsonPathLexer::Number() {
   token_ = PathToken::kInteger;
   const auto digits = [&] {
-    while (at_ < text_.size() && IsPathDigit(text_[at_])) ++at_;
+    const auto is_digit = [&](size_t i) { return i < text_.size() && IsPathDigit(text_[i]); };
+    while (is_digit(at_) || (is_digit(at_ - 1) && is_digit(at_ + 1) && text_[at_] == '_')) ++at_;
   };
+  if (text_[at_] == '0' && text_.substr(at_ + 1, 1).find_first_of("xXoObB") == 0) {
+    size_t end = at_;
+    while (end < text_.size() && !EndsPathName(text_[end])) ++end;
+    if (std::optional<std::string> decimal = InputAsPlainDecimal(text_.substr(at_, end - at_))) {
+      value_ = *std::move(decimal);
+      at_ = end;
+      return OkStatus();
+    }
+  }
   const bool has_zero = text_[at_] == '0' && at_ + 1 < text_.size() && IsPathDigit(text_[at_ + 1]);
   digits();
   if (has_zero) {
@@ -127,6 +138,7 @@ Status JsonPathLexer::Number() {
     }
   }
   value_ = text_.substr(begin_, at_ - begin_);
+  std::erase(value_, '_');
   if (at_ < text_.size() && !EndsPathName(text_[at_])) {
     at_ += Utf8CharBytes(text_.substr(at_));
     return SyntaxError("trailing junk after numeric literal");
