@@ -49,6 +49,7 @@ struct ScopeTable {
   bool is_deleted = false;  // by the statement itself: RETURNING is over what was there
   std::vector<RelationColumn> key = {};  // identifies a row in the table or partition that stores it
   ColumnId version = 0;                  // xmin; 0: the table was bound without it
+  bool needs_lateral = false;            // it is hidden only because the subquery is not LATERAL
 };
 
 // Aggregates and window functions met while binding a query's expressions. Windows are bound behind all other clauses:

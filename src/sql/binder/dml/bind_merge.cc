@@ -289,6 +289,7 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   RETURN_IF_ERROR(merging.CheckReachable());
   BoundMerge out;
   ASSIGN_OR_RETURN(out.table, merging.Target());
+  target_.NoteMerge();
   const TablePtr& table = out.table;
   const std::string alias = merge.alias.empty() ? target_.TargetName(*table) : merge.alias;
   Scope source_scope;

@@ -38,6 +38,8 @@ class TargetResolver {
 
   // Returns the underlying table. The other methods refer to the target that was found last.
   StatusOr<TablePtr> FindTarget(const ParsedTableName& name, Privileges needed);
+  // Errors about the columns of the view then name MERGE instead of its action.
+  void NoteMerge() { merged_view_ = through_; }
   // The views between the statement and the table, or null if the statement names the table.
   const ChangedView* through() const { return through_.get(); }
 
@@ -79,6 +81,7 @@ class TargetResolver {
   TableBinder& tables_;
   RowBinder& rows_;
   std::shared_ptr<const ChangedView> through_;
+  std::shared_ptr<const ChangedView> merged_view_;
 };
 
 }  // namespace orrery::sql

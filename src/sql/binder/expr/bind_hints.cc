@@ -66,9 +66,15 @@ Status ColumnResolver::MissingColumn(std::string_view table, const std::string& 
   for (const Scope* level = &scope; level; level = level->parent)
     for (const ScopeColumn& column : level->columns) {
       if (column.table.empty()) continue;
-      if (column.name == name && (table.empty() || table == column.table))
-        return missing.WithHint("There is a column named \"" + name + "\" in table \"" + column.table +
-                                "\", but it cannot be referenced from this part of the query.");
+      if (column.name == name && (table.empty() || table == column.table)) {
+        const std::string reason = "There is a column named \"" + name + "\" in table \"" + column.table +
+                                   "\", but it cannot be referenced from this part of the query.";
+        if (context_.options().format.dialect == Dialect::k15) return missing.WithHint(reason);
+        const auto own = std::ranges::find(level->tables, column.table, &ScopeTable::alias);
+        const bool needs_lateral = own != level->tables.end() && own->needs_lateral;
+        return missing.WithDetail(reason).WithHint(
+            needs_lateral ? "To reference that column, you must mark this subquery with LATERAL." : "");
+      }
       const size_t distance = EditDistance(column.name, name);
       if (distance <= name.size() / 2)
         nearest.Consider(column, distance + (table.empty() ? 0 : EditDistance(table, column.table)));

@@ -94,9 +94,13 @@ Status ColumnResolver::MissingTable(std::string_view table, const Scope& scope, 
       "42P01", "invalid reference to FROM-clause entry for table \"" + std::string(table) + "\"", position);
   for (const Scope* level = &scope; level; level = level->parent)
     for (const ScopeTable& candidate : level->tables) {
-      if (candidate.alias == table)
-        return invalid.WithHint("There is an entry for table \"" + std::string(table) +
-                                "\", but it cannot be referenced from this part of the query.");
+      if (candidate.alias == table) {
+        const std::string reason = "There is an entry for table \"" + std::string(table) +
+                                   "\", but it cannot be referenced from this part of the query.";
+        if (context_.options().format.dialect == Dialect::k15) return invalid.WithHint(reason);
+        return invalid.WithDetail(reason).WithHint(
+            candidate.needs_lateral ? "To reference that table, you must mark this subquery with LATERAL." : "");
+      }
       if (candidate.table_name == table && candidate.access == Reach::kOpen)
         return invalid.WithHint("Perhaps you meant to reference the table alias \"" + candidate.alias + "\".");
     }

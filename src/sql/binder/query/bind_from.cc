@@ -156,7 +156,8 @@ StatusOr<RelationPtr> QueryBinder::FromSubquery(const ParsedFrom& item, Scope& s
     hidden.parent = scope.parent;
     hidden.tables = scope.tables;
     hidden.columns = scope.columns;
-    for (ScopeTable& table : hidden.tables) table.access = Reach::kHidden;
+    for (ScopeTable& table : hidden.tables)
+      table.needs_lateral = std::exchange(table.access, Reach::kHidden) == Reach::kOpen;
     for (ScopeColumn& column : hidden.columns) column.access = Reach::kHidden;
   }
   ASSIGN_OR_RETURN(Output output, Select(*item.subquery, item.lateral ? &scope : &hidden, Unknowns::kToText,
@@ -317,9 +318,10 @@ StatusOr<RelationPtr> QueryBinder::JoinUsing(const ParsedFrom& item, RelationPtr
     }
     const ExprPtr l = MakeColumn(a[0]->id, a[0]->type, name, a[0]->table);
     const ExprPtr r = MakeColumn(b[0]->id, b[0]->type, name, b[0]->table);
+    StatusOr<ExprPtr> equal = functions_.ApplyOperator("=", l, r, item.position);
+    if (!equal.ok() && context_.options().format.dialect == Dialect::k17) return equal.status().WithPosition(0);
     ASSIGN_OR_RETURN(const ExprPtr value, MergedColumn(item.join, l, r));
-    ASSIGN_OR_RETURN(ExprPtr equal, functions_.ApplyOperator("=", l, r, item.position));
-    conditions.push_back(std::move(equal));
+    ASSIGN_OR_RETURN(conditions.emplace_back(), std::move(equal));
     ScopeColumn column{.table = "", .name = name, .type = value->type};
     if (value->kind == Expr::Kind::kColumn) {
       const ScopeColumn& origin = value->column == a[0]->id ? *a[0] : *b[0];
@@ -338,8 +340,7 @@ StatusOr<RelationPtr> QueryBinder::JoinUsing(const ParsedFrom& item, RelationPtr
   if (context_.mode().notes) context_.mode().notes->Using(item, names);
   join->condition = MakeAnd(std::move(conditions));
   if (!item.using_alias.empty()) {  // names the merged columns, and hides nothing
-    const ScopeTable name{.alias = item.using_alias, .is_join = true, .unlockable = "a join"};
-    RETURN_IF_ERROR(AddTable(scope, name));
+    RETURN_IF_ERROR(AddTable(scope, {.alias = item.using_alias, .is_join = true, .unlockable = "a join"}));
     for (ScopeColumn column : merged) {
       column.table = item.using_alias;
       column.merged = true;

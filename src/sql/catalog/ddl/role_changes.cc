@@ -262,6 +262,8 @@ Status RoleChanges::CheckAlterByLaterRules(const RoleDescriptor& role, const Alt
   const bool changes_password = options.password || options.clears_password;
   if (role.superuser || changes_attributes || (changes_password && role.id != actor_.current))
     RETURN_IF_ERROR(CheckAdministers(role, "alter"));
+  if (!options.members.empty() && !access_->IsAdmin(actor_.current, role.id))
+    return DeniedBecause("alter role", "the ADMIN option on " + Quoted(role.name) + " may add or drop members");
   return CheckDelegated(options, "alter");
 }
 
@@ -378,6 +380,8 @@ Status RoleChanges::Comment(const CommentOnRole& command) {
 }
 
 StatusOr<std::vector<RoleId>> RoleChanges::RolesToDrop(const DropRoles& command) {
+  if (!MayCreateRoles() && IsLater())
+    return DeniedBecause("drop role", "the CREATEROLE attribute and the ADMIN option on the target roles may drop roles");
   if (!MayCreateRoles()) return Denied("permission denied to drop role");
   const auto in_use = [](std::string_view message) { return Status(Code::kFailedPrecondition, "55006", message); };
   std::vector<RoleId> out;
