@@ -135,7 +135,8 @@ Status PlFrame::Declare(int number) {
   const PlVariable& variable = code_.program.variables[number];
   ASSIGN_OR_RETURN(const Type type, DeclaredType(number));
   variables_[number] = values_.Null(variable.collation.empty() ? code_.Collated(type) : type);
-  if (variable.cursor_query != kPlNone) variables_[number].scalar = Datum::Bytes(variable.name);
+  if (variable.cursor_query != kPlNone && sql_.parts().state.eval.format.dialect == Dialect::k15)
+    variables_[number].scalar = Datum::Bytes(variable.name);
   if (variable.default_value != kPlNone) return AssignResultOf({number}, variable.default_value);
   return BaseTypeOf(type.oid) == type.oid ? OkStatus()
                                           : Assign({number}, {{oid::kUnknown}});  // a domain may refuse NULL

@@ -431,6 +431,7 @@ Status PlInterpreter::Diagnostics(const PlStatement& statement) {
     const std::string& item = statement.options[i].name;
     PlValue value{{oid::kText}};
     if (item == "row_count") value = {{oid::kInt8}, Datum::Int(int64_t(row_count_))};
+    else if (item == "pg_routine_oid") value = {{oid::kOid}, Datum::Int(frame_.code().routine->id)};
     else if (item == "pg_context") value.scalar = Datum::Bytes(Context(current_));
     else if (item == "returned_sqlstate") value.scalar = Datum::Bytes(error.sqlstate());
     else if (item == "message_text") value.scalar = Datum::Bytes(error.message());

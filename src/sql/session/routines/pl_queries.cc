@@ -311,6 +311,7 @@ Status PlInterpreter::Fetch(const PlStatement& statement) {
 }
 
 Status PlInterpreter::ForCursor(const PlStatement& loop) {
+  const bool is_unnamed = frame_.variable(loop.variable).is_null();
   RETURN_IF_ERROR(Open(loop));
   ParsedFetch next{.direction = ParsedFetch::Direction::kForward, .count = 1};
   ASSIGN_OR_RETURN(next.cursor, CursorName(loop.variable));
@@ -333,6 +334,7 @@ Status PlInterpreter::ForCursor(const PlStatement& loop) {
     ASSIGN_OR_RETURN(goes_on, reads_ahead ? true : ahead.Drain(iterate));
   }
   RETURN_IF_ERROR(sql_.parts().portals.RunClose({next.cursor}));
+  if (is_unnamed) frame_.variable(loop.variable).scalar = Datum();
   RETURN_IF_ERROR(ahead.Drain(iterate).status());
   SetFound(found);
   return OkStatus();
