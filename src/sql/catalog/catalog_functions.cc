@@ -84,9 +84,11 @@ class CatalogInfoImpl final : public CatalogInfo {
     if (const CheckDescriptor* const check = relations_->FindCheck(constraint))
       return std::optional(CheckText(*check, Of(style)));
     ASSIGN_OR_RETURN(const AccessPtr access, catalog_.FindAccess(context_));
-    for (const TypeDescriptor& type : access->types())
+    for (const TypeDescriptor& type : access->types()) {
+      if (type.not_null && type.NotNullOid() == constraint) return std::optional<std::string>("NOT NULL");
       for (const DomainCheck& own : type.checks)
         if (own.oid == constraint) return std::optional(CheckText({own.name, own.sql, own.not_valid}, Of(style)));
+    }
     for (const TablePtr& table : relations_->tables()) {
       for (const TriggerDescriptor& trigger : table->descriptor.triggers) {
         if (trigger.oid != constraint || !trigger.is_constraint) continue;

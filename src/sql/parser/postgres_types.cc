@@ -81,7 +81,10 @@ ParsedNode PostgresTree::CreateDomainOf(const ::CreateDomainStmt* node) {
         if (out.default_value) refuse("multiple default expressions");
         out.default_value = queries_.Expression(constraint->raw_expr);
         break;
-      case CONSTR_NOTNULL: out.not_null = true; break;
+      case CONSTR_NOTNULL:
+        out.not_null = true;
+        out.not_null_name = Text(constraint->conname);
+        break;
       case CONSTR_NULL: is_null = true; break;
       case CONSTR_CHECK:
         if (constraint->is_no_inherit)
@@ -117,7 +120,8 @@ ParsedNode PostgresTree::AlterDomainOf(const ::AlterDomainStmt* node) {
     default: {
       out.kind = Kind::kAddCheck;
       const auto* constraint = As<::Constraint>(node->def);
-      if (constraint->contype == CONSTR_NOTNULL && constraint->conname == nullptr) {
+      if (constraint->contype == CONSTR_NOTNULL) {
+        out.constraint = Text(constraint->conname);
         out.kind = Kind::kSetNotNull;
       } else if (constraint->contype != CONSTR_CHECK) {
         state_.Unsupported("this kind of constraint in ALTER DOMAIN … ADD");

@@ -82,6 +82,10 @@ struct TypeDescriptor {
   DescriptorId counterpart;  // the multirange type of a range type, and vice versa
   uint32_t difference = 0;   // the function subtype_diff, which is only shown
   uint32_t collation = 0;    // of a domain; 0: the database's
+  std::string not_null_name;  // of the constraint, under PostgreSQL 17; empty: the default. From cluster version 26 on
+  bool is_new = false;  // the current transaction has created it, under PostgreSQL 17; not stored
+  std::string NotNullName() const { return not_null_name.empty() ? name + "_not_null" : not_null_name; }
+  uint32_t NotNullOid() const { return uint32_t(id.value() + 2); }  // a domain has no `relation`, which would have it
   template <class V>
   void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
@@ -105,6 +109,7 @@ struct TypeDescriptor {
     v(18, counterpart);
     v(19, difference);
     v(20, collation);
+    v(21, not_null_name);
     if (shifted != base_typmod + 1) base_typmod = shifted - 1;
   }
 };

@@ -27,6 +27,7 @@ struct CreateDomain {
   ParsedTypeName base;
   ParsedExprPtr default_value;
   bool not_null = false;
+  std::string not_null_name;
   std::vector<ParsedConstraint> checks;
   std::vector<std::string> collation;
 };

@@ -82,6 +82,7 @@ Status TypeDdlBinder::Define(const CreateDomain& create, const std::string& name
   out.base_typmod = type.typmod;
   ASSIGN_OR_RETURN(out.collation, catalog_.CollationOf(type, create.collation));
   out.not_null = create.not_null;
+  out.not_null_name = create.not_null_name;
   context_.mode().folds = false;
   if (create.default_value) {
     ASSIGN_OR_RETURN(out.default_sql, DomainDefaultSql(create.default_value, name, type));

@@ -82,6 +82,10 @@ Status TypeDdl::Run() {
 
 // ---- names
 
+bool TypeDdl::HasNotNullConstraint(const TypeDescriptor& domain) const {
+  return domain.not_null && ddl_.schemas.dialect() == Dialect::k17;
+}
+
 bool TypeDdl::IsTaken(DescriptorId schema, std::string_view name) const {
   return std::any_of(types_.begin(), types_.end(), [&](const TypeDescriptor& type) {
     return type.schema == schema && (type.name == name || type.array_name == name);
@@ -182,6 +186,7 @@ Status TypeDdl::Create(const ParsedTypeName& name) {
   TypeDescriptor type = command_.made;
   type.schema = ddl_.schemas.FindSchema(chosen);
   type.name = name.names.back();
+  type.not_null_name = HasNotNullConstraint(type) ? type.NotNullName() : "";
   RETURN_IF_ERROR(CheckName(type.schema, type.name));
   constexpr uint64_t kOidsOfType = 3;  // its own, its array type's, and its row in pg_class
   const uint64_t parts = type.labels.size() + type.checks.size();
@@ -192,6 +197,7 @@ Status TypeDdl::Create(const ParsedTypeName& name) {
   for (EnumLabel& label : type.labels) label.oid = uint32_t(next++);
   for (DomainCheck& check : type.checks) check.oid = uint32_t(next++);
   type.array_name = ArrayNameFor(type.schema, type.name);
+  type.is_new = ddl_.schemas.dialect() == Dialect::k17;
   type.owner = ddl_.scope.role() == kRoleOid ? 0 : ddl_.scope.role();
   if (type.kind == UserTypeKind::kDomain) RETURN_IF_ERROR(ddl_.privileges.CheckMayUseType(ddl_.context, type.base));
   for (const TypeAttribute& attribute : type.attributes)
@@ -220,6 +226,10 @@ Status TypeDdl::Apply(const RenameInType& action) {
     for (const DomainCheck& check : type->checks)
       if (check.name == action.new_name)
         return AlreadyExists("constraint \"" + check.name + "\" for domain " + NameOf(*type));
+    if (HasNotNullConstraint(*type) && type->NotNullName() == action.old_name) {
+      type->not_null_name = action.new_name;
+      return OkStatus();
+    }
     for (DomainCheck& check : type->checks) {
       if (check.name != action.old_name) continue;
       check.name = action.new_name;
@@ -313,7 +323,7 @@ Status TypeDdl::Apply(const AddEnumLabel& action) {
   }
   const std::optional<int64_t> number = NumberForLabel(labels, size_t(place - labels.begin()));
   if (!number) return NoRoomForLabel(action.label);
-  EnumLabel added{.oid = 0, .order = *number, .name = action.label, .is_new = true};
+  EnumLabel added{.oid = 0, .order = *number, .name = action.label, .is_new = !type->is_new};
   ASSIGN_OR_RETURN(const DescriptorId oid, ddl_.scope.NewId(ddl_.context, 1));
   added.oid = uint32_t(oid.value());
   labels.insert(place, std::move(added));

@@ -51,6 +51,8 @@ class TypeDdl {
   // 42710 for a name that a type or relation has. An array type makes room.
   Status CheckName(DescriptorId schema, const std::string& name);
   std::string ArrayNameFor(DescriptorId schema, const std::string& name) const;
+  // Under PostgreSQL 15, NOT NULL of a domain is not a constraint with a name.
+  bool HasNotNullConstraint(const TypeDescriptor& domain) const;
   bool IsTaken(DescriptorId schema, std::string_view name) const;
 
   // type_ddl_composite.cc. `position`: in `attributes`.

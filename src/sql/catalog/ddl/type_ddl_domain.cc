@@ -37,7 +37,13 @@ Status TypeDdl::Apply(const AlterDomain& action) {
   switch (action.kind) {
     case Kind::kSetDefault: type->default_sql = command_.made.default_sql; return OkStatus();
     case Kind::kDropDefault: type->default_sql.reset(); return OkStatus();
-    case Kind::kSetNotNull: type->not_null = true; break;
+    case Kind::kSetNotNull:
+      if (!action.constraint.empty() && ddl_.schemas.dialect() == Dialect::k15)
+        return UnsupportedError("a named NOT NULL constraint in ALTER DOMAIN under PostgreSQL 15");
+      if (check != type->checks.end()) return {Code::kAlreadyExists, "42710", constraint + " already exists"};
+      if (!std::exchange(type->not_null, true)) type->not_null_name = action.constraint;
+      if (HasNotNullConstraint(*type)) type->not_null_name = type->NotNullName();
+      break;
     case Kind::kDropNotNull: type->not_null = false; return OkStatus();
     case Kind::kAddCheck: {
       DomainCheck added = command_.made.checks[0];
@@ -57,6 +63,10 @@ Status TypeDdl::Apply(const AlterDomain& action) {
         const DescriptorId oid(check->oid);
         type->checks.erase(check);
         return CommentStore(ddl_).ForgetComments(type->id, [&](const CommentId& id) { return id.object == oid; });
+      }
+      if (HasNotNullConstraint(*type) && type->NotNullName() == action.constraint) {
+        type->not_null = false;
+        return OkStatus();
       }
       if (!action.if_exists) return {Code::kNotFound, "42704", constraint + " does not exist"};
       ddl_.result.notices.push_back(Skipping("00000", constraint + " does not exist"));

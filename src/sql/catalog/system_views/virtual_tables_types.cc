@@ -342,12 +342,15 @@ void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows) {
   const auto no = Datum::Bool(false);
   const auto zero = Datum::Int(0);
   for (const TypeDescriptor& type : TypesOf(view)) {
-    for (const DomainCheck& check : type.checks) {
+    std::vector<DomainCheck> checks = type.checks;
+    if (type.not_null && view.dialect() == Dialect::k17) checks.push_back({type.NotNullOid(), type.NotNullName()});
+    for (const DomainCheck& check : checks) {
       Row& row = rows.emplace_back(Row{Number(check.oid), Text(check.name), Number(type.schema.value()), Char('c'), no,
                                        no, Datum::Bool(!check.not_valid), zero, Number(type.id.value()), zero, zero,
                                        zero, Char(' '), Char(' '), Char(' '), Datum::Bool(true), zero, no});
       row.resize(26);
-      row[25] = Text(check.sql);
+      if (check.sql.empty()) row[3] = Char('n');
+      else row[25] = Text(check.sql);
     }
   }
 }
