@@ -122,6 +122,7 @@ Status CollationDdl::Run(const CreateCollation& command) {
     if (!command.if_not_exists) return {Code::kAlreadyExists, "42710", message};
     ddl_.NoteSkipped("42710", message);
     ddl_.result.skipped = true;
+    ddl_.result.NoteReused(std::ranges::find_if(all, is_taken)->id, made.name);
     return OkStatus();
   }
   ASSIGN_OR_RETURN(made.id, ddl_.scope.NewId(ddl_.context));

@@ -68,6 +68,7 @@ Status SchemaDdl::Run(const CreateSchema& command) {
     if (!command.if_not_exists) return exists;
     ddl_.NoteSkipped("42P06", std::string(exists.message()));
     ddl_.result.skipped = true;
+    ddl_.result.NoteReused(access->FindSchema(ddl_.scope.database(), name)->schema, name);
     return OkStatus();
   }
   SchemaDescriptor schema{.schema = {}, .owner = owner, .grants = {}, .name = name, .database = ddl_.scope.database()};

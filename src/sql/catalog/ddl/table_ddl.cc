@@ -31,6 +31,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
     if (!command.if_not_exists) return NameIsTaken(name);
     ddl_.result.notices.push_back(Skipping("42P07", std::string(NameIsTaken(name).message())));
     ddl_.result.skipped = true;
+    ddl_.result.NoteReused(existing.id, name);
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));

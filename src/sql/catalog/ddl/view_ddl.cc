@@ -111,6 +111,7 @@ Status ViewDdl::Run(const CreateViewCommand& command) {
                    SchemaLocks(ddl_).SchemaForCreation(becomes_temporary ? "pg_temp" : command.schema));
   const std::string& name = command.descriptor.name;
   ASSIGN_OR_RETURN(const NamespaceRecord existing, ddl_.lookup.FindRelation(ddl_.context, schema, name));
+  ddl_.result.NoteReused(existing.id, name);
   if (existing.id && command.replace && !existing.table) {
     ASSIGN_OR_RETURN(const TablePtr before, ddl_.lookup.LoadFrom(ddl_.context, schema, name));
     if (before) return ReplaceView(before, command);

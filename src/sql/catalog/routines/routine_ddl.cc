@@ -56,6 +56,7 @@ class RoutineDdl {
       if (!create.replace) return Duplicate(made);
       RETURN_IF_ERROR(CheckOwner(*old));
       RETURN_IF_ERROR(CheckReplaceable(*old, made));
+      ddl_.result.NoteReused(DescriptorId(old->id), old->name);
       made.id = old->id;
       made.owner = old->owner;
       made.grants = old->grants;

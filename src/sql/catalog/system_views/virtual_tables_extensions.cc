@@ -53,7 +53,7 @@ std::vector<ExtensionPackage> AllPackages(const CatalogView& view) {
                    .comment = std::string(extension.comment),
                    .schema = is_first ? "pg_catalog" : "",
                    .required = required.empty() ? std::vector<std::string>() : std::vector{required},
-                   .is_trusted = true,
+                   .is_trusted = IsTrustedExtension(extension.name),
                    .is_relocatable = !is_first,
                    .scripts = {version}});
   }

@@ -107,6 +107,10 @@ Status ExtensionCommands::Create(const CreateExtension& node, ResultSink& sink) 
   const DescriptorId database = names_.database();
   ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
   const RoleId owner = roles_.acting();
+  if (!access->IsSuperuser(owner) && !IsTrustedExtension(node.name)) {
+    return Status(Code::kPermissionDenied, "42501", "permission denied to create " + Quoted(node.name))
+        .WithHint("Must be superuser to create this extension.");
+  }
   if (!access->IsSuperuser(owner) && !(DatabasePrivileges(*access, owner, database).held & privilege::kCreate)) {
     return Status(Code::kPermissionDenied, "42501", "permission denied to create " + Quoted(node.name))
         .WithHint("Must have CREATE privilege on current database to create this extension.");

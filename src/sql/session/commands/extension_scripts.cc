@@ -167,7 +167,7 @@ Status ExtensionScripts::Run(uint32_t id, const std::string& version) {
   const size_t change_count = catalog_.Get().change_count();
   std::set<ExtensionMember> members(extension.members.begin(), extension.members.end());
   std::vector<ExtensionConfiguration> configuration = extension.configuration;
-  ExtensionScriptState running{id, members, configuration};
+  ExtensionScriptState running{id, members, configuration, package_.name, before, change_count};
   state_.extension_script = &running;
   Status status;
   for (size_t i = 0; i < scripts->size() && status.ok(); ++i) status = RunScript((*scripts)[i], extension);
@@ -199,6 +199,21 @@ Status ExtensionScripts::Run(uint32_t id, const std::string& version) {
   });
 }
 
+Status CheckReusedByScript(const ExtensionScriptState& script, CatalogTxn& catalog, const DdlResult& result,
+                           const runtime::Context& context) {
+  const DescriptorId id = result.reused;
+  if (!id || std::ranges::count(script.members, id, &ExtensionMember::id) > 0) return OkStatus();
+  for (const CatalogTxn::RelationChange& change : catalog.ChangesSince(script.earlier_changes))
+    if (!change.before && change.after->id() == id) return OkStatus();
+  if (std::ranges::count(script.earlier_objects, id, &ExtensionMember::id) == 0) {
+    ASSIGN_OR_RETURN(const TableUse relation, catalog.FindTableById(context, id));
+    if (!relation.table) return OkStatus();  // the script has created it
+  }
+  return Status(Code::kFailedPrecondition, "55000",
+                QuoteIdentifier(result.reused_name) + " is not a member of extension \"" + script.name + "\"")
+      .WithDetail("A script can use IF NOT EXISTS and OR REPLACE only for the objects of its extension.");
+}
+
 StatusOr<std::string> NoteConfigurationTable(SessionState& state, std::string_view arguments) {
   if (state.extension_script == nullptr)
     return UnsupportedError("pg_extension_config_dump() outside the script of an extension");
@@ -214,6 +229,8 @@ StatusOr<std::string> PutExtensionFile(SessionState& state, CurrentTransaction& 
                                        std::string_view arguments) {
   if (transaction.IsReadOnly())
     return Status(Code::kFailedPrecondition, "25006", "cannot store a file in a read-only transaction");
+  if (transaction.in_block())  // a rollback would not undo it
+    return Status(Code::kFailedPrecondition, "25001", "cannot store a file inside a transaction block");
   if (!state.IsActive(kv::Feature::kOrderedCounters)) return AwaitsUpgrade("the file of an extension");
   const size_t end = arguments.find('\0');
   const auto text = end == std::string_view::npos ? std::nullopt : std::optional(arguments.substr(end + 1));

@@ -23,6 +23,9 @@ struct ExtensionScriptState {
   uint32_t extension = 0;
   std::set<ExtensionMember>& members;
   std::vector<ExtensionConfiguration>& configuration;
+  const std::string& name;
+  const std::vector<ExtensionMember>& earlier_objects;  // apart from relations
+  size_t earlier_changes = 0;                           // CatalogTxn::change_count() before the script
   std::set<ExtensionMember> released = {};  // by ALTER EXTENSION … DROP, even if the script has created them
 };
 
@@ -54,5 +57,10 @@ class ExtensionScripts {
 StatusOr<std::string> NoteConfigurationTable(SessionState& state, std::string_view arguments);
 StatusOr<std::string> PutExtensionFile(SessionState& state, CurrentTransaction& transaction,
                                        std::string_view arguments);
+
+// Fails with 55000 if a statement of a script has reused an object that is not its extension's. Another role could have
+// prepared that object, and would control what the extension runs with a superuser's privileges.
+Status CheckReusedByScript(const ExtensionScriptState& script, CatalogTxn& catalog, const DdlResult& result,
+                           const runtime::Context& context);
 
 }  // namespace orrery::sql

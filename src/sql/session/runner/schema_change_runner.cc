@@ -48,6 +48,7 @@
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
+#include "sql/session/commands/extension_scripts.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/ddl_locks.h"
@@ -487,6 +488,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   } else {
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
   }
+  if (state_.extension_script != nullptr)
+    RETURN_IF_ERROR(CheckReusedByScript(*state_.extension_script, catalog_.Get(), ddl_result, state_.context));
   state_.SendNotes(sink);
   for (const DdlNotice& notice : ddl_result.notices) {
     state_.Warn(sink, notice.severity == "WARNING" ? Severity::kWarning : Severity::kNotice, notice.sqlstate,
@@ -512,6 +515,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
 }
 
 Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& statement, DdlResult& result) {
+  if (state_.extension_script != nullptr && statement->action == ReplicationStatement::Action::kCreate)
+    return UnsupportedError(std::string(statement->command) + " in the script of an extension");
   CatalogTxn& catalog = catalog_.Get();
   ASSIGN_OR_RETURN(AccessPtr access, catalog.FindAccess(state_.context));
   RETURN_IF_ERROR(catalog.RunDdl(state_.context, statement, result));

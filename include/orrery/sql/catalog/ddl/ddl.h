@@ -237,10 +237,17 @@ struct DdlValidation {
 struct DdlResult {
   std::vector<DdlNotice> notices;
   bool skipped = false;  // IF [NOT] EXISTS had nothing to do
+  DescriptorId reused;   // the existing object that IF NOT EXISTS or OR REPLACE has found
+  std::string reused_name;
   std::vector<TableJob> jobs;  // in this order
   TablePtr made;  // a table that the next step fills
   std::vector<ReferenceDescriptor> unchecked;  // foreign keys that rows of before have to fit, once the jobs are done
   std::vector<DdlValidation> validations;
+
+  void NoteReused(DescriptorId object, const std::string& name) {
+    reused = object;
+    reused_name = name;
+  }
 };
 
 }  // namespace orrery::sql
