@@ -88,7 +88,8 @@ Status DdlBinder::AddOwnColumn(ColumnDescriptor& column, CreateTableCommand& com
   command.notices.push_back("merging column \"" + column.name + "\" with inherited definition");
   RETURN_IF_ERROR(CheckMergedColumn(*inherited, column, "column"));
   const bool has_value = column.default_sql || column.generated != Generated::kNever;
-  if (has_value && inherited->generated == Generated::kStored)
+  const bool overrides = column.generated == Generated::kStored && context_.options().format.dialect == Dialect::k17;
+  if (has_value && !overrides && inherited->generated == Generated::kStored)
     return context_.Error("42611",
                           "column \"" + column.name + "\" inherits from generated column but specifies default");
   column.id = inherited->id;
@@ -104,7 +105,9 @@ Status DdlBinder::AddOwnColumn(ColumnDescriptor& column, CreateTableCommand& com
 Status DdlBinder::PartitionColumnOptions(const ParsedColumnDefinition& parsed, TableDescriptor& table) {
   const auto column = std::ranges::find(table.columns, parsed.name, &ColumnDescriptor::name);
   if (column == table.columns.end()) return context_.Error("42703", "column \"" + parsed.name + "\" does not exist");
-  if (parsed.identity || parsed.generated || (parsed.default_value && column->generated == Generated::kStored))
+  const bool is_generated = column->generated == Generated::kStored;
+  const bool may_override = is_generated && context_.options().format.dialect == Dialect::k17;
+  if (parsed.identity || (parsed.generated && !may_override) || (parsed.default_value && is_generated))
     return context_.Error(
         "0A000", std::string(parsed.identity ? "identity" : "generated") + " columns are not supported on partitions");
   column->not_null |= parsed.not_null;

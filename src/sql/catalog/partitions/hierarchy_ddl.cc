@@ -30,7 +30,7 @@ std::string FromItemOf(const Table& table) {
          QuoteIdentifier(table.name());
 }
 
-Status CheckSameShape(const Table& parent, const Table& child) {
+Status CheckSameShape(const Table& parent, const Table& child, Dialect dialect) {
   for (const ColumnDescriptor& column : child.columns()) {
     if (!parent.descriptor.is_partitioned() || column.hidden || parent.FindColumn(column.name) >= 0) continue;
     return LinkError("42804", "table " + InQuotes(child.name()) + " contains column " + InQuotes(column.name) +
@@ -48,10 +48,12 @@ Status CheckSameShape(const Table& parent, const Table& child) {
       return LinkError("42804", differs + "type for " + named);
     if (own.collation != column.collation) return LinkError("42P21", differs + "collation for " + named);
     if (column.not_null && !own.not_null) return LinkError("42804", named + " in child table must be marked NOT NULL");
+    if (dialect == Dialect::k17 && column.generated != Generated::kStored && own.generated == Generated::kStored)
+      return LinkError("42804", named + " in child table must not be a generated column");
     if (column.generated != Generated::kStored) continue;
     if (own.generated != Generated::kStored)
       return LinkError("42804", named + " in child table must be a generated column");
-    if (!IsSameExpression(own.default_sql.value_or(""), column.default_sql.value_or("")))
+    if (dialect == Dialect::k15 && !IsSameExpression(own.default_sql.value_or(""), column.default_sql.value_or("")))
       return LinkError("42804", named + " in child table has a conflicting generation expression");
   }
   for (const CheckDescriptor& check : parent.descriptor.checks) {
@@ -234,7 +236,7 @@ Status HierarchyDdl::Attach(const TablePtr& parent, const TablePtr& child, const
   }
   Alteration a{child, own};
   RETURN_IF_ERROR(Link(parent, a.descriptor, bound));
-  RETURN_IF_ERROR(CheckSameShape(*parent, *child));
+  RETURN_IF_ERROR(CheckSameShape(*parent, *child, ddl_.schemas.dialect()));
   RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *child));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> ancestors, LoadAncestors(ddl_, a.descriptor));
   DescriptorId member = own.id;

@@ -69,6 +69,11 @@ class AlterRules {
   Status operator()(const AlterColumnCommand& action) const {
     using enum AlterColumnCommand::Kind;
     if (action.kind == kSetNotNull) return CheckPartitionsNotNull(action.name);
+    if (action.kind == kSetExpression && ddl_.schemas.dialect() == Dialect::k15) {  // its dump could not be restored
+      ASSIGN_OR_RETURN(const std::vector<TablePtr> parents, LoadParents(ddl_, own_));
+      if (skips_children_ || CountInheritedColumn(parents, action.name) > 0)
+        return UnsupportedError("a generation expression that differs from the parent's under PostgreSQL 15");
+    }
     if (action.kind == kDropExpression)
       return CheckColumnIsOwn(ddl_, table_, action.name, "drop generation expression from");
     if (action.kind != kDropNotNull) return OkStatus();
