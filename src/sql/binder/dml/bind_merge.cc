@@ -290,6 +290,10 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   BoundMerge out;
   ASSIGN_OR_RETURN(out.table, merging.Target());
   target_.NoteMerge();
+  if (HasAction(merge, ActionKind::kNothing)) {
+    const ChangedView* const through = target_.through();
+    context_.required().Need(through != nullptr ? through->mention : context_.required().target(), privilege::kSelect);
+  }
   const TablePtr& table = out.table;
   const std::string alias = merge.alias.empty() ? target_.TargetName(*table) : merge.alias;
   Scope source_scope;

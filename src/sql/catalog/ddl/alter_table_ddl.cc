@@ -38,7 +38,8 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
     ddl_.result.skipped = true;
     return OkStatus();
   }
-  RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
+  RETURN_IF_ERROR(ddl_.scope.locking().maintains ? ddl_.privileges.CheckMayMaintain(ddl_.context, *table)
+                                                 : ddl_.privileges.CheckOwner(ddl_.context, *table));
   if (table->is_sequence() && command.actions.empty()) return OkStatus();
   const bool of_owner = !command.actions.empty() && std::holds_alternative<SetOwnerCommand>(command.actions[0]);
   const auto* const options =

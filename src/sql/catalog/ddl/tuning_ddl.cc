@@ -48,7 +48,7 @@ MarkedIndex FindMarked(TableDescriptor& table, std::string_view name) {
 
 Status CheckForCluster(const IndexDescriptor& index) {
   const std::string quoted = "\"" + index.name + "\"";
-  if (index.asked_for_hash || IsInverted(index)) {
+  if (index.asked_for_hash || IsInverted(index) || index.declared_method == "bloom") {
     return {Code::kUnimplemented, "0A000",
             "cannot cluster on index " + quoted + " because access method does not support clustering"};
   }

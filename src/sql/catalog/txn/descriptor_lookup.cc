@@ -374,7 +374,10 @@ StatusOr<TableUse> DescriptorLookup::FindTableForChange(const runtime::Context& 
                                                         std::string_view name) {
   if (scope_.txn() == nullptr) return FindTable(context, schema, name);
   ASSIGN_OR_RETURN(TablePtr table, LoadForChange(context, {std::string(schema), std::string(name)}));
-  if (table) RETURN_IF_ERROR(privileges_.CheckOwner(context, *table));  // before others have to wait
+  if (table) {  // before others have to wait
+    RETURN_IF_ERROR(scope_.locking().maintains ? privileges_.CheckMayMaintain(context, *table)
+                                               : privileges_.CheckOwner(context, *table));
+  }
   if (!table || table->virtual_table) return TableUse{std::move(table), nullptr};
   RETURN_IF_ERROR(changes_.LockOut(context, *table));
   return TableUse{std::move(table), nullptr};

@@ -40,7 +40,7 @@ DdlLocking LockingOf(const ParsedNode& node) {
   if (const auto* alter = std::get_if<ParsedAlterTable>(&node)) {
     TableLockMode mode = kShareUpdateExclusive;
     for (const ParsedAlterTable::Command& command : alter->commands) mode = std::max(mode, ModeOfAction(command));
-    return {mode};
+    return {.mode = mode, .maintains = alter->command == "CLUSTER"};
   }
   if (const auto* grant = std::get_if<GrantStatementPtr>(&node);
       grant && std::holds_alternative<GrantPrivileges>((*grant)->what))

@@ -18,7 +18,8 @@ namespace orrery::sql {
 class RestrictedOperation {
  public:
   // kGuarded: unless the caller may act as the owner, it cannot choose what the names in the owner's code mean.
-  enum class Path : uint8_t { kGuarded, kUnchanged };
+  // kSafe: no caller can.
+  enum class Path : uint8_t { kGuarded, kUnchanged, kSafe };
 
   // Precondition: the session is in a transaction.
   RestrictedOperation(SessionState& state, SessionTransaction& transaction, const Access& access, RoleId owner,
@@ -27,7 +28,7 @@ class RestrictedOperation {
     const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
     const RoleId caller = state.settings.hot().acting_role;
     frame_.emplace(state.frames, FrameOptions{.role = &identity});
-    if (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner))
+    if (path == Path::kSafe || (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
       IgnoreError(state.settings.EnterClause("search_path", "pg_catalog, pg_temp"), "a search path is never refused");
   }
   ~RestrictedOperation() {

@@ -382,7 +382,9 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     steps.made = result.made;
     if (has_query && steps.made && steps.made->descriptor.kind == RelationKind::kMaterializedView) {  // its rows follow
       ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
-      as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor));
+      using enum RestrictedOperation::Path;
+      as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor),
+                       state_.eval.format.dialect == Dialect::k17 ? kSafe : kGuarded);
     }
   }
 }
