@@ -1,6 +1,7 @@
 // VACUUM and ANALYZE. Most of their options say nothing here, but are what PostgreSQL takes.
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <string_view>
@@ -78,6 +79,19 @@ class VacuumOptions {
   std::set<std::string, std::less<>> off_;
 };
 
+bool IsBufferLimit(const std::string& text) {
+  constexpr std::pair<std::string_view, double> kUnits[] = {{"", 1},      {"B", 0x1p-10}, {"kB", 1},
+                                                            {"MB", 0x1p10}, {"GB", 0x1p20}, {"TB", 0x1p30}};
+  char* end = nullptr;
+  const double number = std::strtod(text.c_str(), &end);
+  std::string written = end;
+  std::erase(written, ' ');
+  return end != text.c_str() && std::ranges::any_of(kUnits, [&](const auto& unit) {
+           const double kilobytes = number * unit.second;
+           return unit.first == written && (kilobytes == 0 || (kilobytes >= 128 && kilobytes <= 0x1p24));
+         });
+}
+
 }  // namespace
 
 ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
@@ -86,6 +100,8 @@ ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
     bool places = false;
     const std::string fault = options.Read(option, places);
     if (!fault.empty()) state_.SyntaxError(fault, places ? option.position : -1);
+    if (fault.empty() && option.name == "buffer_usage_limit" && !IsBufferLimit(option.value))
+      state_.Fail({Code::kInvalidArgument, "22023", "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB"});
   }
   ParsedVacuum out{.is_vacuum = node->is_vacuumcmd, .analyzes = options.analyzes(), .tables = {}, .columns = {}};
   bool has_columns = false;

@@ -196,6 +196,18 @@ class JsonTableRows {
     std::vector<size_t> nested;
   };
 
+  // PostgreSQL runs all sibling paths before it descends into the first, which decides what error is reported.
+  Status TryNestedPaths(size_t level, const Jsonb& item) {
+    if (form_.options.on_error != JsonFallback::kError || paths_[level].nested.size() < 2) return OkStatus();
+    for (const size_t nested : paths_[level].nested) {
+      JsonPathRun run(context_, *paths_[nested].path, item, Jsonb(), FaultsOf(form_), JsonPathRun::Zones::kUsed);
+      run.set_named_items(operands_.variables());
+      JsonPathRun::Items items;
+      RETURN_IF_ERROR(run.Query(&items).status());
+    }
+    return OkStatus();
+  }
+
   // Returns whether the path has found an item.
   StatusOr<bool> Scan(size_t level, const Jsonb& parent) {
     RETURN_IF_ERROR(CheckStackDepth());
@@ -209,6 +221,7 @@ class JsonTableRows {
     for (size_t i = 0; i < items.size(); ++i) {
       item = run.ToDatum(items[i]);
       ordinal = Datum::Int(int64_t(i) + 1);
+      RETURN_IF_ERROR(TryNestedPaths(level, Jsonb::Of(item)));
       bool has_rows = false;
       for (const size_t nested : paths_[level].nested) {
         ASSIGN_OR_RETURN(const bool has_own_rows, Scan(nested, Jsonb::Of(item)));

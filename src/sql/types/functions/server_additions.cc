@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/server_additions.h"
 #include "sql/types/datetime/cron_schedule.h"
@@ -52,6 +53,7 @@ Status IsAllAssigned(EvalContext&, Args a, Datum* out) {
 Status SeriesInZone(EvalContext& context, Args a, const EmitRow& emit) {
   ASSIGN_OR_RETURN(const auto zone, FindZone(context, a[3].as_bytes()));
   const auto direction = CompareDatums(oid::kInterval, a[2], Datum::OfInterval({}));
+  if (InfinityOf(a[2].as_interval()) != 0) return InvalidParameter("step size cannot be infinite");
   if (direction == 0) return InvalidParameter("step size cannot equal zero");
   for (int64_t time = a[0].as_int(); direction > 0 ? time <= a[1].as_int() : time >= a[1].as_int();) {
     const Datum value = Datum::Int(time);
