@@ -366,6 +366,11 @@ MonitorResponse Monitor::Respond(const runtime::Context& context, const MonitorR
     case Topic::kTransactions:
       if (parts.store != nullptr) response.transactions = kv::ListTransactionRecords(sources_.engine, *parts.store);
       break;
+    case Topic::kResetTables:
+      statements_.ResetScans({request.tables.begin(), request.tables.end()});
+      if (sql::StatisticsBook* const book = sources_.sql().statistics)
+        for (const uint64_t table : request.tables) book->ResetChanges(DescriptorId(table));
+      break;
     case Topic::kResetStatements: statements_.Reset(request.statements); break;
     default: break;
   }

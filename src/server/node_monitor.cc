@@ -154,6 +154,11 @@ void NodeImpl::ConnectServices(runtime::TaskGroup& group, sql::SqlServices& serv
       scans.insert(scans.end(), response.scans.begin(), response.scans.end());
     return scans;
   };
+  admin_functions_.Add("reset_tables", [this](const runtime::Context& context, std::string_view arguments) {
+    const auto tables = nlohmann::json::parse(arguments).value("tables", std::vector<uint64_t>());
+    monitor_->Gather(context, {.topic = monitoring::Monitor::Topic::kResetTables, .tables = tables});
+    return std::string("null");
+  });
   admin_functions_.Add("reset_statements", [this](const runtime::Context& context, std::string_view arguments) {
     const auto filter = nlohmann::json::parse(arguments);
     const auto field = [&](const char* name) { return uint64_t(filter.value(name, int64_t{0})); };

@@ -33,12 +33,14 @@ struct MonitorRequest {
     kResetStatements = 11,
     kPeriods = 12,
     kOpenTransactions = 13,
+    kResetTables = 14,
   };
   Topic topic = Topic::kHealth;
   HistoryQuery history = {};
   sql::StatementKey statements = {};  // zero fields match all
   bool probes = false;                // before it reports its health
   std::vector<int64_t> hours = {};    // of kPeriods, in Unix seconds
+  std::vector<uint64_t> tables = {};  // of kResetTables
   template <class V>
   void Visit(V& v) {
     v(1, topic);
@@ -46,6 +48,7 @@ struct MonitorRequest {
     v(3, statements);
     v(4, probes);
     v(5, hours);
+    v(6, tables);
   }
 };
 

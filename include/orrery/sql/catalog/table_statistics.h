@@ -126,6 +126,9 @@ class StatisticsBook {
   virtual void NoteChanges(DescriptorId table, const RowChanges& changes) = 0;
   // Since this node has started.
   virtual RowChanges ChangesOf(DescriptorId table) const = 0;
+  // The same since pg_stat_reset(), which affects neither ANALYZE nor plans.
+  virtual RowChanges ChangesSinceReset(DescriptorId table) const = 0;
+  virtual void ResetChanges(DescriptorId table) = 0;
   // Since the statistics that this node knows.
   virtual uint64_t ChangesSinceAnalyze(DescriptorId table) const = 0;
   // The tables in which this node had changed at least `rows` rows plus this `part` of the row count by the time of the

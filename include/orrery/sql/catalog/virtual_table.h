@@ -125,11 +125,13 @@ struct ScanCount {
   uint64_t table = 0;
   uint64_t index = 0;  // 0: sequential scans
   uint64_t count = 0;
+  uint64_t before_reset = 0;  // the part of them that pg_stat_reset() has hidden; advice still counts it
   template <class V>
   void Visit(V& v) {
     v(1, table);
     v(2, index);
     v(3, count);
+    v(4, before_reset);
   }
 };
 

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -52,6 +53,7 @@ class StatementStatistics {
   // Whether to count the rows of each plan node: true for a plan's second run, and then once a minute.
   bool WantsMeasurement(uint64_t query_and_plan, MonoTime now);
   void CountScans(std::span<const ScanCount> scans);
+  void ResetScans(const std::set<uint64_t>& tables);
   void Append(Log log, StatementRun run);
   // Zero fields of the filter match everything. Scans are kept.
   void Reset(const StatementKey& filter);
@@ -76,7 +78,7 @@ class StatementStatistics {
     mutable runtime::Mutex mutex{"statement_statistics"};
     absl::node_hash_map<StatementKey, Entry> entries;
     size_t bytes = 0;
-    absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> scans;
+    absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> scans, scans_before_reset;
     std::array<Duration, runtime::kWaitEventCount> waits{};
   };
 

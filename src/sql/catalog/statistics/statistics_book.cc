@@ -146,6 +146,19 @@ class Book final : public StatisticsBook {
     versions_[table.value() % versions_.size()] = ++version_;
   }
 
+  RowChanges ChangesSinceReset(DescriptorId table) const override {
+    const MutexLock lock(mutex_);
+    const auto it = changes_.find(table);
+    if (it == changes_.end()) return {};
+    const RowChanges &all = it->second.all, &hidden = it->second.before_reset;
+    return {all.inserted - hidden.inserted, all.updated - hidden.updated, all.deleted - hidden.deleted};
+  }
+
+  void ResetChanges(DescriptorId table) override {
+    const MutexLock lock(mutex_);
+    if (const auto it = changes_.find(table); it != changes_.end()) it->second.before_reset = it->second.all;
+  }
+
   RowChanges ChangesOf(DescriptorId table) const override {
     const MutexLock lock(mutex_);
     const auto it = changes_.find(table);
@@ -203,6 +216,7 @@ class Book final : public StatisticsBook {
  private:
   struct Changes {
     RowChanges all;
+    RowChanges before_reset;
     RowChanges analyzed;                      // those that the statistics include
     RowChanges recent;                        // at the last call of Outdated
     RowChanges settled;                       // at the call before

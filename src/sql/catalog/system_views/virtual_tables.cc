@@ -228,8 +228,8 @@ class ComputedTable final : public FindingTable {
     const bool is_shown = name.starts_with("pg_catalog.pg_stat_all_") || name.starts_with("pg_catalog.pg_stat_user_");
     if (!source.scans || !is_shown) return;
     for (const ScanCount& scan : source.scans(context)) {
-      (scan.index == 0 ? view.sequential_scans : view.index_scans)[scan.table] += scan.count;
-      if (scan.index != 0) view.index_scans[scan.index] += scan.count;
+      (scan.index == 0 ? view.sequential_scans : view.index_scans)[scan.table] += scan.count - scan.before_reset;
+      if (scan.index != 0) view.index_scans[scan.index] += scan.count - scan.before_reset;
     }
   }
 

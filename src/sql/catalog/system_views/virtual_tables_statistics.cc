@@ -22,7 +22,7 @@ Datum TimeOrNull(TimestampUs time) { return time == 0 ? Datum() : Datum::Int(tim
 void StatTables(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     if (table->is_view()) continue;
-    const RowChanges changes = view.statistics == nullptr ? RowChanges() : view.statistics->ChangesOf(table->id());
+    const RowChanges changes = view.statistics ? view.statistics->ChangesSinceReset(table->id()) : RowChanges();
     const uint64_t since = view.statistics == nullptr ? 0 : view.statistics->ChangesSinceAnalyze(table->id());
     const TableSummary* const known = SummaryOf(view, table->id());
     const TableSummary summary = known == nullptr ? TableSummary() : *known;

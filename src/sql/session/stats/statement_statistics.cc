@@ -121,6 +121,14 @@ void StatementStatistics::Append(Log log, StatementRun run) {
   runs.push_back(std::move(run));
 }
 
+void StatementStatistics::ResetScans(const std::set<uint64_t>& tables) {
+  for (Shard& shard : shards_) {
+    const runtime::MutexLock lock(shard.mutex);
+    for (const auto& [key, count] : shard.scans)
+      if (tables.contains(key.first)) shard.scans_before_reset[key] = count;
+  }
+}
+
 void StatementStatistics::Reset(const StatementKey& filter) {
   const auto matches = [](uint64_t wanted, uint64_t value) { return wanted == 0 || wanted == value; };
   for (Shard& shard : shards_) {
@@ -146,7 +154,10 @@ std::vector<ScanCount> StatementStatistics::Scans() const {
   std::vector<ScanCount> scans;
   for (const Shard& shard : shards_) {
     const runtime::MutexLock lock(shard.mutex);
-    for (const auto& [key, count] : shard.scans) scans.push_back({key.first, key.second, count});
+    for (const auto& [key, count] : shard.scans) {
+      const auto hidden = shard.scans_before_reset.find(key);
+      scans.push_back({key.first, key.second, count, hidden == shard.scans_before_reset.end() ? 0 : hidden->second});
+    }
   }
   return scans;
 }

@@ -19,8 +19,9 @@
 namespace orrery::sql {
 namespace {
 
-// The OIDs below 15500 are among those of IsLaterFunction, and the others among those of IsAdministrative.
+// The OIDs from 15400 on are among those of IsLaterFunction, and those from 15900 on among those of IsAdministrative.
 constexpr FunctionRow kAdditionRows[] = {
+    {2274, "pg_stat_reset", "pg_stat_reset", "", 2278, 'f', 'v', false, false, 0, 26},
     {15490, "system_user", "system_user", "", 25, 'f', 's', true, false, 0, 26},
     {15491, "unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0, 26},
     {15492, "icu_unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0, 26},
@@ -83,6 +84,20 @@ Status FileNodeOf(EvalContext& context, Args a, Datum* out) {
                           [&](Args row) { return row[0].as_int() == 0 ? OkStatus() : SetInt(row[0].as_int(), out); });
 }
 
+Status ResetTableCounters(EvalContext& context, Args, Datum* out) {
+  ForbidUnwinding();
+  ASSIGN_OR_RETURN(RoutineCaller* const caller, RoutineCallerOf(context));
+  ASSIGN_OR_RETURN(VolatileSource* const source, VolatileSourceOf(context));
+  std::string tables;
+  std::vector<Type> columns;
+  RETURN_IF_ERROR(caller->RunQuery("SELECT oid FROM pg_catalog.pg_class", columns, [&](Args row) {
+    tables += (tables.empty() ? "" : ",") + std::to_string(row[0].as_int());
+    return OkStatus();
+  }));
+  RETURN_IF_ERROR(source->Administer("reset_tables", "{\"tables\":[" + tables + "]}").status());
+  return SetText("", out);  // void
+}
+
 }  // namespace
 
 std::span<const FunctionRow> ServerAdditionRows() { return kAdditionRows; }
@@ -97,6 +112,7 @@ void RegisterServerAdditions(EvaluatorTable& table) {
     return OkStatus();
   });
   table.AddRows(kSeriesInZone, &SeriesInZone);
+  table.Add("pg_stat_reset", &ResetTableCounters);
   table.Add("pg_relation_filenode", &FileNodeOf);
   table.Add("pg_extension_config_dump", [](EvalContext& context, Args a, Datum* out) {
     return AdministerExtension(context, kDumpConfiguration, std::to_string(a[0].as_int()), a[1], out);
