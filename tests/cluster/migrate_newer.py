@@ -55,11 +55,27 @@ def roles(run, ports):
     target.close()
 
 
-def virtual_columns(run, ports):
-    source, _ = databases(ports, "computed")
-    source.query("CREATE TABLE doubled (a int PRIMARY KEY, b int GENERATED ALWAYS AS (a * 2))")
-    done = migrate(run, ports, "computed", "--check")
-    check(done.returncode == 1 and "CREATE TABLE public.doubled" in done.stderr, done.stdout + done.stderr)
+def definitions(run, ports):
+    source, target = databases(ports, "computed")
+    source.query("""
+        CREATE TABLE doubled (a int PRIMARY KEY, b int GENERATED ALWAYS AS (a * 2 * length(')')), late int,
+                              note text CONSTRAINT named NOT NULL DEFAULT ' GENERATED ALWAYS AS (1)');
+        CREATE TABLE parent (id int PRIMARY KEY, v int); CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
+        ALTER TABLE child ALTER v SET NOT NULL; INSERT INTO doubled VALUES (1); ANALYZE;
+        ALTER TABLE doubled ADD CONSTRAINT "not yet" NOT NULL late NOT VALID; UPDATE doubled SET late = 0""")
+    done = migrate(run, ports, "computed")
+    check(done.returncode == 0 and "virtual column will be stored" in done.stderr, done.stdout + done.stderr)
+    expect(target, "SELECT b FROM doubled", "2")
+    expect(target, "INSERT INTO doubled (a, late) VALUES (2, 0) RETURNING b || note", "4 GENERATED ALWAYS AS (1)")
+    expect(target, "INSERT INTO doubled VALUES (3)", "23514")
+    expect(target, "INSERT INTO child VALUES (1)", "23502")
+
+
+def refused_definitions(run, ports):
+    source, _ = databases(ports, "lax")
+    source.query("CREATE TABLE unchecked (a int PRIMARY KEY CHECK (a > 0) NOT ENFORCED)")
+    done = migrate(run, ports, "lax", "--check")
+    check(done.returncode == 1 and "public.unchecked" in done.stderr, done.stdout + done.stderr)
 
 
 def published_generated_columns(run, ports):
@@ -82,7 +98,7 @@ def test(run):
     del os.environ["ORRERY_POSTGRES_BIN"]  # dbserver refuses a variable that is not one of its settings
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
-        for case in roles, virtual_columns, published_generated_columns:
+        for case in roles, definitions, refused_definitions, published_generated_columns:
             case(run, ports)
         postgres.down()
 

@@ -202,6 +202,47 @@ std::string WithoutNotNullConstraints(const std::string& statement) {
   return statement.substr(0, open + 2) + kept + statement.substr(close) + added;
 }
 
+// Replaces what is inside of quotes, and of parentheses below the list of columns, with dots.
+std::string OutlineOfStatement(std::string text) {
+  char quote = 0;
+  int depth = 0;
+  for (char& c : text) {
+    if (c == quote) quote = 0;
+    else if (quote == 0 && (c == '\'' || c == '"')) quote = c;
+    if (quote == 0 && c == ')') --depth;
+    const bool is_hidden = quote != 0 || depth > 1;
+    if (quote == 0 && c == '(') ++depth;
+    if (is_hidden) c = '.';
+  }
+  return text;
+}
+
+// A stored column has the same values as a virtual one of PostgreSQL 18.
+std::string WithStoredColumns(std::string statement) {
+  constexpr std::string_view kGenerated = " GENERATED ALWAYS AS (", kStored = " STORED";
+  if (!statement.starts_with("CREATE TABLE ") && !statement.starts_with("CREATE UNLOGGED TABLE ")) return statement;
+  const std::string outline = OutlineOfStatement(statement);
+  for (size_t at = outline.size(); (at = outline.rfind(kGenerated, at - 1)) != std::string::npos;) {
+    const size_t end = outline.find(')', at) + 1;
+    if (end == 0 || outline.compare(end, kStored.size(), kStored) == 0) continue;
+    statement.insert(end, kStored);
+    ReportStep("A virtual column will be stored: " + statement.substr(0, outline.find(" (")));
+  }
+  return statement;
+}
+
+// PostgreSQL 18 adds a NOT NULL constraint that is not valid in a separate statement. A check has the same effect.
+std::string WithCheckForNotNull(const std::string& statement) {
+  constexpr std::string_view kAdd = "\n    ADD CONSTRAINT ", kNotNull = " NOT NULL ";
+  const std::string outline = OutlineOfStatement(statement);
+  const size_t add = outline.find(kAdd), at = outline.find(kNotNull);
+  if (!outline.starts_with("ALTER TABLE ") || add == std::string::npos || at == std::string::npos) return statement;
+  const size_t column = at + kNotNull.size(), end = outline.find(' ', column);
+  if (at != outline.find(' ', add + kAdd.size()) || end == std::string::npos) return statement;
+  return absl::StrCat(statement.substr(0, at), " CHECK (", statement.substr(column, end - column),
+                      " IS DISTINCT FROM NULL)", statement.substr(end));
+}
+
 bool IsPartOfFence(const std::string& statement) {
   return statement.starts_with("CREATE TRIGGER dbctl_fence ") ||
          statement.starts_with("CREATE EVENT TRIGGER dbctl_fence") ||
@@ -267,7 +308,8 @@ Status RunDefinitions(MigrationSide& target, const std::string& dump) {
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
     if (IsPartOfFence(statement->text)) continue;
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, WithoutNotNullConstraints(statement->text)));
+    const std::string text = WithoutNotNullConstraints(WithStoredColumns(WithCheckForNotNull(statement->text)));
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, text));
     if (refusal.empty()) continue;
     ReportStep(absl::StrCat(refusal, "\n", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
