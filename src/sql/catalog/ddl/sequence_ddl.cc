@@ -141,7 +141,7 @@ Status SequenceDdl::Run(const CreateSequenceCommand& command) {
     }
     ddl_.result.notices.push_back(Skipping("42P07", message));
     ddl_.result.skipped = true;
-    ddl_.result.NoteReused(existing.id, command.name.name);
+    ddl_.result.NoteReused(existing.id, name);
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const TablePtr made, MakeSequence(schema, name, command.options, {}, ddl_.scope.role()));
