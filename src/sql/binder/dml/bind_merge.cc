@@ -256,6 +256,8 @@ class Merging {
                                           scope));
         continue;
       }
+      if (std::ranges::count(std::span(columns).first(action.values.size()), columns[i]) > 1)
+        return context_.Error("42601", "multiple assignments to same column \"" + column.name + "\"");
       if (written.kind == ParsedExpr::Kind::kDefault) continue;
       RETURN_IF_ERROR(rows_.CheckNotGenerated(table, std::span(columns).subspan(i, 1)));
       ASSIGN_OR_RETURN(const ExprPtr value,
