@@ -1,6 +1,7 @@
 #include "sql/binder/expr/domain_rules.h"
 
 #include "orrery/sql/binder/binder.h"
+#include "orrery/sql/types/soft_errors.h"
 
 namespace orrery::sql {
 
@@ -62,7 +63,8 @@ Status BoundDomain::Check(EvalContext& context, const Datum& value) const {
   Status status;
   for (const Condition& condition : conditions_) {
     const auto result = EvaluateConstant(context, *condition.expr);
-    if (!result.ok()) status = result.status();
+    if (!result.ok() && !IsSoftError(result.status())) status = result.status();
+    else if (!result.ok()) status = result.status().WithPayload(std::make_shared<RaisedByCondition>());
     else if (!result->is_null() && !result->as_bool())
       status = fault("23514", "value for domain " + name_ + " violates check constraint \"" + condition.name + "\"",
                      condition.name);

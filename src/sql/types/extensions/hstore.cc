@@ -16,7 +16,7 @@ bool IsBlankInHstore(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 // `a=>1, "b c"=>NULL`
 class HstoreParser {
  public:
-  explicit HstoreParser(std::string_view text) : text_(text) {}
+  HstoreParser(std::string_view text, Dialect dialect) : text_(text), dialect_(dialect) {}
 
   StatusOr<Datum> Parse() {
     while (true) {
@@ -53,11 +53,14 @@ class HstoreParser {
     }
   };
 
-  Status EndsEarly() const { return {Code::kInvalidArgument, "XX000", "Unexpected end of string"}; }
+  Status EndsEarly() const {
+    if (dialect_ == Dialect::k17) return {Code::kInvalidArgument, "42601", "syntax error in hstore: unexpected end of string"};
+    return {Code::kInvalidArgument, "XX000", "Unexpected end of string"}; }
   Status Fault() const {
     const std::string_view character = text_.substr(at_, Utf8CharBytes(text_.substr(at_)));
-    return {Code::kInvalidArgument, "XX000",
-            "Syntax error near \"" + std::string(character) + "\" at position " + std::to_string(at_)};
+    const std::string place = "near \"" + std::string(character) + "\" at position " + std::to_string(at_);
+    if (dialect_ == Dialect::k17) return {Code::kInvalidArgument, "42601", "syntax error in hstore, " + place};
+    return {Code::kInvalidArgument, "XX000", "Syntax error " + place};
   }
   Status Expect(char wanted) {
     while (at_ < text_.size() && IsBlankInHstore(text_[at_])) ++at_;
@@ -87,6 +90,7 @@ class HstoreParser {
   }
 
   std::string_view text_;
+  const Dialect dialect_;
   size_t at_ = 0;
   std::vector<std::pair<Word, Word>> words_;
 };
@@ -160,7 +164,7 @@ const HstorePair* FindPair(const std::vector<HstorePair>& pairs, std::string_vie
 }
 
 const TypeForms kHstoreForms = {
-    .parse = [](std::string_view text, const FormatContext&) { return HstoreParser(text).Parse(); },
+    .parse = [](std::string_view text, const FormatContext& format) { return HstoreParser(text, format.dialect).Parse(); },
     .append_text = &AppendText,
     .receive = [](BinaryReader& in) -> StatusOr<Datum> {
       ASSIGN_OR_RETURN(std::vector<HstorePair> pairs, ReadPairs(in));

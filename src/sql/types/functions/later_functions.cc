@@ -13,6 +13,7 @@
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/row_codec.h"
+#include "orrery/sql/types/soft_errors.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/binary_reader.h"
@@ -45,10 +46,7 @@ Status TryInput(EvalContext& context, Args a, Status& fault) {
   if (const TypeInfo* const info = FindType(type.oid); info == nullptr || info->kind == 'p')
     return UnsupportedError("input of type " + std::string(a[1].as_bytes()));
   fault = context.routines->ParseInput(type, a[0]).status();
-  if (fault.ok()) return fault;
-  const std::string_view category = fault.sqlstate().substr(0, 2);
-  const bool is_of_value = category == "22" || category == "23" || category == "3F" || category == "42";
-  return is_of_value && fault.sqlstate() != "42501" ? OkStatus() : fault;
+  return IsSoftError(fault) ? OkStatus() : fault;
 }
 
 Status InputIsValid(EvalContext& context, Args a, Datum* out) {
