@@ -57,7 +57,8 @@ DdlLocking LockingOf(const ParsedNode& node) {
     return {kShareUpdateExclusive};
   if (std::holds_alternative<ParsedCreateIndex>(node)) return {kShare};
   if (RoutineActionOf<CreateTrigger>(node) || RoutineActionOf<SwitchTriggers>(node)) return {kShareRowExclusive};
-  return {IsConcurrentRefresh(node) ? kExclusive : kAccessExclusive};
+  if (IsConcurrentRefresh(node)) return {.mode = kExclusive, .maintains = true};
+  return {kAccessExclusive};
 }
 
 }  // namespace orrery::sql
