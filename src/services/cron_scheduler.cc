@@ -89,6 +89,8 @@ StatusOr<std::string> RunCronCommand(const runtime::Context& context, sql::Sessi
   LastTagSink sink;
   ASSIGN_OR_RETURN(const sql::Progress progress, session->Query(context, values[2], sink));
   if (progress == sql::Progress::kCopyIn) return UnsupportedError("COPY FROM STDIN in a job");
+  if (session->transaction_status() != sql::TransactionStatus::kIdle)
+    return Status(Code::kAborted, "25001", "the job has left a transaction open, which was rolled back");
   return sink.Message();
 }
 

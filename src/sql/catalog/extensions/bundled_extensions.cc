@@ -87,6 +87,9 @@ SELECT pg_catalog.pg_extension_config_dump(name::regclass, '')
 CREATE FUNCTION cron.plan_next_run() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
+  IF TG_OP <> 'DELETE' AND NEW.nodename NOT IN ('localhost', '') THEN
+    RAISE feature_not_supported USING MESSAGE = 'a job for another host (nodename) is not supported';
+  END IF;
   IF TG_OP = 'UPDATE' AND (OLD.jobid, OLD.schedule, OLD.active) = (NEW.jobid, NEW.schedule, NEW.active) THEN
     RETURN NULL;
   END IF;
@@ -121,7 +124,8 @@ RETURNS bigint LANGUAGE sql SET search_path = pg_catalog, pg_temp AS $$
   INSERT INTO cron.job (jobname, schedule, command, database, username, active)
     VALUES ($1, $2, $3, $4, coalesce($5, current_user), $6)
     ON CONFLICT ON CONSTRAINT jobname_username_uniq
-    DO UPDATE SET schedule = excluded.schedule, command = excluded.command, database = excluded.database
+    DO UPDATE SET schedule = excluded.schedule, command = excluded.command, database = excluded.database,
+      active = job.active AND excluded.active
     RETURNING jobid $$;
 CREATE FUNCTION cron.schedule(job_name text, schedule text, command text) RETURNS bigint LANGUAGE sql
   SET search_path = pg_catalog, pg_temp AS 'SELECT cron.schedule_in_database($1, $2, $3, current_database())';
