@@ -104,10 +104,14 @@ ExprPtr Evaluated(const ExprPtr& expr) {
   constexpr size_t kTextBytesMax = size_t{1} << 20;
   EvalCache cache;
   cache.set_text_bytes_max(kTextBytesMax);
-  const FormatContext format;  // what is immutable does not depend on it
-  EvalContext eval{.format = format, .cache = &cache};
+  // A few immutable functions depend on the dialect, which is not known here.
+  EvalContext eval{.format = {}, .cache = &cache};
   auto value = EvaluateConstant(eval, *expr);
-  return value.ok() ? MakeConstant(expr->type, std::move(*value)) : expr;
+  if (!value.ok()) return expr;
+  const ExprPtr constant = MakeConstant(expr->type, value->Owned());
+  eval.format.dialect = Dialect::k17;
+  value = EvaluateConstant(eval, *expr);
+  return value.ok() && SameExpr(*constant, *MakeConstant(expr->type, std::move(*value))) ? constant : expr;
 }
 
 ExprPtr SimplifiedParts(const ExprPtr& expr) {

@@ -25,6 +25,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
   for (const std::string_view broken : {"42703", "42846", "42883", "42804", "22P02"})
     if (!job.ok() && job.status().sqlstate() == broken) return OkStatus();
   RETURN_IF_ERROR(job.status());
+  eval.format.dialect = job->dialect;
   auto found = FindIndexFaults(context, database, *job->plan, eval, 1);
   const auto is_stale = [&](const IndexDescriptor& index) {
     return computed == ComputedEntries::kRecompute && index.name == found->front().index && HasComputedEntries(index);

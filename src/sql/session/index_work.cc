@@ -116,6 +116,7 @@ StatusOr<std::string> ServeIndexPiece(const runtime::Context& context, const Ind
   EvalContext eval;
   eval.format.time_zones = deps.time_zones;
   ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));
+  eval.format.dialect = planned.dialect;
   return IndexPiece(context, deps, spec, attempt).Run(*planned.plan, eval);
 }
 

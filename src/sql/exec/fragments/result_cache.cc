@@ -78,7 +78,7 @@ StatusOr<uint64_t> ResultCache::Run(const runtime::Context& context, const Execu
   // Casts to text count as immutable for some types whose output depends on settings.
   const FormatContext& format = env.eval.format;
   key += {char(format.date_order), char(format.date_style), char(format.interval_style),
-          char(format.extra_float_digits), char(format.bytea_output)};
+          char(format.extra_float_digits), char(format.bytea_output), char(format.dialect)};
   EncodeDatums(env.parameters, key);
   const std::shared_ptr<const Result> known = Find(key, plan);
   const auto result = std::make_shared<Result>(Result{.plan = plan});

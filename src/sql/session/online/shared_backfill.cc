@@ -16,9 +16,10 @@ namespace {
 class BackfillPiece {
  public:
   BackfillPiece(const runtime::Context& context, const IndexWorkDeps& deps, const IndexSpec& spec,
-                const PhysicalPlan& plan, jobs::SpanAttempt& attempt)
-      : context_(context), deps_(deps), spec_(spec), plan_(plan), attempt_(attempt) {
+                const IndexPlan& planned, jobs::SpanAttempt& attempt)
+      : context_(context), deps_(deps), spec_(spec), plan_(*planned.plan), attempt_(attempt) {
     eval_.format.time_zones = deps.time_zones;
+    eval_.format.dialect = planned.dialect;
     eval_.cache = &cache_;
   }
 
@@ -84,7 +85,7 @@ StatusOr<std::string> ServeBackfill(const runtime::Context& context, const Index
   IndexSpec spec;
   RETURN_IF_ERROR(wire::Decode(payload, spec));
   ASSIGN_OR_RETURN(const IndexPlan planned, PlanOnThisNode(context, deps, spec));
-  RETURN_IF_ERROR(ContainStatus([&] { return BackfillPiece(context, deps, spec, *planned.plan, attempt).Run(); }));
+  RETURN_IF_ERROR(ContainStatus([&] { return BackfillPiece(context, deps, spec, planned, attempt).Run(); }));
   return std::string();
 }
 
