@@ -12,6 +12,7 @@
 
 #include "orrery/base/status_or.h"
 #include "orrery/sql/types/datum.h"
+#include "orrery/sql/types/dialect.h"
 
 namespace orrery::sql {
 
@@ -70,7 +71,7 @@ class Numeric {
   static StatusOr<Numeric> Divide(const Numeric& a, const Numeric& b);
   static StatusOr<Numeric> DivideTruncate(const Numeric& a, const Numeric& b);  // div()
   static StatusOr<Numeric> Modulo(const Numeric& a, const Numeric& b);
-  static StatusOr<Numeric> Power(const Numeric& base, const Numeric& exponent);
+  static StatusOr<Numeric> Power(const Numeric& base, const Numeric& exponent, Dialect dialect = Dialect::k15);
   static StatusOr<Numeric> Sqrt(const Numeric& a);
   static Numeric SqrtAtScale(const Numeric& a, int scale);  // of a finite a >= 0
   static StatusOr<Numeric> Exp(const Numeric& a);

@@ -312,6 +312,9 @@ Status IndexBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Tabl
   if (is_missing || index->constraint != IndexConstraint::kNone)
     return refuse("55000", "index " + quoted + " is already associated with a constraint");
   if (!index->unique) return of_kind(quoted + " is not a unique index");
+  const bool is_primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
+  if (is_primary && index->nulls_not_distinct && context_.options().format.dialect == Dialect::k17)
+    return context_.Error("42P16", "primary keys cannot use NULLS NOT DISTINCT indexes");
   const std::vector<IndexPart>& parts = index->parts;
   if (std::any_of(parts.begin(), parts.end(), [](const IndexPart& part) { return part.column_id == 0; }))
     return of_kind("index " + quoted + " contains expressions");

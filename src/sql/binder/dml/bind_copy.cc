@@ -381,6 +381,12 @@ StatusOr<BoundNode> DmlBinder::Copy(const ParsedCopy& copy) {
   CopyOptionReader options(copy, table.get(), out.column_names);
   auto read = options.Read();
   if (!read.ok()) return context_.At(read.status(), options.position());
+  const auto freezes = [](const ParsedOption& option) {
+    const std::string value = absl::AsciiStrToLower(option.value);
+    return option.name == "freeze" && value != "false" && value != "off" && value != "0";
+  };
+  if (!copy.from && context_.options().format.dialect == Dialect::k17 && std::ranges::any_of(copy.options, freezes))
+    return Invalid("COPY FREEZE cannot be used with COPY TO");
   out.options = std::move(*read);
   inner->uses = context_.uses();
   out.statement = std::move(inner);

@@ -142,9 +142,11 @@ class Parser {
     return OkStatus();
   }
   Status Close() {
-    const bool is_empty = depth_ == 1 && behind_ == Behind::kOpening;
+    const bool is_empty = behind_ == Behind::kOpening && (depth_ == 1 || context_.dialect == Dialect::k17);
     if (!HasElement() && behind_ != Behind::kClosing && !is_empty) return Unexpected('}');
     EndElement();
+    if (is_empty && empty_depth_ != 0 && empty_depth_ != depth_) return Ragged();
+    if (is_empty) empty_depth_ = depth_;
     --depth_;
     if (lengths_[depth_] != 0 && counts_[depth_] != lengths_[depth_]) return Ragged();
     lengths_[depth_] = counts_[depth_];
@@ -211,7 +213,7 @@ class Parser {
       return OkStatus();
     }
     // PostgreSQL 15 takes {{1},{{2}}} for an array of some shape; later versions refuse it.
-    if (leaf_min_ != leaf_max_) return Ragged();
+    if (leaf_min_ != leaf_max_ || empty_depth_ != 0) return Ragged();
     for (const int32_t length : lengths_) out_.dimensions.push_back({length, 1});
     if (bounds_.empty()) return OkStatus();
     if (bounds_.size() != out_.dimensions.size()) return mismatch();
@@ -229,6 +231,7 @@ class Parser {
   size_t braces_ = 0;  // where errors begin to show the text
   std::vector<ArrayDimension> bounds_;
   Behind behind_ = Behind::kNothing;
+  size_t empty_depth_ = 0;  // of the braces without content, if any
   size_t depth_ = 0;
   std::vector<int32_t> counts_;   // by depth: parts of the pair of braces that is open
   std::vector<int32_t> lengths_;  // by depth: parts of those that are closed; 0: none is

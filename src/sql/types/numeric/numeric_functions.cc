@@ -118,7 +118,9 @@ void AddPowers(EvaluatorTable& table) {
   table.Add("numeric_exp", &One<&Numeric::Exp>);
   table.Add("numeric_ln", &One<&Numeric::Ln>);
   table.Add("numeric_log", &Two<&Numeric::Log>);
-  table.Add("numeric_power", &Two<&Numeric::Power>);
+  table.Add("numeric_power", [](EvalContext& context, Args a, Datum* out) -> Status {
+    return Set(Numeric::Power(Numeric::FromDatum(a[0]), Numeric::FromDatum(a[1]), context.format.dialect), out);
+  });
   for (const char* symbol : {"sql_log_1741", "sql_log10_1481"}) {
     table.Add(symbol, [](EvalContext&, Args a, Datum* out) -> Status {
       return Set(Numeric::Log(Numeric::FromInt(10), Numeric::FromDatum(a[0])), out);

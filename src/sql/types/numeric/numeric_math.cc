@@ -160,8 +160,8 @@ class NumericMath {
     return int(std::log10(std::fabs(std::log(double(digits)) + weight * 2.302585092994046)));
   }
 
-  static StatusOr<Numeric> PowerOfInt(const Numeric& base, int exponent);
-  static StatusOr<Numeric> PowerFinite(const Numeric& base, const Numeric& exponent);
+  static StatusOr<Numeric> PowerOfInt(const Numeric& base, int exponent, int exponent_scale, Dialect dialect);
+  static StatusOr<Numeric> PowerFinite(const Numeric& base, const Numeric& exponent, Dialect dialect);
   static StatusOr<Numeric> PowerBySquaring(const Numeric& base, int exponent, int scale,
                                            double weight);
 };
@@ -248,7 +248,7 @@ StatusOr<Numeric> NumericMath::PowerBySquaring(const Numeric& base, int exponent
   return result.RoundedTo(scale);
 }
 
-StatusOr<Numeric> NumericMath::PowerOfInt(const Numeric& base, int exponent) {
+StatusOr<Numeric> NumericMath::PowerOfInt(const Numeric& base, int exponent, int exponent_scale, Dialect dialect) {
   double weight = 0;  // approximate decimal weight of the result
   if (!base.is_zero()) {
     double leading = base.digits()[0];
@@ -260,7 +260,9 @@ StatusOr<Numeric> NumericMath::PowerOfInt(const Numeric& base, int exponent) {
     weight = exponent * (std::log10(leading) + shift);
   }
   if (weight > double(kNumericWeightMax + 1) * kNumericBaseDigits) return NumericOverflow();
-  const int scale = DisplayScale(kSignificantMin, {base.display_scale()});
+  // PostgreSQL 15 counts the digits after the point, and later versions count the significant ones.
+  const int digits = kSignificantMin - int(std::max(weight, -double(kDisplayMax)));
+  const int scale = dialect == Dialect::k15 ? DisplayScale(kSignificantMin, {base.display_scale()}) : DisplayScale(digits, {base.display_scale(), exponent_scale});
   if (weight + 1 < -scale) return Numeric::FromDigits(false, 0, scale, {});
   switch (exponent) {
     case 0:
@@ -282,11 +284,11 @@ StatusOr<Numeric> NumericMath::PowerOfInt(const Numeric& base, int exponent) {
   return PowerBySquaring(base, exponent, scale, weight);
 }
 
-StatusOr<Numeric> NumericMath::PowerFinite(const Numeric& base, const Numeric& exponent) {
+StatusOr<Numeric> NumericMath::PowerFinite(const Numeric& base, const Numeric& exponent, Dialect dialect) {
   if (exponent.is_integral()) {
     const auto whole = exponent.ToInt64();
     if (whole.ok() && *whole == int32_t(*whole)) {
-      return PowerOfInt(base, int(*whole));
+      return PowerOfInt(base, int(*whole), exponent.display_scale(), dialect);
     }
   }
   if (base.is_zero()) return Numeric::FromDigits(false, 0, kSignificantMin, {});
@@ -313,7 +315,7 @@ StatusOr<Numeric> NumericMath::PowerFinite(const Numeric& base, const Numeric& e
   return negative ? result.Negated() : result;
 }
 
-StatusOr<Numeric> Numeric::Power(const Numeric& base, const Numeric& exponent) {
+StatusOr<Numeric> Numeric::Power(const Numeric& base, const Numeric& exponent, Dialect dialect) {
   const Numeric one = FromInt(1);
   if (base.is_nan()) return exponent.is_zero() ? one : base;
   if (exponent.is_nan()) return base == one ? one : exponent;
@@ -324,7 +326,7 @@ StatusOr<Numeric> Numeric::Power(const Numeric& base, const Numeric& exponent) {
     return BadPower("a negative number raised to a non-integer power yields a complex result");
   }
   if (!base.is_special() && !exponent.is_special()) {
-    return NumericMath::PowerFinite(base, exponent);
+    return NumericMath::PowerFinite(base, exponent, dialect);
   }
   if (base == one || exponent.is_zero()) return one;
   if (base.is_zero()) return Numeric();  // the exponent is +infinity
