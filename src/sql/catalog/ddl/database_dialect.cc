@@ -3,17 +3,22 @@
 #include <algorithm>
 #include <cctype>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_changes.h"
@@ -60,6 +65,7 @@ class ChangedNames {
     for (const TablePtr& before : catalog.virtual_tables(to == Dialect::k17 ? Dialect::k15 : Dialect::k17)) {
       const TablePtr after = catalog.FindVirtual(to, before->schema_name, before->name());
       if (after == before) continue;
+      if (!after || after->columns().size() != before->columns().size()) reshaped_.push_back(before);
       if (!after) lost_.emplace_back(before->name(), "");
       for (const ColumnDescriptor& column : after ? before->columns() : std::vector<ColumnDescriptor>()) {
         const int ordinal = after->FindColumn(column.name);
@@ -82,37 +88,115 @@ class ChangedNames {
     return {};
   }
 
+  std::string FindRowType(Oid type) const {
+    for (const TablePtr& table : reshaped_)
+      if (RowTypeOf(table->id()) == type) return "type " + table->name();
+    return {};
+  }
+
  private:
   const Dialect to_;
+  std::vector<TablePtr> reshaped_;
   std::vector<std::pair<std::string, std::string>> lost_;  // relations and their columns
 };
 
-// Other definitions are stored in one form for both dialects. The body of a routine is stored as it was written, and
-// may well choose its catalog columns by the version.
-Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::vector<TablePtr>& tables,
-                        const DatabaseDescriptor& database, Dialect to) {
-  constexpr size_t kListedMax = 100;
-  const ChangedNames changed(ddl.scope.catalog(), to);
-  std::vector<std::string> obstacles;
-  const auto note = [&](const std::string& object, const std::string& use) {
-    if (!use.empty() && obstacles.size() < kListedMax) obstacles.push_back(object + " uses " + use);
-  };
-  for (const RoutinePtr& routine : RoutinesOf(access)) {
-    if (routine->database != database.id || !routine->is_callable()) continue;
-    const std::string name = RoutineText(access, {"public"}).Described(*routine);
-    note(name, FindChangedMeaning(routine->body));
-    for (const std::string& sql : routine->statements) note(name, changed.FindIn(sql));
+// Describes the definitions that prevent a switch. Other definitions are stored in one form for both dialects.
+class SwitchObstacles {
+ public:
+  SwitchObstacles(const CatalogImpl& catalog, const Access& access, Dialect to)
+      : access_(access), changed_(catalog, to), to_(to) {}
+
+  // The body of a routine is stored as it was written, and may well choose its catalog columns by the version.
+  void Check(const RoutineDescriptor& routine) {
+    const std::string name = RoutineText(access_, {"public"}).Described(routine);
+    Note(name, FindChangedMeaning(routine.body));
+    for (const std::string& sql : routine.statements) Note(name, changed_.FindIn(sql));
+    for (const std::string& word : hidden_)
+      if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"')) Note(name, word);
+    Note(name, changed_.FindRowType(routine.result));
+    for (const RoutineParameter& parameter : routine.parameters) Note(name, changed_.FindRowType(parameter.type));
   }
-  for (const TablePtr& table : tables) {
-    TableDescriptor descriptor = table->descriptor;
-    const std::string name =
-        std::string(KindName(*table)) + " " + access.FindSchema(descriptor.schema)->name + "." + table->name();
-    for (const std::string* const sql : DefinitionsOf(descriptor)) note(name, changed.FindIn(*sql));
+
+  void Check(const Table& table) {
+    TableDescriptor descriptor = table.descriptor;
+    const std::string name = Qualified(KindName(table), descriptor.schema, table.name());
+    for (const std::string* const sql : DefinitionsOf(descriptor)) Note(name, changed_.FindIn(*sql));
     for (const ColumnDescriptor& column : descriptor.columns) {
-      const auto later = std::ranges::find(LaterCollations(), column.collation, &Collation::oid);
-      if (to == Dialect::k15 && later != LaterCollations().end()) note(name, "collation " + later->name);
+      CheckCollation(name, column.collation);
+      Note(name, changed_.FindRowType(column.type));
+    }
+    std::vector<IndexPart> parts = descriptor.partition_key;
+    for (const IndexDescriptor& index : descriptor.indexes) {
+      parts.insert(parts.end(), index.parts.begin(), index.parts.end());
+      CheckStoredResult(name, index.predicate_sql);
+    }
+    for (const IndexPart& part : parts) {
+      CheckCollation(name, part.collation);
+      CheckStoredResult(name, part.expression_sql);
     }
   }
+
+  void Check(TypeDescriptor type) {
+    const std::string name = Qualified("type", type.schema, type.name);
+    for (const std::string* const sql : DefinitionsOf(type)) Note(name, changed_.FindIn(*sql));
+    CheckCollation(name, type.collation);
+    for (const TypeAttribute& attribute : type.attributes) CheckCollation(name, attribute.collation);
+    if (IsLaterQuotedWord(type.name)) Hide(type.name);
+  }
+
+  void Check(const CollationDescriptor& collation) {
+    if (to_ == Dialect::k15 && !collation.builtin_locale.empty() && collation.builtin_locale != kLibcUtf8Locale)
+      Note(Qualified("collation", collation.schema, collation.name), "the provider builtin");
+  }
+
+  // Under 17, a keyword hides the user's object of this name from the routines that are checked afterwards.
+  void Hide(const std::string& name) {
+    if (to_ == Dialect::k17) hidden_.insert(name);
+  }
+  const std::vector<std::string>& lines() const { return lines_; }
+
+ private:
+  std::string Qualified(std::string_view kind, DescriptorId schema, const std::string& name) const {
+    return std::string(kind) + " " + access_.FindSchema(schema)->name + "." + name;
+  }
+  void Note(const std::string& object, const std::string& use) {
+    constexpr size_t kListedMax = 100;
+    if (!use.empty() && lines_.size() < kListedMax) lines_.push_back(object + " uses " + use);
+  }
+  void CheckCollation(const std::string& object, Oid collation) {
+    const auto later = std::ranges::find(LaterCollations(), collation, &Collation::oid);
+    if (to_ == Dialect::k15 && later != LaterCollations().end()) Note(object, "collation " + later->name);
+  }
+  // These functions are immutable, but their results depend on the dialect, so stored keys would no longer be found.
+  void CheckStoredResult(const std::string& object, std::string_view sql) {
+    for (const std::string_view call : {"power(", "pow(", " ^ ", "quote_ident(", "ts_headline("})
+      if (sql.find(call) != std::string_view::npos) Note(object, call == " ^ " ? "the operator ^" : std::string(call) + ")");
+  }
+
+  const Access& access_;
+  const ChangedNames changed_;
+  const Dialect to_;
+  std::set<std::string> hidden_;
+  std::vector<std::string> lines_;
+};
+
+Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::vector<TablePtr>& tables,
+                        const DatabaseDescriptor& database, Dialect to) {
+  SwitchObstacles found(ddl.scope.catalog(), access, to);
+  const auto is_here = [&](DescriptorId id) {
+    const SchemaDescriptor* const schema = access.FindSchema(id);
+    return schema != nullptr && schema->database == database.id;
+  };
+  for (const TypeDescriptor& type : access.types())
+    if (is_here(type.schema)) found.Check(type);
+  for (const CollationDescriptor& collation : access.descriptor().collations)
+    if (is_here(collation.schema)) found.Check(collation);
+  for (const RoutinePtr& routine : RoutinesOf(access))
+    if (is_here(routine->schema) && (routine->name == "json" || routine->name == "json_object")) found.Hide(routine->name);
+  for (const RoutinePtr& routine : RoutinesOf(access))
+    if (routine->database == database.id && routine->is_callable()) found.Check(*routine);
+  for (const TablePtr& table : tables) found.Check(*table);
+  const std::vector<std::string>& obstacles = found.lines();
   if (obstacles.empty()) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000",
                 "cannot switch database \"" + database.name + "\" to PostgreSQL " + std::string(DialectName(to)) +
@@ -184,7 +268,8 @@ Status ChooseDialect(const DdlContext& ddl, const Access& access, const std::vec
     }
     if (has_definitions) database.dialect = from.dialect;
   }
-  if (database.dialect == Dialect::k15) return OkStatus();
+  // A requested version is stored even if it is 15, so that pg_dump --create records it.
+  if (database.dialect == Dialect::k15 && !(is_requested && ddl.scope.catalog().has_version_26())) return OkStatus();
   if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("a database of PostgreSQL 17");
   database.settings.push_back(DialectSetting(database.dialect));
   return OkStatus();
