@@ -31,6 +31,12 @@ namespace orrery::sql {
 
 namespace {
 
+// The system views that older nodes lack, by pg_class.oid.
+bool IsViewOfVersion26(DescriptorId id) {
+  constexpr uint64_t kViews[] = {12134, 12138, 12147, 12157, 12166, 12232, 12236, 12240, 12253, 12280, 12293, 12297, 12302, 12307, 12317, 12322, 15888};
+  return std::ranges::binary_search(kViews, id.value());
+}
+
 std::string FullName(const ParsedTableName& name) {
   return name.schema.empty() ? name.name : name.schema + "." + name.name;
 }
@@ -287,6 +293,7 @@ StatusOr<Oid> CatalogResolver::CollationOf(Type type, const std::vector<std::str
 StatusOr<TablePtr> CatalogResolver::UseFound(TableUse use, const ParsedTableName& name) {
   if (!use.table) return NoRelation(name);
   if (name.schema.empty()) context_.NoteSchema(name.position, use.table->schema_name);
+  if (use.table->virtual_table && IsViewOfVersion26(use.table->id())) context_.NeedVersion26();
   // A plan for a table that this transaction has changed cannot be shared.
   if ((!use.lease && !use.table->virtual_table) || use.may_be_hidden) context_.MarkUncacheable();
   if (!use.table->descriptor.key_collations.empty()) RETURN_IF_ERROR(CheckKeyCollations(use.table->descriptor));

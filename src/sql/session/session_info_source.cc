@@ -79,6 +79,7 @@ std::string_view SessionInfoSource::current_user() const { return roles_.NameOf(
 std::string_view SessionInfoSource::session_user() const { return roles_.NameOf(roles_.session_role()); }
 
 std::string_view SessionInfoSource::system_user() const { return state_.system_user; }
+bool SessionInfoSource::has_version_26() const { return state_.IsActive(kv::Feature::kOrderedCounters); }
 
 std::string_view SessionInfoSource::current_database() const { return state_.database; }
 

@@ -34,6 +34,7 @@ class SessionInfoSource final : public SessionInfo {
   std::string_view current_user() const override;
   std::string_view session_user() const override;
   std::string_view system_user() const override;
+  bool has_version_26() const override;
   std::string_view current_database() const override;
   std::string_view current_schema() const override;
   int32_t backend_pid() const override;

@@ -7,12 +7,15 @@
 
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/number_literals.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/coerce.h"
 #include "sql/types/containers/range.h"
@@ -138,6 +141,8 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
     case oid::kTimestamptz: return IntDatum(ParseTimestamptz(text, context));
     case oid::kInterval: {
       ASSIGN_OR_RETURN(const Interval value, ParseInterval(text, type.typmod, context));
+      if (InfinityOf(value) != 0 && context.session != nullptr && !context.session->has_version_26())
+        return AwaitsUpgrade("an infinite interval");
       return Datum::OfInterval(value);
     }
     case oid::kVoid: return Datum::Bytes("");
@@ -150,6 +155,8 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
     case oid::kJsonb: return ParseJsonb(text);
     case oid::kJsonpath: {
       ASSIGN_OR_RETURN(const auto path, ParseJsonPath(text));
+      if (context.session != nullptr && !context.session->has_version_26() && HasLaterPathMethod(text))
+        return AwaitsUpgrade("this method of jsonpath");
       return Datum::Bytes(path->ToString());
     }
     default:

@@ -61,6 +61,8 @@ class SessionInfo {
   virtual std::string_view session_user() const { return "postgres"; }
   // The method and the identity of the login, as in "scram-sha-256:ann". Empty if the client was trusted.
   virtual std::string_view system_user() const { return {}; }
+  // False while nodes may exist that cannot read infinite intervals and the later methods of jsonpath.
+  virtual bool has_version_26() const { return true; }
   virtual std::string_view current_database() const { return "postgres"; }
   // First existing schema of search_path; empty: none (NULL in SQL).
   virtual std::string_view current_schema() const { return "public"; }

@@ -8,9 +8,11 @@
 
 #include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/system_columns.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -95,6 +97,8 @@ StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, Obje
   }
   for (const ParsedRoleName& grantee : statement.grantees) {
     ASSIGN_OR_RETURN(out.grantees.emplace_back(), roles_.Find(grantee));
+    if (IsLaterRole(out.grantees.back()) && !ddl_.scope.catalog().has_version_26())
+      return AwaitsUpgrade("a privilege for this role");
   }
   const bool of_relations = kind == ObjectKind::kTable;
   const Privileges allowed =

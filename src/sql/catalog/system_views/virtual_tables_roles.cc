@@ -92,7 +92,7 @@ void Group(const CatalogView& view, std::vector<Row>& rows) {
 void Members(const CatalogView& view, std::vector<Row>& rows) {
   ForMemberships(view, [&](const RoleDescriptor& member, const Membership& membership) {
     // The columns of 15 cannot show a restriction, and pg_dumpall would restore the grant without it.
-    const bool is_restricted = membership.no_set || (member.inherit && !member.InheritsBy(membership));
+    const bool is_restricted = membership.no_set || (!member.no_inherit && !member.InheritsBy(membership));
     if (is_restricted && !view.wants_later_columns) return;
     const RoleId grantor = view.wants_later_columns ? view.access->GrantorOf(membership) : membership.grantor;
     Row& row = rows.emplace_back(MakeRow(Datum::Int(membership.role), Datum::Int(member.id), Datum::Int(grantor),
