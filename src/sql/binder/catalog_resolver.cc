@@ -33,7 +33,8 @@ namespace {
 
 // The system views that older nodes lack, by pg_class.oid.
 bool IsViewOfVersion26(DescriptorId id) {
-  constexpr uint64_t kViews[] = {12134, 12138, 12147, 12157, 12166, 12232, 12236, 12240, 12253, 12280, 12293, 12297, 12302, 12307, 12317, 12322, 15888};
+  constexpr uint64_t kViews[] = {12134, 12138, 12147, 12157, 12166, 12232, 12236, 12240, 12253,
+                                 12280, 12293, 12297, 12302, 12307, 12317, 12322, 15888};
   return std::ranges::binary_search(kViews, id.value());
 }
 

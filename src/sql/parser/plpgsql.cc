@@ -549,7 +549,8 @@ class PlParser {
       const bool is_of_error = in_.At({"returned_sqlstate", "message_text", "pg_exception_detail", "pg_exception_hint",
                                        "pg_exception_context", "column_name", "constraint_name", "pg_datatype_name",
                                        "table_name", "schema_name"});
-      if (!is_of_error && !in_.At({"row_count", "pg_context", "pg_routine_oid"})) in_.FailHere("unrecognized GET DIAGNOSTICS item");
+      if (!is_of_error && !in_.At({"row_count", "pg_context", "pg_routine_oid"}))
+        in_.FailHere("unrecognized GET DIAGNOSTICS item");
       if (is_of_error != out.flag && !in_.At({"pg_context"}))
         in_.Fail("diagnostics item " + in_.Text(in_.Peek().begin, in_.Peek().end) + " is not allowed in GET " +
                  (out.flag ? "STACKED" : "CURRENT") + " DIAGNOSTICS");

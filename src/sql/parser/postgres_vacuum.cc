@@ -80,7 +80,7 @@ class VacuumOptions {
 };
 
 bool IsBufferLimit(const std::string& text) {
-  constexpr std::pair<std::string_view, double> kUnits[] = {{"", 1},      {"B", 0x1p-10}, {"kB", 1},
+  constexpr std::pair<std::string_view, double> kUnits[] = {{"", 1},        {"B", 0x1p-10}, {"kB", 1},
                                                             {"MB", 0x1p10}, {"GB", 0x1p20}, {"TB", 0x1p30}};
   char* end = nullptr;
   const double number = std::strtod(text.c_str(), &end);
@@ -101,7 +101,8 @@ ParsedNode PostgresTree::Vacuum(const ::VacuumStmt* node) {
     const std::string fault = options.Read(option, places);
     if (!fault.empty()) state_.SyntaxError(fault, places ? option.position : -1);
     if (fault.empty() && option.name == "buffer_usage_limit" && !IsBufferLimit(option.value))
-      state_.Fail({Code::kInvalidArgument, "22023", "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB"});
+      state_.Fail(
+          {Code::kInvalidArgument, "22023", "BUFFER_USAGE_LIMIT option must be 0 or between 128 kB and 16777216 kB"});
   }
   ParsedVacuum out{.is_vacuum = node->is_vacuumcmd, .analyzes = options.analyzes(), .tables = {}, .columns = {}};
   bool has_columns = false;

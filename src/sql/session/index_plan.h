@@ -12,7 +12,7 @@ namespace orrery::sql {
 struct IndexPlan {
   std::shared_ptr<const FunctionCatalog> functions;  // that the plan refers to, if the database has its own
   PhysicalPlanPtr plan;                              // of a table job from the table to itself
-  Dialect dialect = Dialect::k15;  // of the database; the plan must be evaluated with it
+  Dialect dialect = Dialect::k15;                    // of the database; the plan must be evaluated with it
 };
 
 // The table must be in the current database of `catalog`, whose extensions and routines are added to `functions`.

@@ -144,7 +144,7 @@ struct DdlLocking {
   TableLockMode mode = TableLockMode::kAccessExclusive;  // at least kShareUpdateExclusive
   bool waits_for_jobs = true;  // false for the steps of a job, and for changes that cannot disturb one
   bool is_trial = false;       // the change will be rolled back immediately, so it need not wait for users
-  bool maintains = false;  // the privilege MAINTAIN suffices instead of ownership
+  bool maintains = false;      // the privilege MAINTAIN suffices instead of ownership
 };
 
 class CatalogTxn : public CatalogReader {

@@ -57,7 +57,9 @@ struct ColumnDescriptor {
     int32_t shifted = typmod + 1;
     v(1, id); v(2, name); v(3, type); v(4, shifted); v(5, not_null); v(6, hidden); v(7, default_sql);
     v(8, missing); v(9, generated); v(10, sequences); v(11, grants); v(12, collation);
-    v(13, tuning); v(14, only_inherited); v(15, inherits_identity);
+    v(13, tuning);
+    v(14, only_inherited);
+    v(15, inherits_identity);
     if (shifted != typmod + 1) typmod = shifted - 1;
   }
 };

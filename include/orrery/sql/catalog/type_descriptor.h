@@ -79,11 +79,11 @@ struct TypeDescriptor {
   uint64_t version = 1;                   // +1 with every change
   DescriptorId relation;                  // kComposite: pg_class.oid of its attributes
   // From cluster version 19 on.
-  DescriptorId counterpart;  // the multirange type of a range type, and vice versa
-  uint32_t difference = 0;   // the function subtype_diff, which is only shown
-  uint32_t collation = 0;    // of a domain; 0: the database's
+  DescriptorId counterpart;   // the multirange type of a range type, and vice versa
+  uint32_t difference = 0;    // the function subtype_diff, which is only shown
+  uint32_t collation = 0;     // of a domain; 0: the database's
   std::string not_null_name;  // of the constraint, under PostgreSQL 17; empty: the default. From cluster version 26 on
-  bool is_new = false;  // the current transaction has created it, under PostgreSQL 17; not stored
+  bool is_new = false;        // the current transaction has created it, under PostgreSQL 17; not stored
   std::string NotNullName() const { return not_null_name.empty() ? name + "_not_null" : not_null_name; }
   uint32_t NotNullOid() const { return uint32_t(id.value() + 2); }  // a domain has no `relation`, which would have it
   template <class V>

@@ -22,7 +22,9 @@ class AssignedRowValues {
 
   bool Has(int64_t subquery) const { return rows_.contains(subquery); }
   // Returns the first row that was given for the subquery.
-  const Datum& First(int64_t subquery, const Datum& row) { return rows_.try_emplace(subquery, row.Owned()).first->second; }
+  const Datum& First(int64_t subquery, const Datum& row) {
+    return rows_.try_emplace(subquery, row.Owned()).first->second;
+  }
 
  private:
   EvalContext& context_;

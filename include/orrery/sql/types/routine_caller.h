@@ -47,7 +47,8 @@ inline StatusOr<RoutineCaller*> RoutineCallerOf(const EvalContext& context) {
 inline bool RunsSqlText(const Function& function) {
   const std::string_view name = function.name;
   return name.starts_with("crosstab") || name == "connectby" || name.starts_with("pg_input_") ||
-         name == "to_regtypemod" || name == "pg_stat_reset" || name == "pg_relation_filenode" || name == "pg_get_tables_of_publications";
+         name == "to_regtypemod" || name == "pg_stat_reset" || name == "pg_relation_filenode" ||
+         name == "pg_get_tables_of_publications";
 }
 
 }  // namespace orrery::sql

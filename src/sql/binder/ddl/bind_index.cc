@@ -229,7 +229,9 @@ StatusOr<IndexDescriptor> IndexBinder::ExclusionIndex(const ParsedConstraint& co
   if (create.method == "gin" || create.method == "brin" || create.method == "bloom")
     return context_.Error("0A000", "access method \"" + create.method + "\" does not support exclusion constraints");
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
-  const auto has_entries = [](const IndexPart& part) { return IsInvertedPart(part) && part.operator_class != "shape_ops"; };
+  const auto has_entries = [](const IndexPart& part) {
+    return IsInvertedPart(part) && part.operator_class != "shape_ops";
+  };
   if (IsInverted(index)) context_.NeedVersion26();
   if (std::ranges::any_of(index.parts, has_entries) || BucketsOf(index.options) > 0)
     return UnsupportedError("an exclusion constraint with such an index");

@@ -148,7 +148,9 @@ Status DdlBinder::PartitionBy(const ParsedCreateTable& create, TableDescriptor& 
       return UnsupportedError("partitioning by type " + std::string(TypeName(type)));
     const uint32_t own = part.column_id != 0 ? TypeOfPart(table, part).collation : part.own_collation;
     if (table.strategy == PartitionStrategy::kRange && ElementTypeOf(type) != oid::kInvalid && IsCollatable(type) &&
-        SortsByRules(part.collation != 0 ? part.collation : own != 0 ? own : context_.options().collation))
+        SortsByRules(part.collation != 0 ? part.collation
+                     : own != 0          ? own
+                                         : context_.options().collation))
       return UnsupportedError("range partitioning by an array with an ICU collation");
     if (table.strategy == PartitionStrategy::kHash && !HasPartitionHash(type))
       return UnsupportedError("hash partitioning by type " + std::string(TypeName(type)));

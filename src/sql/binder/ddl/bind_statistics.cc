@@ -59,7 +59,8 @@ StatusOr<StatisticsObject> BindStatisticsObject(BindContext& context, Expression
     if (std::ranges::count(columns, name) > 1)
       return context.Error("42701", "duplicate column name in statistics definition");
     const ColumnDescriptor& column = table.columns()[size_t(ordinal)];
-    if (!IsIndexedType(column.type)) return UnsupportedError("statistics on type " + std::string(TypeName(column.type)));
+    if (!IsIndexedType(column.type))
+      return UnsupportedError("statistics on type " + std::string(TypeName(column.type)));
     if (!IsKeyType(column.type)) context.NeedVersion26();
     object.columns.push_back(column.id);
   }

@@ -60,7 +60,8 @@ bool DefinitionBinder::IsImmutableDefinition(const Expr& expr) const {
   own.cast = WithoutDomainChecks(expr.cast);
   if (OwnVolatility(own) == Volatility::kImmutable) return true;
   constexpr Oid kTruncateInZone = 1284;  // date_trunc(text, timestamptz, text), immutable since PostgreSQL 16
-  if (expr.function != nullptr && expr.function->oid == kTruncateInZone) return context_.options().format.dialect == Dialect::k17;
+  if (expr.function != nullptr && expr.function->oid == kTruncateInZone)
+    return context_.options().format.dialect == Dialect::k17;
   const RoutineCall* const call = expr.function != nullptr && !expr.op ? expr.function->evaluate.routine() : nullptr;
   if (call == nullptr) return false;
   const BindMode mode = std::exchange(context_.mode(), {.places = false});

@@ -45,8 +45,8 @@ Status ComputedViewColumn(const ChangedView& through, size_t level, int ordinal,
   for (; through.levels[level].in_base[ordinal] >= 0; ++level) ordinal = through.levels[level].in_base[ordinal];
   const Table& view = *through.levels[level].view;
   return Status(Code::kUnimplemented, "0A000",
-                "cannot " + std::string(verb) + " column \"" + view.columns()[ordinal].name +
-                    "\" of view \"" + view.name() + "\"")
+                "cannot " + std::string(verb) + " column \"" + view.columns()[ordinal].name + "\" of view \"" +
+                    view.name() + "\"")
       .WithDetail("View columns that are not columns of their base relation are not updatable.");
 }
 
@@ -144,7 +144,8 @@ StatusOr<int> TargetResolver::TargetOrdinal(const Table& table, const std::strin
   if (!through_) return table.FindColumn(name);
   const int of_view = through_->view()->FindColumn(name);
   const int ordinal = OrdinalInTable(*through_, 0, of_view);
-  if (of_view >= 0 && ordinal < 0) return ComputedViewColumn(*through_, 0, of_view, through_ == merged_view_ ? "merge into" : WordsOf(change).cannot);
+  if (of_view >= 0 && ordinal < 0)
+    return ComputedViewColumn(*through_, 0, of_view, through_ == merged_view_ ? "merge into" : WordsOf(change).cannot);
   return ordinal;
 }
 
@@ -190,7 +191,8 @@ Status TargetResolver::AddViewDefaults(const ParsedInsert& insert, const Table& 
       const TypeDescriptor* const type = access->FindType(DescriptorId(column.type));
       if (type != nullptr) context_.MarkNamesTypes();
       if (!column.default_sql && (ordinal < 0 || type == nullptr || !type->default_sql)) continue;
-      if (ordinal < 0) return ComputedViewColumn(*through_, level, int(i), through_ == merged_view_ ? "merge into" : "insert into");
+      if (ordinal < 0)
+        return ComputedViewColumn(*through_, level, int(i), through_ == merged_view_ ? "merge into" : "insert into");
       const uint32_t target[] = {uint32_t(ordinal)};
       RETURN_IF_ERROR(rows_.CheckNotGenerated(table, target));
       ASSIGN_OR_RETURN(const bool is_stored, rows_.TakesValue(insert.overriding, table.columns()[ordinal]));

@@ -213,9 +213,8 @@ StatusOr<ExprPtr> FunctionResolver::ScalarCall(const ParsedExpr& expr, const Res
 // The functions of an extension are in a schema that the user has chosen.
 bool FunctionResolver::IsOfExtension(std::string_view function) const {
   const auto overloads = Overloads(function);
-  return std::any_of(overloads.begin(), overloads.end(), [](const sql::Function* f) {
-    return IsExtensionFunction(f->oid);
-  });
+  return std::any_of(overloads.begin(), overloads.end(),
+                     [](const sql::Function* f) { return IsExtensionFunction(f->oid); });
 }
 
 // Rejects the syntax that only aggregate calls allow.

@@ -186,7 +186,8 @@ Status CommentDdl::CommentOnCollation(const CommentOn& command) {
 
 Status CommentDdl::CommentOnLanguage(const CommentOn& command) {
   if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("COMMENT ON LANGUAGE");
-  constexpr std::pair<std::string_view, Oid> kLanguages[] = {{"internal", 12}, {"c", 13}, {"sql", 14}, {"plpgsql", 13567}};
+  constexpr std::pair<std::string_view, Oid> kLanguages[] = {
+      {"internal", 12}, {"c", 13}, {"sql", 14}, {"plpgsql", 13567}};
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   for (const auto& [name, id] : kLanguages) {
     if (name != command.object.name) continue;

@@ -112,7 +112,8 @@ class SwitchObstacles {
     Note(name, FindChangedMeaning(routine.body));
     for (const std::string& sql : routine.statements) Note(name, changed_.FindIn(sql));
     for (const std::string& word : hidden_)
-      if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"')) Note(name, word);
+      if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"'))
+        Note(name, word);
     Note(name, changed_.FindRowType(routine.result));
     for (const RoutineParameter& parameter : routine.parameters) Note(name, changed_.FindRowType(parameter.type));
   }
@@ -170,7 +171,8 @@ class SwitchObstacles {
   // These functions are immutable, but their results depend on the dialect, so stored keys would no longer be found.
   void CheckStoredResult(const std::string& object, std::string_view sql) {
     for (const std::string_view call : {"power(", "pow(", " ^ ", "quote_ident(", "ts_headline("})
-      if (sql.find(call) != std::string_view::npos) Note(object, call == " ^ " ? "the operator ^" : std::string(call) + ")");
+      if (sql.find(call) != std::string_view::npos)
+        Note(object, call == " ^ " ? "the operator ^" : std::string(call) + ")");
   }
 
   const Access& access_;
@@ -192,7 +194,8 @@ Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::
   for (const CollationDescriptor& collation : access.descriptor().collations)
     if (is_here(collation.schema)) found.Check(collation);
   for (const RoutinePtr& routine : RoutinesOf(access))
-    if (is_here(routine->schema) && (routine->name == "json" || routine->name == "json_object")) found.Hide(routine->name);
+    if (is_here(routine->schema) && (routine->name == "json" || routine->name == "json_object"))
+      found.Hide(routine->name);
   for (const RoutinePtr& routine : RoutinesOf(access))
     if (routine->database == database.id && routine->is_callable()) found.Check(*routine);
   for (const TablePtr& table : tables) found.Check(*table);

@@ -131,7 +131,8 @@ std::string ChooseName(const TableDescriptor& child, const std::vector<uint32_t>
   }
 }
 
-Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const TableDescriptor& parent, const ForeignKeyDescriptor& key) {
+Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const TableDescriptor& parent,
+                  const ForeignKeyDescriptor& key) {
   for (size_t i = 0; i < key.columns.size(); ++i) {
     const ColumnDescriptor& from = ColumnOf(child, key.columns[i]);
     const ColumnDescriptor& to = ColumnOf(parent, key.parent_columns[i]);
@@ -163,8 +164,8 @@ Status CheckActions(const TableDescriptor& child, const ForeignKeyDescriptor& ke
 }
 
 // Everything but the ids of key and parent.
-Status Resolve(const DdlContext& ddl, const AddForeignKeyCommand& command, const TableDescriptor& child, const TableDescriptor& parent,
-               ForeignKeyDescriptor& key) {
+Status Resolve(const DdlContext& ddl, const AddForeignKeyCommand& command, const TableDescriptor& child,
+               const TableDescriptor& parent, ForeignKeyDescriptor& key) {
   ASSIGN_OR_RETURN(key.columns, ColumnIds(child, command.columns));
   ASSIGN_OR_RETURN(key.set_columns, ColumnIds(child, command.set_columns));
   for (const uint32_t id : key.set_columns)

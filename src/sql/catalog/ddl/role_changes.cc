@@ -381,7 +381,8 @@ Status RoleChanges::Comment(const CommentOnRole& command) {
 
 StatusOr<std::vector<RoleId>> RoleChanges::RolesToDrop(const DropRoles& command) {
   if (!MayCreateRoles() && IsLater())
-    return DeniedBecause("drop role", "the CREATEROLE attribute and the ADMIN option on the target roles may drop roles");
+    return DeniedBecause("drop role",
+                         "the CREATEROLE attribute and the ADMIN option on the target roles may drop roles");
   if (!MayCreateRoles()) return Denied("permission denied to drop role");
   const auto in_use = [](std::string_view message) { return Status(Code::kFailedPrecondition, "55006", message); };
   std::vector<RoleId> out;

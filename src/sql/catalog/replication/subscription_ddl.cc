@@ -10,12 +10,12 @@ Status CheckSubscriptionOptionNames(const ReplicationStatement& statement) {
   using enum ReplicationStatement::Action;
   switch (statement.action) {
     case kCreate:
-      return CheckOptionNames(
-          statement, {"connect", "enabled", "create_slot", "slot_name", "copy_data", "synchronous_commit", "binary",
-                      "streaming", "two_phase", "disable_on_error", "origin", "failover", "run_as_owner", "password_required"});
+      return CheckOptionNames(statement, {"connect", "enabled", "create_slot", "slot_name", "copy_data",
+                                          "synchronous_commit", "binary", "streaming", "two_phase", "disable_on_error",
+                                          "origin", "failover", "run_as_owner", "password_required"});
     case kSetOptions:
-      return CheckOptionNames(statement,
-                              {"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error", "origin", "failover", "run_as_owner", "password_required"});
+      return CheckOptionNames(statement, {"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error",
+                                          "origin", "failover", "run_as_owner", "password_required"});
     case kEnable: return OkStatus();
     case kSkip: return CheckOptionNames(statement, {"lsn"});
     case kRefresh: return CheckOptionNames(statement, {"copy_data"});

@@ -225,8 +225,10 @@ std::vector<TablePtr> LaterCatalogs(const std::vector<TablePtr>& earlier) {
   later.reserve(earlier.size());
   for (const TablePtr& table : earlier) later.push_back(LaterForm(table));
   const Datum zero = Datum::Int(0), no_time = Datum::Float(0);
-  later.push_back(WithFixedRows(kCheckpointer, std::vector<Row>{{zero, zero, zero, zero, zero, no_time, no_time, zero, Datum()}}));
-  later.push_back(WithFixedRows(kStatIo, UnsupportedError("the view pg_stat_io").WithHint("Use the metrics of the nodes.")));
+  later.push_back(
+      WithFixedRows(kCheckpointer, std::vector<Row>{{zero, zero, zero, zero, zero, no_time, no_time, zero, Datum()}}));
+  later.push_back(
+      WithFixedRows(kStatIo, UnsupportedError("the view pg_stat_io").WithHint("Use the metrics of the nodes.")));
   std::vector<Row> waits;
   waits.reserve(kShownWaitEvents.size());
   for (const ShownWaitEvent& wait : kShownWaitEvents)

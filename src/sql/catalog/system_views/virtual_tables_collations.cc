@@ -12,7 +12,8 @@ Row CollationRow(const CatalogView& view, const Collation& collation, Descriptor
   const bool is_default = collation.oid == kDefaultCollation, is_basic = collation.oid == kUcsBasicCollation;
   const bool is_of_libc = !view.wants_later_columns || collation.builtin_locale == kLibcUtf8Locale;
   const std::string builtin = is_of_libc ? "" : is_basic ? "C" : collation.builtin_locale;
-  const bool for_utf8_alone = is_basic || collation.oid == kCUtf8Collation || collation.builtin_locale.starts_with("C.");
+  const bool for_utf8_alone =
+      is_basic || collation.oid == kCUtf8Collation || collation.builtin_locale.starts_with("C.");
   const std::string libc = !collation.builtin_locale.empty()            ? collation.builtin_locale
                            : is_basic || collation.oid >= kFirstUserOid ? "C"
                                                                         : collation.name;

@@ -124,8 +124,8 @@ Row MakeClassRow(const ClassRow& c) {
                  Datum::Bool(has_rules), Datum::Bool(!index && has_triggers), no, Datum::Bool(!index && d.row_security),
                  Datum::Bool(!index && d.force_row_security), Datum::Bool(is_populated),
                  Char(index || view || c.table.virtual_table ? 'n' : ReplicaIdentityOf(d)), no, zero, zero, zero,
-                 index ? Datum() : RelationGrants(c.access, c.table), OptionsArray(index ? c.index->options : d.options),
-                 Datum());
+                 index ? Datum() : RelationGrants(c.access, c.table),
+                 OptionsArray(index ? c.index->options : d.options), Datum());
 }
 
 void Class(const CatalogView& view, std::vector<Row>& rows) {

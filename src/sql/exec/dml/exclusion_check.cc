@@ -36,13 +36,16 @@ class ExclusionCheck {
         row_keys_(table_, use.foreign_key),
         reader_(RowReader::Full(table_)),
         searches_table_(IsInverted(index_.descriptor)),
- equal_count_(searches_table_ ? 0 : size_t(std::ranges::count(index_.descriptor.parts, "=", &IndexPart::exclusion_operator))) {}
+        equal_count_(searches_table_
+                         ? 0
+                         : size_t(std::ranges::count(index_.descriptor.parts, "=", &IndexPart::exclusion_operator))) {}
 
   StatusOr<Key> KeyOf(std::span<const Datum> row) {
     ASSIGN_OR_RETURN(const bool is_indexed, rule_.exprs.predicate ? IsTrue(*rule_.exprs.predicate, expr_, row) : true);
     Key key(is_indexed ? index_.descriptor.parts.size() : 0);
     for (size_t i = 0; i < key.size(); ++i) {
-      if (const uint32_t column = index_.descriptor.parts[i].column_id) key[i] = row[size_t(table_.OrdinalOfId(column))];
+      if (const uint32_t column = index_.descriptor.parts[i].column_id)
+        key[i] = row[size_t(table_.OrdinalOfId(column))];
       else RETURN_IF_ERROR(Evaluate(*rule_.exprs.parts[i], expr_, row, &key[i]));
       if (key[i].is_null()) return Key();
       key[i] = key[i].Owned();

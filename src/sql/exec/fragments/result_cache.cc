@@ -77,7 +77,7 @@ StatusOr<uint64_t> ResultCache::Run(const runtime::Context& context, const Execu
   key += std::string(env.eval.format.time_zone->name()) + '\0';  // joins and window frames also compare by it
   // Casts to text count as immutable for some types whose output depends on settings.
   const FormatContext& format = env.eval.format;
-  key += {char(format.date_order), char(format.date_style), char(format.interval_style),
+  key += {char(format.date_order),         char(format.date_style),   char(format.interval_style),
           char(format.extra_float_digits), char(format.bytea_output), char(format.dialect)};
   EncodeDatums(env.parameters, key);
   const std::shared_ptr<const Result> known = Find(key, plan);

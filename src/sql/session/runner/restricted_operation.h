@@ -28,7 +28,8 @@ class RestrictedOperation {
     const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
     const RoleId caller = state.settings.hot().acting_role;
     frame_.emplace(state.frames, FrameOptions{.role = &identity});
-    if (path == Path::kSafe || (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
+    if (path == Path::kSafe ||
+        (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
       IgnoreError(state.settings.EnterClause("search_path", "pg_catalog, pg_temp"), "a search path is never refused");
   }
   ~RestrictedOperation() {

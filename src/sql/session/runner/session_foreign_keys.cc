@@ -109,7 +109,8 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
     const std::string column = "t." + QuoteIdentifier(ColumnById(table, columns[i]).name);
     if (i > 0) out.condition += " AND ";
     if (!many && value(changes[0]).is_null()) out.condition += NullTestOperand(column, type) + " IS NULL";
-    else out.condition += column + (of_child ? CollateAsParent(*of_child, i) : "") + (many ? " = k.k" : " = $") + number;
+    else
+      out.condition += column + (of_child ? CollateAsParent(*of_child, i) : "") + (many ? " = k.k" : " = $") + number;
   }
   if (many)
     out.source =
@@ -398,8 +399,8 @@ class ForeignKeyEnforcer::Round {
   // Whether a child has one of the keys. `lock`: of whom others are about to delete, the end is waited for.
   StatusOr<bool> HaveChildren(const ForeignKeyWork& work, Changes changes, std::string_view lock) {
     const Table& child = *work.use.child;
-    const KeyQuery query =
-        QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns), changes, false, &work.use);
+    const KeyQuery query = QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns),
+                                   changes, false, &work.use);
     FirstRow found;
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : ", ") +
                             query.source + " WHERE " + query.condition + " LIMIT 1" + std::string(lock),

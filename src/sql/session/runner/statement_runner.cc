@@ -266,14 +266,11 @@ void StatementRunner::NoteChanges(const PhysicalPlan& plan, uint64_t rows) const
   };
   switch (root.kind) {
     case PhysicalKind::kInsert: return note(root.As<PhysicalInsert>().table->id(), {.inserted = rows});
-    case PhysicalKind::kPointInsert:
-      return note(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
+    case PhysicalKind::kPointInsert: return note(root.As<PhysicalPointInsert>().table->id(), {.inserted = rows});
     case PhysicalKind::kUpdate: return note(root.As<PhysicalUpdate>().table->id(), {.updated = rows});
-    case PhysicalKind::kPointUpdate:
-      return note(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
+    case PhysicalKind::kPointUpdate: return note(root.As<PhysicalPointUpdate>().table->id(), {.updated = rows});
     case PhysicalKind::kDelete: return note(root.As<PhysicalDelete>().table->id(), {.deleted = rows});
-    case PhysicalKind::kPointDelete:
-      return note(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
+    case PhysicalKind::kPointDelete: return note(root.As<PhysicalPointDelete>().table->id(), {.deleted = rows});
     case PhysicalKind::kMerge: return note(root.As<PhysicalMerge>().table->id(), {.updated = rows});
     default: return;
   }

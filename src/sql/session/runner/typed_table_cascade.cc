@@ -24,7 +24,8 @@ ParsedNode SameChangeOfTable(const TypeStatement& statement, const ParsedTableNa
   ParsedAlterTable out{.table = table};
   for (const ParsedAlterTable::Command& from : std::get<AlterAttributes>(statement.action).commands) {
     out.commands.push_back({.kind = from.kind, .name = from.name, .if_exists = from.if_exists, .cascade = true});
-    out.commands.back().column = {.name = from.column.name, .type = from.column.type, .collation = from.column.collation};
+    out.commands.back().column = {
+        .name = from.column.name, .type = from.column.type, .collation = from.column.collation};
   }
   return out;
 }

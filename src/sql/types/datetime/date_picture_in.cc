@@ -37,7 +37,7 @@ struct RawFields {
 
 class Reader {
  public:
-  Reader(const DatePicture &picture, std::string_view text, Dialect dialect = Dialect::k15)
+  Reader(const DatePicture& picture, std::string_view text, Dialect dialect = Dialect::k15)
       : picture_(picture), in_(text), dialect_(dialect) {}
 
   StatusOr<RawFields> Read() {
@@ -369,7 +369,8 @@ class Reader {
     }
     for (size_t size = std::min(in_.size(), kAbbreviationBytesMax); size > 0; --size) {
       const std::string name = absl::AsciiStrToLower(std::string(in_.substr(0, size)));
-      if (!ZoneOfAbbreviation(name).empty()) return UnsupportedError("the varying time zone " + Quoted(name) + " for TZ");
+      if (!ZoneOfAbbreviation(name).empty())
+        return UnsupportedError("the varying time zone " + Quoted(name) + " for TZ");
       const auto zone = TimeZoneDatabase::FindAbbreviation(name);
       if (!zone.ok()) continue;
       const int minutes = (*zone)->AtInstant(0).offset_seconds / 60;
@@ -379,7 +380,8 @@ class Reader {
       Advance(size);
       return OkStatus();
     }
-    return Status(Code::kInvalidArgument, "22007", "invalid value " + Quoted(in_) + " for " + Quoted(node.keyword->name))
+    return Status(Code::kInvalidArgument, "22007",
+                  "invalid value " + Quoted(in_) + " for " + Quoted(node.keyword->name))
         .WithDetail("Time zone abbreviation is not recognized.");
   }
 

@@ -58,10 +58,11 @@ ExtensionContents AmcheckContents();
 ExtensionContents IsnContents();
 ExtensionContents TupleStatisticsContents();
 inline std::vector<ExtensionContents> AllExtensionContents() {
-  return {FuzzyStringsContents(),    TrigramsContents(),  CryptoContents(), UnaccentContents(), UuidContents(),
-          CitextContents(),          HstoreContents(),    VectorContents(), LtreeContents(),    IntarrayContents(),
-          SystemRowsContents(),      TablefuncContents(), CubeContents(),   AmcheckContents(),  EarthDistanceContents(),
-          TupleStatisticsContents(), HalfVectorContents(), IsnContents()};
+  return {FuzzyStringsContents(), TrigramsContents(), CryptoContents(),        UnaccentContents(),
+          UuidContents(),         CitextContents(),   HstoreContents(),        VectorContents(),
+          LtreeContents(),        IntarrayContents(), SystemRowsContents(),    TablefuncContents(),
+          CubeContents(),         AmcheckContents(),  EarthDistanceContents(), TupleStatisticsContents(),
+          HalfVectorContents(),   IsnContents()};
 }
 
 // Of pgcrypto, in a file of their own: crypt() and gen_salt().

@@ -23,7 +23,8 @@ constexpr std::array<IsnComparison, 6> kIsnComparisons = {{{"=", "isneq", "int8e
                                                            {"<=", "isnle", "int8le", 5, 4},
                                                            {">", "isngt", "int8gt", 2, 3},
                                                            {">=", "isnge", "int8ge", 3, 2}}};
-constexpr std::array<std::string_view, 5> kIsnCastSymbols = {"", "ean_to_isbn", "ean_to_ismn", "ean_to_issn", "ean_to_upc"};
+constexpr std::array<std::string_view, 5> kIsnCastSymbols = {"", "ean_to_isbn", "ean_to_ismn", "ean_to_issn",
+                                                             "ean_to_upc"};
 
 // The rows get their OIDs in the order in which they are added, so that order must not change.
 class IsnRows {
@@ -64,7 +65,8 @@ class IsnRows {
 
   Oid FirstOperatorOf(const std::pair<Oid, Oid>& types) const {
     constexpr Oid kFirstOperator = 16215;
-    return kFirstOperator + Oid(kIsnComparisons.size()) * Oid(std::ranges::find(comparable_, types) - comparable_.begin());
+    return kFirstOperator +
+           Oid(kIsnComparisons.size()) * Oid(std::ranges::find(comparable_, types) - comparable_.begin());
   }
 
   void AddComparisons(Oid left, Oid right) {

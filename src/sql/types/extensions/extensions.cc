@@ -58,9 +58,14 @@ std::span<const ExtensionType> ExtensionTypes() {
                                            {"lquery", kLquery, kLquery + 1, 14910, "ltree"},
                                            {"ltxtquery", kLtxtquery, kLtxtquery + 1, 14910, "ltree"},
                                            {"query_int", kIntegerQuery, kIntegerQuery + 1, 15110, "intarray"},
-                                           IsnExtensionType(0), IsnExtensionType(1), IsnExtensionType(2),
-                                           IsnExtensionType(3), IsnExtensionType(4), IsnExtensionType(5),
-                                           IsnExtensionType(6), IsnExtensionType(7)};
+                                           IsnExtensionType(0),
+                                           IsnExtensionType(1),
+                                           IsnExtensionType(2),
+                                           IsnExtensionType(3),
+                                           IsnExtensionType(4),
+                                           IsnExtensionType(5),
+                                           IsnExtensionType(6),
+                                           IsnExtensionType(7)};
   return kAll;
 }
 

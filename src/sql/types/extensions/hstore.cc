@@ -54,8 +54,10 @@ class HstoreParser {
   };
 
   Status EndsEarly() const {
-    if (dialect_ == Dialect::k17) return {Code::kInvalidArgument, "42601", "syntax error in hstore: unexpected end of string"};
-    return {Code::kInvalidArgument, "XX000", "Unexpected end of string"}; }
+    if (dialect_ == Dialect::k17)
+      return {Code::kInvalidArgument, "42601", "syntax error in hstore: unexpected end of string"};
+    return {Code::kInvalidArgument, "XX000", "Unexpected end of string"};
+  }
   Status Fault() const {
     const std::string_view character = text_.substr(at_, Utf8CharBytes(text_.substr(at_)));
     const std::string place = "near \"" + std::string(character) + "\" at position " + std::to_string(at_);
@@ -164,7 +166,8 @@ const HstorePair* FindPair(const std::vector<HstorePair>& pairs, std::string_vie
 }
 
 const TypeForms kHstoreForms = {
-    .parse = [](std::string_view text, const FormatContext& format) { return HstoreParser(text, format.dialect).Parse(); },
+    .parse = [](std::string_view text,
+                const FormatContext& format) { return HstoreParser(text, format.dialect).Parse(); },
     .append_text = &AppendText,
     .receive = [](BinaryReader& in) -> StatusOr<Datum> {
       ASSIGN_OR_RETURN(std::vector<HstorePair> pairs, ReadPairs(in));

@@ -74,7 +74,8 @@ StatusOr<Datum> ParseIsn(IsnKind kind, std::string_view text, const FormatContex
   std::erase_if(digits, [](char c) { return c == '-' || c == ' '; });
   const std::string name = IsnKindName(kind);
   if (std::min(digits.find_first_not_of("0123456789"), digits.size()) > 13)
-    return Status(Code::kOutOfRange, "22003", "value \"" + std::string(text) + "\" is out of range for " + name + " type");
+    return Status(Code::kOutOfRange, "22003",
+                  "value \"" + std::string(text) + "\" is out of range for " + name + " type");
   const std::optional<WrittenIsn> written = ReadIsn(std::move(digits));
   if (!written) return IsnError("invalid input syntax for " + name, text);
   if (kind == IsnKind::kEan ? written->is_short : kind != KindOfEan(written->ean))

@@ -101,7 +101,8 @@ Status IntervalToChar(EvalContext &c, Args a, Datum *out) {
 
 Status ToTimestamp(EvalContext &c, Args a, Datum *out) {
   DatePicture own;
-  ASSIGN_OR_RETURN(const ReadDate read, ReadByPicture(PictureOf(c, a[1].as_bytes(), own), a[0].as_bytes(), c.format.dialect));
+  ASSIGN_OR_RETURN(const ReadDate read,
+                   ReadByPicture(PictureOf(c, a[1].as_bytes(), own), a[0].as_bytes(), c.format.dialect));
   int64_t timestamp = 0;
   if (!TimestampFromCivil(read.civil, timestamp)) return TimestampOutOfRange();
   if (read.offset_seconds) {
@@ -120,7 +121,8 @@ Status ToTimestamp(EvalContext &c, Args a, Datum *out) {
 
 Status ToDate(EvalContext &context, Args a, Datum *out) {
   DatePicture own;
-  ASSIGN_OR_RETURN(const ReadDate read, ReadByPicture(PictureOf(context, a[1].as_bytes(), own), a[0].as_bytes(), context.format.dialect));
+  ASSIGN_OR_RETURN(const ReadDate read,
+                   ReadByPicture(PictureOf(context, a[1].as_bytes(), own), a[0].as_bytes(), context.format.dialect));
   const CivilTime &c = read.civil;
   const int64_t date = DaysFromCivil(c.year, c.month, c.day);
   if (date < kDateMin || date >= kDateEnd) {

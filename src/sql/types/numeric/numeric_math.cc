@@ -262,7 +262,8 @@ StatusOr<Numeric> NumericMath::PowerOfInt(const Numeric& base, int exponent, int
   if (weight > double(kNumericWeightMax + 1) * kNumericBaseDigits) return NumericOverflow();
   // PostgreSQL 15 counts the digits after the point, and later versions count the significant ones.
   const int digits = kSignificantMin - int(std::max(weight, -double(kDisplayMax)));
-  const int scale = dialect == Dialect::k15 ? DisplayScale(kSignificantMin, {base.display_scale()}) : DisplayScale(digits, {base.display_scale(), exponent_scale});
+  const int scale = dialect == Dialect::k15 ? DisplayScale(kSignificantMin, {base.display_scale()})
+                                            : DisplayScale(digits, {base.display_scale(), exponent_scale});
   if (weight + 1 < -scale) return Numeric::FromDigits(false, 0, scale, {});
   switch (exponent) {
     case 0:
