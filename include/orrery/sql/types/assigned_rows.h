@@ -1,5 +1,5 @@
-// In ON CONFLICT and MERGE, each column of SET (a, b) = (SELECT …) has its own copy of the subquery. The first copy that
-// runs stores its row in AssignedRowValues, so that all columns get the same one even if it is volatile.
+// In ON CONFLICT and MERGE, each column of SET (a, b) = (SELECT …) has its own copy of the subquery. The first copy
+// that runs stores its row in AssignedRowValues, so that all columns get the same one even if it is volatile.
 #pragma once
 
 #include <cstdint>

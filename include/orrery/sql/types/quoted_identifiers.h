@@ -17,7 +17,7 @@ std::string WithAllIdentifiersQuoted(std::string_view sql);
 
 // Whether PostgreSQL 17 quotes the name, although 15 does not.
 bool IsLaterQuotedWord(std::string_view name);
-// Generated text with those names in double quotes. In a list of types, `json` is always taken for the type.
+// Generated text with those names in double quotes. In a list of types, a lone `json` is taken for the type.
 enum class GeneratedText : uint8_t { kStatement, kTypes };
 std::string WithLaterKeywordsQuoted(std::string_view sql, GeneratedText kind);
 

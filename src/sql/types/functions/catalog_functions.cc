@@ -200,7 +200,12 @@ Status FunctionResult(EvalContext& c, Args a, Datum* out) {
 }
 Status FunctionDefinition(EvalContext& c, Args a, Datum* out) {
   ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
-  return SetOptional(catalog->FunctionDefinition(Oid(a[0].as_int())), out);
+  RETURN_IF_ERROR(SetOptional(catalog->FunctionDefinition(Oid(a[0].as_int())), out));
+  if (out->is_null() || c.format.dialect == Dialect::k15) return OkStatus();
+  // A body in quotes is shown as it was written.
+  const std::string_view text = out->as_bytes(), generated = text.substr(0, text.find("\nAS $"));
+  const std::string_view signature = generated.substr(0, generated.find("\n LANGUAGE "));
+  return SetText(WithLaterKeywordsQuoted(signature, GeneratedText::kTypes) + WithLaterKeywordsQuoted(generated.substr(signature.size()), GeneratedText::kStatement) + std::string(text.substr(generated.size())), out);
 }
 
 Status LiveTuples(EvalContext& c, Args a, Datum* out) {
@@ -292,7 +297,7 @@ void RegisterRoutineFunctions(EvaluatorTable& table) {
   using Part = CatalogInfo::RoutinePart;
   table.Add("pg_get_function_identity_arguments", &QuotingTypes<PartOfRoutine<Part::kIdentityArguments>>);
   table.Add("pg_get_function_arg_default", &InStringSyntax<PartOfRoutine<Part::kArgumentDefault>>);
-  table.Add("pg_get_function_sqlbody", &QuotingTypes<InStringSyntax<PartOfRoutine<Part::kSqlBody>>>);
+  table.Add("pg_get_function_sqlbody", &Quoting<PartOfRoutine<Part::kSqlBody>>);
   for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
     table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
   for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible", "pg_ts_config_is_visible"})

@@ -3,6 +3,7 @@
 
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/partition_hash.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "sql/types/evaluators.h"
 
 namespace orrery::sql {
@@ -19,6 +20,8 @@ Status PartitionText(EvalContext& context, Args a, Datum* out) {
   ASSIGN_OR_RETURN(CatalogInfo* const catalog, PartitionCatalog(context));
   ASSIGN_OR_RETURN(const std::optional<std::string> text, (catalog->*kMethod)(Oid(a[0].as_int())));
   *out = text ? Datum::Bytes(*text) : Datum();
+  if (text && context.format.dialect == Dialect::k17)
+    *out = Datum::Bytes(WithLaterKeywordsQuoted(*text, GeneratedText::kStatement));
   return OkStatus();
 }
 

@@ -11,6 +11,7 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/catalog_info.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/quoted_identifiers.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/datetime/time_zone_names.h"
@@ -82,6 +83,8 @@ Status RuleDef(EvalContext& c, Args a, Datum* out) {
   const auto style = a.size() > 1 && a[1].as_bool() ? CatalogInfo::Style::kPretty : CatalogInfo::Style::kFull;
   ASSIGN_OR_RETURN(const auto text, catalog->RuleDefinition(Oid(a[0].as_int()), style));
   *out = text ? Datum::Bytes(*text) : Datum();
+  if (text && c.format.dialect == Dialect::k17)
+    *out = Datum::Bytes(WithLaterKeywordsQuoted(*text, GeneratedText::kStatement));
   return OkStatus();
 }
 

@@ -32,6 +32,13 @@ bool IsTypePosition(std::string_view before) {
   return last == '"' || (IsGeneratedWordCharacter(last) && !(last >= 'A' && last <= 'Z'));
 }
 
+// The name of a routine is followed by its parameters, and the name of a parameter by its type.
+bool FollowsDeclaredName(std::string_view after) {
+  if (after.size() < 2) return false;
+  return after[0] == '(' ||
+         (after[0] == ' ' && (after[1] == '"' || after[1] == '_' || (after[1] >= 'a' && after[1] <= 'z')));
+}
+
 // `is_quoted` receives each word outside quotes, between the text before and after it.
 template <class IsQuoted>
 std::string WithWordsQuoted(std::string_view sql, const IsQuoted& is_quoted) {
@@ -72,8 +79,9 @@ bool IsLaterQuotedWord(std::string_view name) {
 }
 
 std::string WithLaterKeywordsQuoted(std::string_view sql, GeneratedText kind) {
-  return WithWordsQuoted(sql, [&](std::string_view before, std::string_view word, std::string_view) {
-    return word == "json" ? kind == GeneratedText::kStatement && !IsTypePosition(before) : IsLaterQuotedWord(word);
+  return WithWordsQuoted(sql, [&](std::string_view before, std::string_view word, std::string_view after) {
+    if (word != "json") return IsLaterQuotedWord(word);
+    return kind == GeneratedText::kStatement ? !IsTypePosition(before) : FollowsDeclaredName(after);
   });
 }
 
