@@ -343,27 +343,24 @@ Status ForeignKeyDdl::MoveReferences(TableDescriptor& parent, DescriptorId from_
 }
 
 // The tables to empty: CASCADE adds those that refer to them, else that is an error.
-StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateTablesCommand& command) {
-  std::vector<TableName> out = command.tables;
+StatusOr<std::vector<TablePtr>> ForeignKeyDdl::TablesToTruncate(const TruncateTablesCommand& command) {
   std::vector<TablePtr> tables;
   for (const TableName& name : command.tables) {
     ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
-    if (!table || table->virtual_table) return out;  // the caller has the error
+    if (!table) return ddl_.schemas.NoTable(name);
+    if (table->virtual_table) return SystemCatalog(*table);
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *table, privilege::kTruncate));
     tables.push_back(std::move(table));
   }
-  const auto add_descendants = [&](size_t i) -> Status {
+  const auto add_descendants = [&](size_t i, bool only) -> Status {
     const bool is_partitioned = tables[i]->descriptor.is_partitioned();
-    if (out[i].only && is_partitioned) return KeyError("42809", "cannot truncate only a partitioned table");
-    if (out[i].only) return OkStatus();
+    if (only && is_partitioned) return KeyError("42809", "cannot truncate only a partitioned table");
+    if (only) return OkStatus();
     ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, tables[i]));
-    for (const TablePtr& child : below) {
-      out.push_back({child->schema_name, child->name()});
-      tables.push_back(child);
-    }
+    tables.insert(tables.end(), below.begin(), below.end());
     return OkStatus();
   };
-  for (size_t i = 0; i < command.tables.size(); ++i) RETURN_IF_ERROR(add_descendants(i));
+  for (size_t i = 0; i < command.tables.size(); ++i) RETURN_IF_ERROR(add_descendants(i, command.tables[i].only));
   for (size_t i = 0; i < tables.size(); ++i) {
     const TablePtr table = tables[i];
     std::vector<ReferenceDescriptor> references = table->descriptor.referenced_by;
@@ -384,12 +381,11 @@ StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateT
                                      .sqlstate = "00000",
                                      .message = "truncate cascades to table \"" + child->name() + "\""});
       RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *child, privilege::kTruncate));
-      out.push_back({child->schema_name, child->name(), !child->descriptor.is_partitioned()});
       tables.push_back(std::move(child));
-      RETURN_IF_ERROR(add_descendants(tables.size() - 1));
+      RETURN_IF_ERROR(add_descendants(tables.size() - 1, !tables.back()->descriptor.is_partitioned()));
     }
   }
-  return out;
+  return tables;
 }
 
 }  // namespace orrery::sql

@@ -33,7 +33,7 @@ class ForeignKeyDdl {
   Status Apply(Alteration& a, const AlterConstraintCommand& action);
   Status CheckKeysOfType(Alteration& a, const ColumnDescriptor& column, bool values_change);
   Status MoveReferences(TableDescriptor& parent, DescriptorId from_index);
-  StatusOr<std::vector<TableName>> TablesToTruncate(const TruncateTablesCommand& command);
+  StatusOr<std::vector<TablePtr>> TablesToTruncate(const TruncateTablesCommand& command);
 
  private:
   Status RemoveForeignKey(TableDescriptor& child, size_t position);

@@ -102,11 +102,12 @@ Status TableDdl::Run(const DropTablesCommand& command) {
 }
 
 Status TableDdl::Run(const TruncateTablesCommand& command) {
-  ASSIGN_OR_RETURN(const std::vector<TableName> tables, ForeignKeyDdl(ddl_).TablesToTruncate(command));
-  for (const TableName& name : tables) {
-    ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
-    if (!table) return ddl_.schemas.NoTable(name);
-    if (table->virtual_table || table->descriptor.kind != RelationKind::kTable) return SystemCatalog(*table);
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ForeignKeyDdl(ddl_).TablesToTruncate(command));
+  for (const TablePtr& listed : tables) {
+    // It is locked, but has a newer version if it is listed twice.
+    ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, listed->id()));
+    if (!table) return InternalError("table " + listed->name() + " is missing although it is locked");
+    if (table->descriptor.kind != RelationKind::kTable) return SystemCatalog(*table);
     RETURN_IF_ERROR(ddl_.changes.LockOut(ddl_.context, *table));
     TableDescriptor descriptor = table->descriptor;
     ++descriptor.version;
