@@ -205,7 +205,9 @@ Status FunctionDefinition(EvalContext& c, Args a, Datum* out) {
   // A body in quotes is shown as it was written.
   const std::string_view text = out->as_bytes(), generated = text.substr(0, text.find("\nAS $"));
   const std::string_view signature = generated.substr(0, generated.find("\n LANGUAGE "));
-  return SetText(WithLaterKeywordsQuoted(signature, GeneratedText::kTypes) + WithLaterKeywordsQuoted(generated.substr(signature.size()), GeneratedText::kStatement) + std::string(text.substr(generated.size())), out);
+  std::string quoted = WithLaterKeywordsQuoted(signature, GeneratedText::kTypes);
+  quoted += WithLaterKeywordsQuoted(generated.substr(signature.size()), GeneratedText::kStatement);
+  return SetText(quoted.append(text.substr(generated.size())), out);
 }
 
 Status LiveTuples(EvalContext& c, Args a, Datum* out) {
