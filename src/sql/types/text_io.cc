@@ -40,11 +40,13 @@ StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name, Dial
   constexpr int64_t kMin = std::numeric_limits<T>::min(), kMax = std::numeric_limits<T>::max();
   const StatusOr<int64_t> value = ParseInteger(text, kMin, kMax, type_name);
   if (value.ok()) return Datum::Int(*value);
-  const std::optional<std::string> plain = dialect == Dialect::k17 ? InputAsPlainDecimal(text) : std::nullopt;
-  if (!plain) return value.status();
-  const StatusOr<int64_t> converted = ParseInteger(*plain, kMin, kMax, type_name);
+  if (dialect == Dialect::k15) return value.status();
+  if (OverflowsEarly(text, uint64_t(kMax) + 1)) return ValueOutOfRange(type_name, text);
+  const std::string plain = InputAsPlainDecimal(text).value_or("");
+  const StatusOr<int64_t> converted = ParseInteger(plain, kMin, kMax, type_name);
   if (converted.ok()) return Datum::Int(*converted);
-  return converted.status().sqlstate() == "22003" ? ValueOutOfRange(type_name, text) : value.status();
+  if (converted.status().sqlstate() == "22003" && plain.find_first_not_of("0123456789", 1) == std::string::npos) return ValueOutOfRange(type_name, text);
+  return InvalidInput(type_name, text);
 }
 
 StatusOr<Datum> ParseNumericInput(std::string_view text, Dialect dialect) {

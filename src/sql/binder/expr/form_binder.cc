@@ -287,7 +287,7 @@ StatusOr<ExprPtr> FormBinder::ImpliedFallback(const Operands& operands, FormRole
   std::string_view text;
   if (fallback == JsonFallback::kTrue) text = is_integer ? "1" : "true";
   if (fallback == JsonFallback::kFalse) text = is_integer ? "0" : "false";
-  const bool is_array = ElementTypeOf(form.result.oid) != oid::kInvalid;
+  const bool is_array = ElementTypeOf(form.result.oid) != oid::kInvalid && form.options.quoting != JsonQuoting::kOmit;
   if (fallback == JsonFallback::kEmptyArray) text = is_array ? "{}" : "[]";
   if (fallback == JsonFallback::kEmptyObject) text = "{}";
   if (text.empty()) return MakeConstant(form.result, Datum());
@@ -305,6 +305,7 @@ StatusOr<ExprPtr> FormBinder::ImpliedFallback(const Operands& operands, FormRole
           .Error("42804", std::string("could not coerce ") + (role == FormRole::kOnEmpty ? "ON EMPTY" : "ON ERROR") +
                               " expression (" + std::string(words) + ") to the RETURNING type")
           .WithDetail(value.status().message());
+  if (form.options.on_error == JsonFallback::kError) out->error = value.status();
   return ExprPtr(out);
 }
 

@@ -443,11 +443,14 @@ Status ToHalves(EvalContext& context, Args a, Datum* out) {
   return OkStatus();
 }
 
-Status MultiplyHalves(EvalContext& context, Args a, Datum* out) {
-  Datum product;
-  RETURN_IF_ERROR((OfHalves<CombineVectors<std::multiplies<>>, 2>(context, a, &product)));
-  ASSIGN_OR_RETURN(*out, NarrowedVector(product));
-  if (std::ranges::count(HalvesOf(*out), 0) == std::ranges::count(FloatsOf(product), 0.0F)) return OkStatus();
+template <class Operation>
+Status CombineHalves(EvalContext& context, Args a, Datum* out) {
+  Datum wide;
+  RETURN_IF_ERROR((OfHalves<CombineVectors<Operation>, 2>(context, a, &wide)));
+  StatusOr<Datum> narrow = NarrowedVector(wide);
+  if (!narrow.ok()) return {Code::kOutOfRange, "22003", "value out of range: overflow"};
+  *out = *std::move(narrow);
+  if (std::ranges::count(HalvesOf(*out), 0) == std::ranges::count(FloatsOf(wide), 0.0F)) return OkStatus();
   return {Code::kOutOfRange, "22003", "value out of range: underflow"};
 }
 
@@ -471,9 +474,9 @@ void RegisterHalfVectorFunctions(EvaluatorTable& table) {
   table.Add("halfvec_cosine_distance", &OfHalves<MeasureVectors<CosineDistance>, 2>);
   table.Add("halfvec_inner_product", &OfHalves<MeasureVectors<InnerProduct>, 2>);
   table.Add("halfvec_negative_inner_product", &OfHalves<MeasureVectors<NegativeInnerProduct>, 2>);
-  table.Add("halfvec_add", &ToHalves<OfHalves<CombineVectors<std::plus<>>, 2>>);
-  table.Add("halfvec_sub", &ToHalves<OfHalves<CombineVectors<std::minus<>>, 2>>);
-  table.Add("halfvec_mul", &MultiplyHalves);
+  table.Add("halfvec_add", &CombineHalves<std::plus<>>);
+  table.Add("halfvec_sub", &CombineHalves<std::minus<>>);
+  table.Add("halfvec_mul", &CombineHalves<std::multiplies<>>);
   table.Add("halfvec_concat", &ToHalves<OfHalves<ConcatenateVectors, 2>>);
   table.Add("halfvec_l2_normalize", &ToHalves<OfHalves<NormalizeVector, 1>>);
   table.Add("halfvec_subvector", &ToHalves<OfHalves<PartOfVector, 1>>);

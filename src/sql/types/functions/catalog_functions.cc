@@ -117,6 +117,7 @@ Status ToReg(EvalContext& c, Args a, Datum* out) {
   }
   const auto found = SessionOf(c).RegLookup(kType, a[0].as_bytes());
   *out = found.ok() ? Datum::Int(*found) : Datum();
+  if (!found.ok() && found.status().sqlstate() == "42602" && c.format.dialect == Dialect::k17) return OkStatus();
   const bool null = !found.ok() && (found.status().code() == Code::kNotFound || found.status().sqlstate() == "42725");
   return found.ok() || null ? OkStatus() : found.status();
 }

@@ -140,8 +140,9 @@ JsonPathRun::Found JsonPathRun::InvalidArgument(const PathNode& node, const std:
 }
 
 JsonPathRun::Found JsonPathRun::ConvertToDecimal(const PathNode& node, const std::string& text, Items* out) {
-  StatusOr<Numeric> value = Numeric::Parse(text);
-  if (!value.ok()) return InvalidArgument(node, text);
+  const StatusOr<Datum> parsed = ParseText({oid::kNumeric}, text, context_.format);
+  if (!parsed.ok()) return InvalidArgument(node, text);
+  StatusOr<Numeric> value = Numeric::FromDatum(*parsed);
   if (value->is_special()) return Fault("22036", "NaN or Infinity is not allowed for " + MethodSubject(node.op));
   std::vector<int32_t> modifiers;
   for (const PathNodePtr& arg : node.args) {

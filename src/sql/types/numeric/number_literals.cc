@@ -58,6 +58,22 @@ std::optional<std::string> AsPlainDecimal(std::string_view literal) {
   return DecimalOfDigits(std::string_view(digits).substr(2), bits_per_digit);
 }
 
+bool OverflowsEarly(std::string_view text, uint64_t magnitude_max) {
+  while (!text.empty() && absl::ascii_isspace(uint8_t(text[0]))) text.remove_prefix(1);
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  const int bits = text.starts_with('0') ? BitsPerDigit(text) : 0;
+  const uint64_t base = bits == 0 ? 10 : 1U << bits;
+  uint64_t value = 0;
+  for (size_t i = bits == 0 ? 0 : 2; i < text.size(); ++i) {
+    if (text[i] == '_' && i > 0 && i + 1 < text.size()) ++i;
+    const auto digit = uint64_t(ValueOfLiteralDigit(text[i]));
+    if (digit >= base) break;
+    if (value > magnitude_max / base) return true;
+    value = value * base + digit;
+  }
+  return false;
+}
+
 std::optional<std::string> InputAsPlainDecimal(std::string_view text) {
   const absl::string_view trimmed = absl::StripAsciiWhitespace({text.data(), text.size()});
   text = {trimmed.data(), trimmed.size()};
