@@ -17,7 +17,6 @@ bool IsMissingFunction(std::string_view name) {
       "pg_read_binary_file",
       "pg_read_file",
       "pg_stat_file",
-      "jsonb_populate_record_valid",
       "pg_log_standby_snapshot",
       "pg_split_walfile_name",
       "pg_sync_replication_slots",

@@ -27,6 +27,7 @@ constexpr FunctionRow kAdditionRows[] = {
     {15492, "icu_unicode_version", "unicode_version", "", 25, 'f', 'i', true, false, 0, 26},
     {15493, "unicode_assigned", "unicode_assigned", "25", 16, 'f', 'i', true, false, 0, 26},
     {15494, "pg_column_toast_chunk_id", "no_chunk_id", "2276", 26, 'f', 's', true, false, 0, 26},
+    {15497, "jsonb_populate_record_valid", "populates_record", "2283 3802", 16, 'f', 's', false, false, 0, 26},
     {15983, "put_extension_file", "orrery_put_extension_file", "25 25", 2278, 'f', 'v', false, false, 0, 26},
     {15984, "next_cron_time", "orrery_next_cron_time", "25 1184", 1184, 'f', 'i', true, false, 0, 26},
 };

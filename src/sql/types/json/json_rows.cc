@@ -1,5 +1,6 @@
 // Functions that make rows of JSON: json_each, json_array_elements, json_object_keys, json_to_record and their kin.
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/soft_errors.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/json/json_values.h"
@@ -148,6 +149,14 @@ Status PopulateRecord(EvalContext& context, Args args, Datum* out) {
   });
 }
 
+Status PopulatesRecord(EvalContext& context, Args args, Datum* out) {
+  RETURN_IF_ERROR(PopulatedType(context, "jsonb_populate_record").status());
+  Datum row;
+  const Status status = PopulateRecord<true>(context, args, &row);
+  *out = Datum::Bool(status.ok());
+  return IsSoftError(status) ? OkStatus() : status;
+}
+
 template <bool kBinary>
 Status PopulateRecordset(EvalContext& context, Args args, const EmitRow& emit) {
   const std::string name = kBinary ? "jsonb_populate_recordset" : "json_populate_recordset";
@@ -182,6 +191,7 @@ void RegisterJsonRows(EvaluatorTable& table) {
   table.AddRows("jsonb_object_keys", &ObjectKeys<true>);
   table.AddTyped("json_populate_record", &PopulateRecord<false>);
   table.AddTyped("jsonb_populate_record", &PopulateRecord<true>);
+  table.AddTyped("populates_record", &PopulatesRecord);
   table.AddRows("json_populate_recordset", &PopulateRecordset<false>);
   table.AddRows("jsonb_populate_recordset", &PopulateRecordset<true>);
   table.AddRows("json_to_record", &ToRecord<false>);
