@@ -94,7 +94,12 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
     ColumnSequence& sequence = command.sequences.emplace_back();
     sequence.column_id = copy.id;
     sequence.options.type = copy.type;
-    for (const DescriptorId id : column.sequences) {
+    const ColumnDescriptor* owner = &column;
+    for (TablePtr at = from; owner->inherits_identity;) {
+      ASSIGN_OR_RETURN(at, resolver_.UseTable(at->descriptor.parents.at(0)));  // the statement keeps the table
+      owner = &at->columns().at(size_t(at->FindColumn(column.name)));
+    }
+    for (const DescriptorId id : owner->sequences) {
       ASSIGN_OR_RETURN(const TableUse use, context_.options().catalog.FindTableById(context_.runtime_context(), id));
       if (use.table && use.table->descriptor.sequence.identity)
         sequence.options = OptionsOfSequence(use.table->descriptor.sequence);
