@@ -186,8 +186,10 @@ StatusOr<std::vector<TablePtr>> GrantDdl::Relations(const GrantPrivileges& state
   for (const ParsedTableName& schema : statement.objects) {
     const DescriptorId id = ddl_.schemas.FindSchema(schema.name);
     if (!id) return NoSuchSchema(schema.name);
-    if (statement.revoke && statement.target != GrantTarget::kSequence && IsSystemSchema(id))
-      ddl_.Warn("01006", "no privileges were revoked in schema \"" + schema.name + "\": name each system catalog");
+    if (statement.target != GrantTarget::kSequence && statement.revoke && id != kOrrerySchemaId) {
+      for (const TablePtr& catalog : ddl_.schemas.virtual_tables())
+        if (catalog->descriptor.schema == id) out.push_back(catalog);
+    }
     RETURN_IF_ERROR(ddl_.privileges.CheckSchema(ddl_.context, id, kUsage));
     ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
     for (const TablePtr& table : tables) {
