@@ -45,8 +45,9 @@ StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name, Dial
   const std::string plain = InputAsPlainDecimal(text).value_or("");
   const StatusOr<int64_t> converted = ParseInteger(plain, kMin, kMax, type_name);
   if (converted.ok()) return Datum::Int(*converted);
-  if (converted.status().sqlstate() == "22003" && plain.find_first_not_of("0123456789", 1) == std::string::npos) return ValueOutOfRange(type_name, text);
-  return InvalidInput(type_name, text);
+  if (converted.status().sqlstate() == "22003" && plain.find_first_not_of("0123456789", 1) == std::string::npos)
+    return ValueOutOfRange(type_name, text);
+  return BadSyntax(type_name, text);
 }
 
 StatusOr<Datum> ParseNumericInput(std::string_view text, Dialect dialect) {

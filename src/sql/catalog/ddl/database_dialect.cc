@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,8 @@
 #include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/quoted_identifiers.h"
+#include "orrery/sql/types/shown_expression.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_changes.h"
@@ -40,7 +43,8 @@ StatusOr<std::vector<TablePtr>> RelationsOfDatabase(const DdlContext& ddl, const
 StatusOr<bool> HasDefinitions(const DdlContext& ddl, DescriptorId database) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.scope.catalog().FindAccessIn(ddl.context, database));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, RelationsOfDatabase(ddl, *access, database));
-  return !tables.empty() || !RoutinesOf(*access).empty() || !access->descriptor().defaults.empty();
+  const auto is_own = [&](const RoutinePtr& routine) { return routine->database == database; };
+  return !tables.empty() || std::ranges::any_of(RoutinesOf(*access), is_own) || !access->descriptor().defaults.empty();
 }
 
 std::optional<Dialect> StatedDialect(const DatabaseDescriptor& database) {
@@ -100,6 +104,35 @@ class ChangedNames {
   std::vector<std::pair<std::string, std::string>> lost_;  // relations and their columns
 };
 
+bool ContainsOperator(std::string_view sql, char name) {
+  bool is_in_string = false;
+  return std::ranges::any_of(sql, [&](char c) {
+    is_in_string ^= c == '\'';
+    return c == name && !is_in_string;
+  });
+}
+
+// Finds an immutable operation whose result depends on the dialect. `sql` is in lower case.
+std::string FindDialectResult(std::string_view sql, Dialect to) {
+  for (const char* word : {"age", "json_query", "json_value", "pow", "power", "quote_ident", "ts_headline"})
+    if (ContainsWord(sql, word) && sql.find(word + std::string("(")) != std::string_view::npos)
+      return word + std::string("()");
+  for (const char* part : {"%i", ".bigint(", ".decimal(", ".integer(", ".number("})
+    if (sql.find(part) != std::string_view::npos) return part;
+  if (ContainsOperator(sql, '^')) return "the operator ^";
+  // A handler may have replaced input that only 17 accepts.
+  if (ContainsWord(sql, "exception") && ContainsWord(sql, "when")) return "an exception handler";
+  if (to == Dialect::k17) return {};
+  // These can fail under 15 for a value that 17 has accepted.
+  for (const char* cast : {")::bigint", ")::integer", ")::numeric", ")::pg_type", ")::smallint"}) {
+    for (size_t at = sql.find(cast); at != std::string_view::npos; at = sql.find(cast, at + 1)) {
+      const char before = sql[std::min(sql.find_last_not_of("0123456789.", at - 1), at)];
+      if (before != '(') return "a cast in a key";  // not that of a constant, such as (0)::numeric
+    }
+  }
+  return ContainsWord(sql, "date_trunc") ? "date_trunc()" : "";
+}
+
 // Describes the definitions that prevent a switch. Other definitions are stored in one form for both dialects.
 class SwitchObstacles {
  public:
@@ -131,9 +164,25 @@ class SwitchObstacles {
       parts.insert(parts.end(), index.parts.begin(), index.parts.end());
       CheckStoredResult(name, index.predicate_sql);
     }
+    const bool has_times = std::ranges::any_of(descriptor.columns, [](const ColumnDescriptor& column) {
+      return BaseTypeOf(column.type) == oid::kTimestamp || BaseTypeOf(column.type) == oid::kTimestamptz;
+    });
     for (const IndexPart& part : parts) {
+      // Under 15, infinite timestamps have no difference.
+      if (to_ == Dialect::k15 && has_times && absl::StrContains(part.expression_sql, " - "))
+        Note(name, "the operator -");
       CheckCollation(name, part.collation);
       CheckStoredResult(name, part.expression_sql);
+    }
+  }
+
+  // A dump attaches the child, which under 15 requires the parent's expression.
+  void CheckChild(const Table& parent, const Table& child) {
+    for (const ColumnDescriptor& column : parent.columns()) {
+      const int own = column.generated == Generated::kStored ? child.FindColumn(column.name) : -1;
+      if (to_ == Dialect::k15 && own >= 0 &&
+          !IsSameExpression(column.default_sql.value_or(""), child.columns()[size_t(own)].default_sql.value_or("")))
+        Note(Qualified("table", child.descriptor.schema, child.name()), "a generation expression of its own");
     }
   }
 
@@ -168,11 +217,24 @@ class SwitchObstacles {
     const auto later = std::ranges::find(LaterCollations(), collation, &Collation::oid);
     if (to_ == Dialect::k15 && later != LaterCollations().end()) Note(object, "collation " + later->name);
   }
-  // These functions are immutable, but their results depend on the dialect, so stored keys would no longer be found.
-  void CheckStoredResult(const std::string& object, std::string_view sql) {
-    for (const std::string_view call : {"power(", "pow(", " ^ ", "quote_ident(", "ts_headline("})
-      if (sql.find(call) != std::string_view::npos)
-        Note(object, call == " ^ " ? "the operator ^" : std::string(call) + ")");
+  // If the result of a key's expression changed, its stored entries would no longer be found.
+  void CheckStoredResult(const std::string& object, const std::string& expression) {
+    std::vector<std::string> texts{expression};
+    std::set<Oid> seen;
+    for (size_t i = 0; i < texts.size(); ++i) {
+      const std::string sql = absl::AsciiStrToLower(texts[i]);
+      Note(object, FindDialectResult(sql, to_));
+      const std::vector<Oid> called = RoutinesNamedBy(texts[i]);
+      for (const RoutinePtr& routine : RoutinesOf(access_)) {
+        const bool is_named =
+            i > 0 && routine->is_callable() && ContainsWord(sql, absl::AsciiStrToLower(routine->name));
+        if ((!is_named && std::ranges::count(called, routine->id) == 0) || !seen.insert(routine->id).second) continue;
+        // A body can convert text to a number without a cast, and can catch the error.
+        if (to_ == Dialect::k15) Note(object, routine->name + " in a key");
+        const RoutinePtr function = routine->function != 0 ? FindRoutine(access_, routine->function) : routine;
+        if (function) texts.push_back(function->body);
+      }
+    }
   }
 
   const Access& access_;
@@ -198,7 +260,13 @@ Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::
       found.Hide(routine->name);
   for (const RoutinePtr& routine : RoutinesOf(access))
     if (routine->database == database.id && routine->is_callable()) found.Check(*routine);
-  for (const TablePtr& table : tables) found.Check(*table);
+  std::map<DescriptorId, TablePtr> by_id;
+  for (const TablePtr& table : tables) by_id[table->id()] = table;
+  for (const TablePtr& table : tables) {
+    found.Check(*table);
+    for (const DescriptorId parent : table->descriptor.parents)
+      if (by_id.contains(parent)) found.CheckChild(*by_id[parent], *table);
+  }
   const std::vector<std::string>& obstacles = found.lines();
   if (obstacles.empty()) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000",

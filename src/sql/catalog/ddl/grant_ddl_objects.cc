@@ -52,15 +52,15 @@ Status GrantDdl::ChangeCatalog(const Change& change, Privileges privileges, cons
   if (!change.of_columns.empty()) return UnsupportedError("a privilege on a column of a system catalog");
   if (!change.revoke && privileges != privilege::kSelect)
     return UnsupportedError("a privilege other than SELECT on a system catalog");
-  constexpr uint64_t kAuthid = 1260, kShadow = 12005;  // they show passwords only to superusers
-  if (!change.revoke && (table.id().value() == kAuthid || table.id().value() == kShadow))
-    return UnsupportedError("a privilege on " + table.name()).WithHint("Use a SECURITY DEFINER function.");
   ASSIGN_OR_RETURN(const AccessPtr access, AccessWriter(ddl_).FindAccessForChange());
   const std::vector<Grant> before = GrantsInForce(*access, table);
   std::vector<Grant> grants = before;
   const Object object{ObjectKind::kTable, kRoleOid, KindName(table), table.name(), "", &table};
   RETURN_IF_ERROR(Apply(change, privileges, object, {}, grants));
   if (grants == before) return OkStatus();
+  constexpr uint64_t kAuthid = 1260, kShadow = 12005;  // they show passwords only to superusers
+  if (!change.revoke && (table.id().value() == kAuthid || table.id().value() == kShadow))
+    return UnsupportedError("a privilege on " + table.name()).WithHint("Use a SECURITY DEFINER function.");
   if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("a privilege on a system catalog");
   return StoreBuiltIn({ddl_.scope.database(), BuiltInGrants::Kind::kCatalog, Oid(table.id().value()),
                        Grants{std::move(grants)}, table.name()});

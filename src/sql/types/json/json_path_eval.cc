@@ -257,7 +257,9 @@ PathFound JsonPathRun::Double(const PathNode& node, const Item& item, Items* out
   if (!value.ok() || !std::isfinite(value->as_float())) {
     if (context_.format.dialect == Dialect::k17) {
       const std::string method = "jsonpath item method .double()";
-      return Fault("22036", value.ok() ? "NaN or Infinity is not allowed for " + method : "argument \"" + text + "\" of " + method + " is invalid for type double precision");
+      return Fault("22036", value.ok()
+                                ? "NaN or Infinity is not allowed for " + method
+                                : "argument \"" + text + "\" of " + method + " is invalid for type double precision");
     }
     return Fault("22036", is_number ? "numeric argument of jsonpath item method .double() is out of range for type "
                                       "double precision"
