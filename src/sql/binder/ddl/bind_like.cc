@@ -96,7 +96,7 @@ Status DdlBinder::LikeColumns(const ParsedLike& like, CreateTableCommand& comman
     sequence.options.type = copy.type;
     const ColumnDescriptor* owner = &column;
     for (TablePtr at = from; owner->inherits_identity;) {
-      ASSIGN_OR_RETURN(at, resolver_.UseTable(at->descriptor.parents.at(0)));  // the statement keeps the table
+      ASSIGN_OR_RETURN(at, catalog_.UseTable(at->descriptor.parents.at(0)));  // the statement keeps the table
       owner = &at->columns().at(size_t(at->FindColumn(column.name)));
     }
     for (const DescriptorId id : owner->sequences) {
