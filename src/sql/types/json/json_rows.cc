@@ -153,7 +153,7 @@ Status PopulatesRecord(EvalContext& context, Args args, Datum* out) {
   RETURN_IF_ERROR(PopulatedType(context, "jsonb_populate_record").status());
   Datum row;
   const Status status = PopulateRecord<true>(context, args, &row);
-  *out = Datum::Bool(status.ok());
+  *out = args[0].is_null() && args[1].is_null() ? Datum() : Datum::Bool(status.ok());
   return IsSoftError(status) ? OkStatus() : status;
 }
 
