@@ -2,9 +2,9 @@
 """psql's everyday backslash commands against one node or PostgreSQL 15: each answers without an error and shows what it is asked for."""
 
 from harness import run as run_module, servers
-from harness.run import check
+from harness.run import IS_LATER, check
 
-PSQL = "/usr/bin/psql"
+PSQL = "psql"
 TABLES = """
 CREATE TABLE planets (id int PRIMARY KEY, name varchar(20) NOT NULL DEFAULT 'x', mass numeric(8,2) CHECK (mass > 0),
                       tags text[], seen timestamptz);
@@ -28,7 +28,8 @@ COMMANDS = (
     (r"\di", ("planets_pkey", "planets")),
     (r"\di+", ("planets_pkey",)),
     (r"\du", ("postgres", "Superuser")),
-    (r"\du+ astronomer", ("3 connections", "{pg_read_all_data}", "looks at the sky")),
+    (r"\du+ astronomer", ("3 connections", "looks at the sky")),
+    (r"\drg", ("pg_read_all_data",)) if IS_LATER else (r"\du astronomer", ("{pg_read_all_data}",)),
     (r"\drds", ("astronomer", "work_mem=2MB")),
     (r"\dg", ("postgres",)),
     (r"\l", ("postgres", "UTF8")),

@@ -8,9 +8,9 @@ import shutil
 import subprocess
 
 from harness import databases, servers
-from harness.run import Failure
+from harness.run import POSTGRES_PROGRAMS, Failure
 
-PROGRAMS = os.environ.get("ORRERY_POSTGRES_BIN", "/usr/lib/postgresql/15/bin")
+PROGRAMS = os.environ.get("ORRERY_POSTGRES_BIN", POSTGRES_PROGRAMS)
 VERSIONS = re.compile(r"^-- Dumped (from|by) .*\n", re.M)
 
 

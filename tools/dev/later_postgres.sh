@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs a later PostgreSQL from conda-forge in build/postgresql-VERSION, and prints the directory of its programs.
+# Installs a later PostgreSQL and pgvector from conda-forge in build/postgresql-VERSION, and prints its bin directory.
 # Debian 12 has only version 15. The tests that compare with a later one are skipped where it cannot be installed.
 #
 # Usage: tools/dev/later_postgres.sh VERSION
@@ -10,6 +10,6 @@ set -euo pipefail
 prefix=$(cd "$(dirname "$0")/../.." && pwd)/build/postgresql-$1
 if [ ! -x "$prefix/bin/postgres" ]; then
   command -v micromamba >/dev/null || { echo "installing PostgreSQL $1 requires micromamba" >&2; exit 77; }
-  micromamba create -q -y -p "$prefix" -c conda-forge "postgresql=$1" >&2
+  micromamba create -q -y -p "$prefix" -c conda-forge "postgresql=$1" pgvector >&2
 fi
 echo "$prefix/bin"

@@ -4,6 +4,10 @@
 # Listens on 127.0.0.1 only, trusts it, superuser postgres; data in DIR. Never touches a server of the machine.
 set -euo pipefail
 bindir=${ORRERY_POSTGRES_BIN:-/usr/lib/postgresql/15/bin}
+# This variable also makes 17 the default of the nodes that a test starts, so both servers have the same version.
+if [ "${ORRERY_POSTGRES_VERSION:-15}" != 15 ]; then
+  bindir=$("$(dirname "${BASH_SOURCE[0]}")/later_postgres.sh" "$ORRERY_POSTGRES_VERSION")
+fi
 as_user() {
   # PostgreSQL refuses to run as root.
   if [ "$(id -u)" -eq 0 ]; then runuser -u postgres -- "$@"; else "$@"; fi

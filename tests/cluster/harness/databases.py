@@ -13,7 +13,7 @@ def connect(cluster, database, node=1):
 
 def dump(cluster, database):
     url = cluster.nodes[1].url.rsplit("/", 1)[0] + "/" + database
-    done = subprocess.run(["/usr/lib/postgresql/15/bin/pg_dump", "--restrict-key=x", url], capture_output=True,
+    done = subprocess.run(["pg_dump", "--restrict-key=x", url], capture_output=True,
                           text=True, check=False)
     check(done.returncode == 0, f"pg_dump of {database}: {done.stderr}")
     return done.stdout.splitlines()

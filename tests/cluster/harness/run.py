@@ -24,6 +24,10 @@ BUSY_SECONDS = 30
 DEADLINE_FACTOR = 3  # a deadline ends a test that hangs; it does not judge speed
 # Debian's own /usr/bin/psql is a Perl program that looks for these: its start costs more than theirs.
 POSTGRES_PROGRAMS = "/usr/lib/postgresql/15/bin"
+# With this setting of dbserver, a test runs under 17 and compares with PostgreSQL 17 (tools/dev/later_postgres.sh).
+IS_LATER = os.environ.get("ORRERY_POSTGRES_VERSION") == "17"
+if IS_LATER:
+    POSTGRES_PROGRAMS = str(ROOT / "build" / "postgresql-17" / "bin")
 os.environ["PATH"] = f"{POSTGRES_PROGRAMS}:{os.environ.get('PATH', os.defpath)}"
 # No node of a test uses the developer's credentials for S3, or asks a service for any.
 for _name in [name for name in os.environ if name.startswith("AWS_") or name == "ORRERY_S3_INSTANCE_METADATA"]:

@@ -54,11 +54,13 @@ def _query_clauses(rng: random.Random, raises: Sequence[str]) -> str:
 def _json_query(rng: random.Random, document: str, raises: Sequence[str]) -> str:
     """`raises` is ("ERROR",) only for a single row: otherwise the plan chooses which error comes first."""
     returning = _maybe(rng, *(f"RETURNING {name}" for name in _RETURNED))
+    # Once it has returned NULL as json or jsonb, JSON_VALUE of PostgreSQL 17 does so for all later rows.
+    scalar = returning if raises or "json" not in returning else ""
     on_error = _maybe(rng, *(f"{word} ON ERROR" for word in ("TRUE", "FALSE", "UNKNOWN", *raises)))
     return rng.choice(
         (
             f"JSON_EXISTS({document}, {_path(rng)}{on_error})",
-            f"JSON_VALUE({document}, {_path(rng)}{returning}{_behaviors(rng, ('NULL', *raises))})",
+            f"JSON_VALUE({document}, {_path(rng)}{scalar}{_behaviors(rng, ('NULL', *raises))})",
             f"JSON_QUERY({document}, {_path(rng)}{returning}{_query_clauses(rng, raises)})",
         )
     )
@@ -122,7 +124,28 @@ def json_aggregate(rng: random.Random, world: World) -> Block:
     order = f'{value}::text COLLATE "C"'
     array = f"JSON_ARRAYAGG({value} ORDER BY {order}{nulls}{_maybe(rng, 'RETURNING jsonb', 'RETURNING text')})"
     pairs = f"JSON_OBJECTAGG(coalesce({value}::text, 'no value'): {value}{nulls} RETURNING jsonb)"
-    return Block((Statement(f"SELECT {rng.choice((array, pairs))} FROM {table.name}"),))
+    kind, rule = rng.choice(("json", "jsonb")), rng.choice(("strict", "unique", "unique_strict"))
+    strict = f"{kind}_agg_strict({value} ORDER BY {order})"
+    keyed = f"{kind}_object_agg_{rule}(coalesce({value}::text, 'no value'), {value} ORDER BY {order})"
+    return Block((Statement(f"SELECT {rng.choice((array, pairs, strict, keyed))} FROM {table.name}"),))
+
+
+def later_scalar(rng: random.Random, _: World) -> Block:
+    digits = "".join(rng.choices("0011789_f", k=rng.randrange(1, 12)))
+    number = quote(rng.choice(("", "", "-", " +")) + rng.choice(("", "", "0x", "0o", "0B", "1.", "1e")) + digits)
+    kind = rng.choice(("timestamp", "timestamptz"))
+    first, second = (constant(kind, rng.choice((*TYPES[kind].values, "+infinity", "-infinity"))) for _ in range(2))
+    document = quote(rng.choice((*_DOCUMENTS, '{"a": 1, "a": 2}', "[1,", "")))
+    text = quote(rng.choice(TYPES[rng.choice(sorted(TYPES))].values or ("",)))
+    items = (
+        f"{number}::{rng.choice(('int2', 'int4', 'int8', 'numeric'))}",
+        f"{rng.randrange(10**12):_}, {rng.randrange(2**66):#_x}, {rng.randrange(2**33):#o}, {rng.randrange(99):#b}",
+        f"{constant('numeric', rng.choice(TYPES['numeric'].values))} ^ {rng.randrange(-30, 30)}",
+        f"{first} - {second}, age({first}, {second}), {first} AT LOCAL",
+        f"{document} IS JSON{_maybe(rng, 'SCALAR', 'ARRAY', 'OBJECT')}{_maybe(rng, 'WITH UNIQUE KEYS')}",
+        f"pg_input_is_valid({text}, '{rng.choice(_RETURNED)}')",
+    )
+    return Block((Statement(f"SELECT * FROM (SELECT {rng.choice(items)})"),))
 
 
 def _table_columns(rng: random.Random, names: list[str], depth: int, behaviors: Sequence[str]) -> str:
@@ -225,6 +248,7 @@ LATER_KINDS: list[tuple[int, Kind]] = [
     (5, json_aggregate),
     (15, json_table),
     (10, infinite_interval),
+    (15, later_scalar),
     (8, merge_by_source),
     (2, set_expression),
 ]

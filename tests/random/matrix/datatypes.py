@@ -3,6 +3,8 @@
 import itertools
 from typing import Iterator
 
+from harness.run import IS_LATER
+
 from . import Binary, Cell
 
 LITERALS = {
@@ -20,7 +22,10 @@ LITERALS = {
     "regclass": "pg_class", "regtype": "integer", "regproc": "now", "regprocedure": "now()", "regrole": "pg_monitor",
     "regnamespace": "pg_catalog", "regconfig": "simple", "refcursor": "c", "aclitem": "=r/pg_monitor",
     "int4[]": "{1,NULL}", "shade": "dark", "duo": "(1,b)", "positive": "1", "void": "", "cstring": "c",
+    "cube": "(1,2),(3,4)", "isbn": "0-393-04002-X", "ean13": "4006381333931",
 }
+if IS_LATER:
+    LITERALS.update({"halfvec": "[1.1,-2]", "interval": "-infinity", "int8": "0x1_F"})
 PSEUDO_TYPES = ["anyelement", "anyarray", "trigger", "internal", "record"]
 VALUES = {
     **{name: f"'{text}'::{name}" for name, text in LITERALS.items()},
@@ -44,7 +49,15 @@ SETUP = [
     "CREATE TYPE shade AS ENUM ('dark')",
     "CREATE TYPE duo AS (a int, b text)",
     "CREATE DOMAIN positive AS int CHECK (VALUE > 0)",
+    "CREATE EXTENSION cube",
+    "CREATE EXTENSION isn",
 ]
+if IS_LATER:
+    SETUP.append("CREATE EXTENSION vector")
+    USES["sql_json"] = ["SELECT JSON_ARRAY({v}), JSON_OBJECT('a': {v} RETURNING jsonb)", "SELECT JSON_SCALAR({v})",
+                        "SELECT json_agg_strict({v}), jsonb_object_agg_unique('a', {v})"]
+    USES["returning"] = ["SELECT JSON_VALUE(to_jsonb({v}::text), '$' RETURNING {t})"]
+    USES["any_value"] = ["SELECT any_value({v})"]
 
 
 def cells() -> Iterator[Cell]:

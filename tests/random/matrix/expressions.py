@@ -3,6 +3,8 @@
 import itertools
 from typing import Iterator
 
+from harness.run import IS_LATER
+
 from . import Cell
 
 READ = "RETURN x + (SELECT coalesce(sum(v), 0) + count(*) FROM t WHERE id IN (1, x - 1, x, x + 4999, x + 5000))"
@@ -62,6 +64,9 @@ PLACES = {
     "conflict_where": UPSERT + "v = 0 WHERE {f}(t.id) % 3 > 0",
     "conflict_values": "INSERT INTO t VALUES (1, 7), (2, 7) ON CONFLICT (id) DO UPDATE SET v = 9 RETURNING {f}(id)",
     "merge_set": MERGE + "THEN UPDATE SET v = {f}(id)",
+    "merge_row": MERGE + "THEN UPDATE SET (id, v) = (SELECT id, {f}(id))",
+    "conflict_row": UPSERT + "(id, v) = (SELECT t.id, {f}(t.id))",
+    "xml": "SELECT XMLELEMENT(NAME e, XMLATTRIBUTES({f}(id) AS a), {f}(v)) FROM t WHERE {w}",
     "merge_when": MERGE + "AND {f}(id) % 3 > 0 THEN DELETE",
     "with_change": "WITH c AS (" + CHANGE + " RETURNING id) SELECT {f}(id) FROM c",
     "default": "ALTER TABLE t ALTER v SET DEFAULT {f}(2); INSERT INTO t SELECT id + 5000 FROM t WHERE {w}",
@@ -79,6 +84,25 @@ PLACES = {
     "bound": "CREATE TABLE w (n int) PARTITION BY LIST (n); CREATE TABLE w1 PARTITION OF w FOR VALUES IN ({f}(2)); "
              "SELECT pg_get_expr(relpartbound, oid) FROM pg_class WHERE relname = 'w1'",
 }
+LATER_PLACES = {
+    "merge_returning": MERGE + "THEN UPDATE SET v = 0 RETURNING merge_action(), {f}(id)",
+    "merge_by_source": "MERGE INTO t USING (SELECT) s ON false WHEN NOT MATCHED BY SOURCE AND {w} "
+                       "THEN UPDATE SET v = {f}(id)",
+    "merge_view": "CREATE VIEW w AS TABLE t; " + MERGE.replace("INTO t", "INTO w") + "THEN UPDATE SET v = {f}(id)",
+    "no_alias": "SELECT n FROM (SELECT {f}(id) n FROM t WHERE {w})",
+    "json_constructor": "SELECT JSON_OBJECT('a': {f}(id)), JSON_ARRAY({f}(v))::text IS JSON FROM t WHERE {w}",
+    "json_aggregate": "SELECT JSON_ARRAYAGG({f}(id) ORDER BY id) FROM t WHERE {w}",
+    "json_passing": "SELECT JSON_VALUE('1', '$ + $x' PASSING {f}(id) AS x RETURNING int) FROM t WHERE {w}",
+    "json_default": "SELECT JSON_VALUE(to_jsonb(id), '$ ? (@ > 2)' RETURNING int DEFAULT {f}(2) ON EMPTY) "
+                    "FROM t WHERE {w}",
+    "json_table": "SELECT n FROM t, JSON_TABLE(to_jsonb({f}(id)), '$' COLUMNS (n int PATH '$')) WHERE {w}",
+    "soft_domain": "CREATE DOMAIN d AS int CHECK ({f}(VALUE) > 1); "
+                   "SELECT pg_input_is_valid(v::text, 'd') FROM t WHERE {w}",
+    "set_expression": "ALTER TABLE t ADD c int GENERATED ALWAYS AS (v) STORED; "
+                      "ALTER TABLE t ALTER c SET EXPRESSION AS ({f}(v))",
+}
+if IS_LATER:
+    PLACES.update(LATER_PLACES)
 SETUP = [
     "CREATE TABLE calls (x int)",
     "GRANT ALL ON calls TO PUBLIC",
