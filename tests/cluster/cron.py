@@ -22,7 +22,9 @@ def own_jobs(run: Run, cluster: servers.Cluster) -> None:
     ann = Session(cluster.nodes[2].port, user="ann", timeout=60)
     ann.query("SELECT cron.schedule('own', '1 second', $$INSERT INTO ticks VALUES ('own')$$)")
     ann.query("SELECT cron.schedule('denied', '1 second', 'RESET ROLE; TABLE pg_authid')")
+    ann.query("SELECT cron.schedule('open', '1 second', 'BEGIN')")
     admin = cluster.session(1)
+    await_rows(run, ann, "SELECT FROM cron.job_run_details WHERE command = 'BEGIN' AND status = 'failed'")
     await_rows(run, admin, "SELECT FROM ticks WHERE name = 'own' AND who = 'ann'")
     await_rows(run, ann,
                "SELECT FROM cron.job_run_details WHERE return_message = 'INSERT 0 1' AND status = 'succeeded'")

@@ -91,6 +91,26 @@ def copies(run: Run, port: int, admin: Session) -> None:
         expect(session, "SELECT string_agg(tablename, ' ') FROM pg_tables WHERE schemaname = 'pad'", "released")
 
 
+def planted_objects(admin: Session) -> None:
+    """A script runs as a superuser, so it must not adopt an object that another role has prepared."""
+    admin.query("SELECT orrery.put_extension_file('eager.control', 'default_version = 1')")
+    admin.query("CREATE TABLE planted (); CREATE FUNCTION planted() RETURNS int RETURN 1")
+    for script in "CREATE TABLE IF NOT EXISTS planted ()", "CREATE OR REPLACE FUNCTION planted() RETURNS int RETURN 2":
+        admin.query(f"SELECT orrery.put_extension_file('eager--1.sql', '{script}')")
+        expect(admin, "CREATE EXTENSION eager", "55000")
+
+
+def restored_files(run: Run, node: BackupNode) -> None:
+    place = f"file://{run.folder}/backups"
+    node.dbctl("backup", "create", place)
+    with BackupNode(run, "restored") as restored:
+        restored.dbctl("restore", "--from", place)
+        restored.sql("CREATE DATABASE fresh")
+        session = Session(restored.cluster.base_port, database="fresh", timeout=60)
+        session.query("CREATE EXTENSION notes CASCADE")
+        expect(session, MEMBERS, VERSION_2)
+
+
 def partman(node: BackupNode, admin: Session) -> None:
     node.dbctl("extension", "add", PARTMAN)
     admin.query("CREATE SCHEMA partman; CREATE EXTENSION pg_partman SCHEMA partman")
@@ -111,6 +131,8 @@ def test(run: Run) -> None:
         versions(admin)
         privileges(port, admin)
         copies(run, port, admin)
+        planted_objects(admin)
+        restored_files(run, node)
         node.dbctl("extension", "remove", "notes")
         expect(admin, "CREATE EXTENSION notes CASCADE", "0A000")
         partman(node, admin)

@@ -35,6 +35,24 @@ OF_NEWER_VERSIONS = [
     "CREATE VIEW printed AS SELECT textin(int4out(node)) FROM restarts",
     "CREATE FUNCTION one() RETURNS text RETURN textin(int4out(1))",
     "CREATE FUNCTION two() RETURNS int SET default_toast_compression = pglz RETURN 2",
+    "CREATE DATABASE later POSTGRES_VERSION 17",
+    "CREATE EXTENSION isn",
+    "CREATE EXTENSION lo",
+    "SELECT orrery.put_extension_file('held.control', '')",
+    "CREATE COLLATION letters (provider = builtin, locale = 'C.UTF-8')",
+    "CREATE ROLE held; GRANT pg_monitor TO held WITH SET FALSE",
+    "GRANT MAINTAIN ON restarts TO PUBLIC",
+    "GRANT SELECT ON restarts TO pg_maintain",
+    "REVOKE SELECT ON pg_am FROM PUBLIC",
+    "CREATE TABLE spans (i interval); INSERT INTO spans VALUES ('infinity')",
+    "CREATE TABLE paths (p jsonpath); INSERT INTO paths VALUES ('$.integer()')",
+    "CREATE TABLE sorted (a text) PARTITION BY RANGE (a COLLATE ucs_basic)",
+    "CREATE TABLE discs (c circle, EXCLUDE USING gist (c WITH &&))",
+    "CREATE VIEW own_changes AS TABLE pg_stat_xact_user_tables",
+    "CREATE VIEW listed AS SELECT json_agg_strict(node) FROM restarts",
+    "CREATE VIEW parsed AS SELECT * FROM JSON_TABLE('1', '$' COLUMNS (n int PATH '$'))",
+    "CREATE FUNCTION greet() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'; "
+    "CREATE EVENT TRIGGER greet ON login EXECUTE FUNCTION greet()",
 ]
 
 

@@ -12,7 +12,7 @@ import sys
 from harness.backup_node import BackupNode
 from harness.replicated import await_true, start_postgres
 from harness.run import ROOT, Run, check, main
-from harness.wire import Session
+from harness.wire import NotConnected, Session
 from harness.zones import expect
 
 PROGRAMS = {version: ROOT / "build" / f"postgresql-{version}" / "bin" for version in (17, 18)}
@@ -31,10 +31,32 @@ SCHEMA = """
     CREATE STATISTICS s ON id, w FROM t; CREATE VIEW v AS SELECT id, "system_user" FROM t WHERE id > 0;
     CREATE TABLE p (a int REFERENCES t) PARTITION BY RANGE (a); CREATE TABLE p1 PARTITION OF p DEFAULT;
     CREATE FUNCTION f(a int) RETURNS int RETURN a + 1; CREATE DOMAIN d AS int NOT NULL; CREATE TYPE e AS ENUM ('a');
+    CREATE FUNCTION g("json" json, "system_user" int) RETURNS TABLE ("json_value" json) LANGUAGE sql AS 'SELECT $1';
+    CREATE TABLE q ("system_user" text) PARTITION BY LIST ("system_user");
+    CREATE RULE "system_user" AS ON DELETE TO q DO INSTEAD NOTHING;
     CREATE POLICY own ON t USING (id > 0); CREATE PUBLICATION pub FOR TABLE t;
     GRANT ALL ON t TO reader; GRANT MAINTAIN ON p TO reader; INSERT INTO t VALUES (DEFAULT, 'a', 'b', '1')"""
 COMMANDS = (r"\l+", r"\d+ t", r"\d+ v", r"\d+ p", r"\du+", r"\drg", r"\dp", r"\ddp", r"\dO+", r"\dx+", r"\df+", r"\dD+",
             r"\dT+", r"\dRp+", r"\dRs+", r"\dX", r"\dn+", r"\di+", r"\dP+", r"\dconfig work_mem", r"\sv v", r"\sf f")
+# What prevents a switch to each version.
+OBSTACLES = {
+    15: ("CREATE DOMAIN d AS text COLLATE pg_c_utf8", "CREATE DOMAIN d AS text CHECK (VALUE COLLATE unicode > 'a')",
+         "CREATE TYPE c AS (a text COLLATE unicode)", "CREATE INDEX ON t (a COLLATE pg_c_utf8)",
+         "CREATE COLLATION c (provider = builtin, locale = 'C')", "CREATE INDEX ON t ((n^30))",
+         "CREATE INDEX ON t ((a::int))", "CREATE INDEX ON t (int8(a))", "CREATE INDEX ON t (n) WHERE a::numeric > 0",
+         "CREATE INDEX ON t (JSON_VALUE(a::jsonb, '$' RETURNING int))",
+         "CREATE TABLE p (a int, b int GENERATED ALWAYS AS (a) STORED) PARTITION BY LIST (a); "
+         "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT"),
+    17: ("CREATE INDEX ON t (quote_ident(a))",
+         "CREATE FUNCTION g(numeric) RETURNS numeric IMMUTABLE RETURN $1^30; CREATE FUNCTION f(numeric) "
+         "RETURNS numeric IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN g($1); END'; CREATE INDEX ON t (f(n))",
+         "CREATE FUNCTION f() RETURNS SETOF pg_auth_members LANGUAGE sql AS 'TABLE pg_auth_members'",
+         "CREATE FUNCTION json(int) RETURNS int RETURN 1; CREATE PROCEDURE p() LANGUAGE sql AS 'SELECT json(1)'"),
+}
+# PostgreSQL has Blowfish, CAST5 and DES only with OpenSSL's legacy provider.
+OPENSSL_CONF = "openssl_conf = a\n[a]\nproviders = b\n[b]\ndefault = c\nlegacy = c\n[c]\nactivate = 1\n"
+GENERATORS = (("random_schemas.py", "--seeds", "1..20"), ("random_sql.py", "--later", "--seeds", "1..10"),
+              ("matrices.py", "--cells", "json|merge|any_value|returning|halfvec|set_expression|soft|no_alias"))
 
 
 def url(port: int, database: str = "postgres") -> str:
@@ -87,6 +109,86 @@ def switch(port: int) -> None:
     expect(old, ACL, "{postgres=arwdDxt/postgres,guest=arwdDxt/postgres}")
 
 
+def switch_obstacles(port: int) -> None:
+    Session(port, timeout=60).query("CREATE DATABASE kept")
+    session = Session(port, database="kept", timeout=60)
+    session.query("CREATE TABLE t (a text, n numeric); CREATE INDEX ON t (lower(a)) WHERE a ~ '^a' AND n > 0")
+    for version, definitions in OBSTACLES.items():
+        change = f"ALTER DATABASE kept SET orrery.postgres_version = {version}"
+        for definition in definitions:
+            session.query(f"BEGIN; {definition}")
+            expect(session, change, "55000")
+            session.query("ROLLBACK")
+        session.query(change)
+
+
+def restricted_membership(port: int) -> None:
+    query = "SELECT count(*) FROM pg_auth_members WHERE member = 'limited'::regrole"
+    admin = Session(port, timeout=60)
+    admin.query("CREATE ROLE limited; GRANT pg_monitor TO limited WITH SET FALSE")
+    expect(admin, query, "1")
+    expect(Session(port, database="old", timeout=60), query, "0")  # or pg_dumpall would write a plain GRANT
+
+
+def statistics(run: Run, port: int) -> None:
+    admin = Session(port, timeout=60)
+    expect(admin, "TABLE pg_stat_io", "0A000")
+    admin.query("CREATE TABLE counted (a int)")
+    admin.query("INSERT INTO counted VALUES (1), (2)")
+    inserted = "SELECT n_tup_ins = {} FROM pg_stat_user_tables WHERE relname = 'counted'"
+    await_true(run, admin, inserted.format(2))
+    expect(Session(port, user="guest", timeout=60), "SELECT pg_stat_reset()", "42501")
+    admin.query("SELECT pg_stat_reset()")
+    admin.query("INSERT INTO counted VALUES (3)")
+    await_true(run, admin, inserted.format(1))
+
+
+def copied_index(port: int) -> None:
+    """A copy checks its indexes outside any session, and must compute the same entries."""
+    admin = Session(port, timeout=60)
+    admin.query("CREATE DATABASE indexed")
+    Session(port, database="indexed", timeout=60).query("""CREATE TABLE t (a text, b text);
+        CREATE INDEX ON t (quote_ident(a), (b::int)); INSERT INTO t VALUES ('json', '1_000')""")
+    admin.query("CREATE DATABASE reindexed TEMPLATE indexed")
+    copy = Session(port, database="reindexed", timeout=60)
+    copy.query("CREATE INDEX CONCURRENTLY ON t (quote_ident(a))")
+    expect(copy, "SELECT count(*) FROM orrery.index_faults", "0")
+
+
+def login_trigger(port: int) -> None:
+    Session(port, timeout=60).query("CREATE DATABASE guarded")
+    admin = Session(port, database="guarded", timeout=60)
+    admin.query("""CREATE USER barred; CREATE TABLE logins (who text); GRANT INSERT ON logins TO barred;
+        CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN
+            INSERT INTO logins VALUES (session_user || ' ' || tg_tag); ASSERT session_user <> 'barred'; END$$;
+        CREATE EVENT TRIGGER note ON login EXECUTE FUNCTION note()""")
+    expect(admin, "SELECT string_agg(datname, ' ') FROM pg_database WHERE dathasloginevt", "guarded")
+    for user, fires, expected in (("postgres", "on", ""), ("postgres", "off", ""), ("barred", "", "P0004"),
+                                  ("barred", "off", "42501")):
+        found = ""
+        try:
+            Session(port, user=user, database="guarded", timeout=60, options={"event_triggers": fires} if fires else {})
+        except NotConnected as error:
+            found = str(error)[:5]
+        check(found == expected, f"login of {user} with event_triggers '{fires}': '{found}'")
+    expect(admin, "SELECT string_agg(who, ', ') FROM logins", "postgres LOGIN")
+
+
+def ciphers(theirs: int, ours: int) -> None:
+    sessions = [Session(port, database="guarded", timeout=60) for port in (theirs, ours)]
+    for session in sessions:
+        session.query("CREATE EXTENSION pgcrypto")
+    for writer, reader in sessions, sessions[::-1]:
+        for cipher in "bf", "cast5", "3des", "aes128", "aes192", "aes256":
+            for option in "compress-algo=1", "compress-algo=2", "sess-key=1", "disable-mdc=1", "s2k-mode=1":
+                message = writer.value(f"SELECT armor(pgp_sym_encrypt('é', 'key', 'cipher-algo={cipher}, {option}'))")
+                expect(reader, f"SELECT pgp_sym_decrypt(dearmor('{message}'), 'key')", "é")
+        for cipher in "bf", "bf-ecb", "cast5", "des", "3des", "aes":
+            for key in "k", "eleven byte", "long" * 20:
+                data = writer.value(f"SELECT encrypt('more than a block', '{key}', '{cipher}')")
+                expect(reader, f"SELECT encode(decrypt('{data}', '{key}', '{cipher}'), 'escape')", "more than a block")
+
+
 def dump(run: Run, programs: pathlib.Path, source: str) -> list[str]:
     text = run.command([programs / "pg_dump", "--restrict-key=x", source])
     return [line for line in text.splitlines() if not line.startswith(("-- Dumped", "COMMENT ON EXTENSION"))]
@@ -120,7 +222,8 @@ def subscription(run: Run, theirs: int, ours: int) -> None:
 
 
 def compare(run: Run, ours: int) -> None:
-    os.environ["ORRERY_POSTGRES_BIN"] = str(PROGRAMS[17])
+    (run.folder / "openssl.cnf").write_text(OPENSSL_CONF)
+    os.environ.update(ORRERY_POSTGRES_VERSION="17", OPENSSL_CONF=str(run.folder / "openssl.cnf"))
     postgres = start_postgres(run)
     theirs = postgres.base_port
     logic_files(run, theirs)
@@ -128,10 +231,12 @@ def compare(run: Run, ours: int) -> None:
     check(expected <= found, f"catalogs differ from PostgreSQL's: {expected - found}")
     client_programs(run, theirs, ours)
     subscription(run, theirs, ours)
-    # Seeds 3 and 13 call ts_headline, which chooses its fragments as PostgreSQL 15 does.
-    run.command([sys.executable, ROOT / "tests" / "random" / "random_schemas.py", "--seeds", "4..12",
-                 "--ours", url(ours),
-                 "--theirs", url(theirs)], 300)
+    for port in theirs, ours:
+        login_trigger(port)
+    ciphers(theirs, ours)
+    for script, *options in GENERATORS:
+        run.command([sys.executable, ROOT / "tests" / "random" / script, *options, "--ours", url(ours),
+                     "--theirs", url(theirs)], 300)
     postgres.down()
 
 
@@ -147,6 +252,11 @@ def test(run: Run) -> None:
         else:
             logic_files(run, port)
             switch(port)
+            switch_obstacles(port)
+            restricted_membership(port)
+            copied_index(port)
+            statistics(run, port)
+            login_trigger(port)
 
 
 if "--compare" in sys.argv and not all(programs.exists() for programs in PROGRAMS.values()):
