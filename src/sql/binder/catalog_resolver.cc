@@ -31,6 +31,13 @@ namespace orrery::sql {
 
 namespace {
 
+// The system views that older nodes lack, by pg_class.oid.
+bool IsViewOfVersion26(DescriptorId id) {
+  constexpr uint64_t kViews[] = {12134, 12138, 12147, 12157, 12166, 12232, 12236, 12240, 12253,
+                                 12280, 12293, 12297, 12302, 12307, 12317, 12322, 15888};
+  return std::ranges::binary_search(kViews, id.value());
+}
+
 std::string FullName(const ParsedTableName& name) {
   return name.schema.empty() ? name.name : name.schema + "." + name.name;
 }
@@ -134,10 +141,8 @@ StatusOr<Type> CatalogResolver::ResolveType(const ParsedTypeName& name) {
   const TypeInfo* info = is_built_in || brought ? FindTypeByName(last) : nullptr;
   if (brought && !context_.options().functions.FindFunction(brought->function))
     info = nullptr;  // extension not installed
-  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_19 == false)
-    uses->needs_version_19 = IsTypeOfVersion19(info->oid);
-  if (RoutineUses* const uses = context_.options().routine_uses; info && uses && uses->needs_version_24 == false)
-    uses->needs_version_24 = IsSnapshotType(info->oid) || IsSnapshotType(ElementTypeOf(info->oid));
+  if (info && IsTypeOfVersion19(info->oid)) context_.NeedVersion(19);
+  if (info && (IsSnapshotType(info->oid) || IsSnapshotType(info->element))) context_.NeedVersion(24);
   if (info && (info->oid == oid::kRegcollation || info->element == oid::kRegcollation)) context_.NeedVersion26();
   if (info && (info->oid == kHalfVector || info->element == kHalfVector)) context_.NeedVersion26();
   if (!info) {
@@ -289,6 +294,7 @@ StatusOr<Oid> CatalogResolver::CollationOf(Type type, const std::vector<std::str
 StatusOr<TablePtr> CatalogResolver::UseFound(TableUse use, const ParsedTableName& name) {
   if (!use.table) return NoRelation(name);
   if (name.schema.empty()) context_.NoteSchema(name.position, use.table->schema_name);
+  if (use.table->virtual_table && IsViewOfVersion26(use.table->id())) context_.NeedVersion26();
   // A plan for a table that this transaction has changed cannot be shared.
   if ((!use.lease && !use.table->virtual_table) || use.may_be_hidden) context_.MarkUncacheable();
   if (!use.table->descriptor.key_collations.empty()) RETURN_IF_ERROR(CheckKeyCollations(use.table->descriptor));

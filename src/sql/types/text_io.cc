@@ -7,11 +7,15 @@
 
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/infinite_interval.h"
 #include "orrery/sql/types/jsonb.h"
+#include "orrery/sql/types/number_literals.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
+#include "orrery/sql/types/special_form.h"
 #include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/coerce.h"
 #include "sql/types/containers/range.h"
@@ -32,10 +36,28 @@ constexpr size_t kNameBytesMax = 63;
 constexpr uint8_t kJsonVersion = 1;  // of the binary forms of jsonb and jsonpath
 
 template <class T>
-StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name) {
-  ASSIGN_OR_RETURN(const int64_t v, ParseInteger(text, std::numeric_limits<T>::min(),
-                                                 std::numeric_limits<T>::max(), type_name));
-  return Datum::Int(v);
+StatusOr<Datum> ParseInt(std::string_view text, std::string_view type_name, Dialect dialect) {
+  constexpr int64_t kMin = std::numeric_limits<T>::min(), kMax = std::numeric_limits<T>::max();
+  const StatusOr<int64_t> value = ParseInteger(text, kMin, kMax, type_name);
+  if (value.ok()) return Datum::Int(*value);
+  if (dialect == Dialect::k15) return value.status();
+  if (OverflowsEarly(text, uint64_t(kMax) + 1)) return ValueOutOfRange(type_name, text);
+  const std::string plain = InputAsPlainDecimal(text).value_or("");
+  const StatusOr<int64_t> converted = ParseInteger(plain, kMin, kMax, type_name);
+  if (converted.ok()) return Datum::Int(*converted);
+  if (converted.status().sqlstate() == "22003" && plain.find_first_not_of("0123456789", 1) == std::string::npos)
+    return ValueOutOfRange(type_name, text);
+  return BadSyntax(type_name, text);
+}
+
+StatusOr<Datum> ParseNumericInput(std::string_view text, Dialect dialect) {
+  const StatusOr<Numeric> value = Numeric::Parse(text);
+  if (value.ok()) return value->ToDatum();
+  const std::optional<std::string> plain = dialect == Dialect::k17 ? InputAsPlainDecimal(text) : std::nullopt;
+  if (!plain) return value.status();
+  const StatusOr<Numeric> converted = Numeric::Parse(*plain);
+  if (converted.ok()) return converted->ToDatum();
+  return converted.status().sqlstate() == "22003" ? converted.status() : value.status();
 }
 
 template <class T>
@@ -97,19 +119,16 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
       ASSIGN_OR_RETURN(const bool value, ParseBool(text));
       return Datum::Bool(value);
     }
-    case oid::kInt2: return ParseInt<int16_t>(text, "smallint");
-    case oid::kInt4: return ParseInt<int32_t>(text, "integer");
-    case oid::kInt8: return ParseInt<int64_t>(text, "bigint");
+    case oid::kInt2: return ParseInt<int16_t>(text, "smallint", context.dialect);
+    case oid::kInt4: return ParseInt<int32_t>(text, "integer", context.dialect);
+    case oid::kInt8: return ParseInt<int64_t>(text, "bigint", context.dialect);
     case oid::kOid: return IntDatum(ParseOid(text));
     case oid::kFloat4:
     case oid::kFloat8: {
       ASSIGN_OR_RETURN(const double value, ParseFloat(text, type.oid));
       return Datum::Float(value);
     }
-    case oid::kNumeric: {
-      ASSIGN_OR_RETURN(const Numeric value, Numeric::Parse(text));
-      return value.ToDatum();
-    }
+    case oid::kNumeric: return ParseNumericInput(text, context.dialect);
     case oid::kText:
     case oid::kVarchar:
     case oid::kBpchar:
@@ -125,6 +144,8 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
     case oid::kTimestamptz: return IntDatum(ParseTimestamptz(text, context));
     case oid::kInterval: {
       ASSIGN_OR_RETURN(const Interval value, ParseInterval(text, type.typmod, context));
+      if (InfinityOf(value) != 0 && context.session != nullptr && !context.session->has_version_26())
+        return AwaitsUpgrade("an infinite interval");
       return Datum::OfInterval(value);
     }
     case oid::kVoid: return Datum::Bytes("");
@@ -137,6 +158,8 @@ StatusOr<Datum> ParseValue(Type type, std::string_view text, const FormatContext
     case oid::kJsonb: return ParseJsonb(text);
     case oid::kJsonpath: {
       ASSIGN_OR_RETURN(const auto path, ParseJsonPath(text));
+      if (context.session != nullptr && !context.session->has_version_26() && HasLaterPathMethod(text))
+        return AwaitsUpgrade("this method of jsonpath");
       return Datum::Bytes(path->ToString());
     }
     default:

@@ -20,6 +20,7 @@ namespace orrery::sql {
 
 class CatalogReader;
 struct ExtensionPackage;
+struct RowChanges;
 class StatisticsBook;
 
 // One setting as pg_settings shows it.
@@ -124,11 +125,13 @@ struct ScanCount {
   uint64_t table = 0;
   uint64_t index = 0;  // 0: sequential scans
   uint64_t count = 0;
+  uint64_t before_reset = 0;  // the part of them that pg_stat_reset() has hidden; advice still counts it
   template <class V>
   void Visit(V& v) {
     v(1, table);
     v(2, index);
     v(3, count);
+    v(4, before_reset);
   }
 };
 
@@ -156,6 +159,7 @@ struct VirtualContext {
   StatisticsBook* statistics = nullptr;  // null: none are known
   std::function<std::vector<ScanCount>(const runtime::Context&)> scans = {};  // one for each node and index
   std::function<StatusOr<std::vector<ExtensionPackage>>()> extension_packages = {};
+  std::function<RowChanges(DescriptorId)> own_changes = {};  // of the current transaction
   bool wants_later_columns = false;  // set while a catalog is read in the shape of PostgreSQL 17 (later_catalogs.h)
 };
 

@@ -61,6 +61,8 @@ class SessionInfo {
   virtual std::string_view session_user() const { return "postgres"; }
   // The method and the identity of the login, as in "scram-sha-256:ann". Empty if the client was trusted.
   virtual std::string_view system_user() const { return {}; }
+  // False while nodes may exist that cannot read infinite intervals and the later methods of jsonpath.
+  virtual bool has_version_26() const { return true; }
   virtual std::string_view current_database() const { return "postgres"; }
   // First existing schema of search_path; empty: none (NULL in SQL).
   virtual std::string_view current_schema() const { return "public"; }
@@ -119,6 +121,7 @@ class VolatileSource {
   virtual SequenceSource* sequences() { return nullptr; }
 };
 
+class AssignedRowValues;  // assigned_rows.h
 class EvalCache;  // eval_cache.h: compiled patterns and looked-up zones of one executor
 class RoutineCaller;  // routine_caller.h
 
@@ -133,6 +136,7 @@ struct EvalContext {
   std::span<const Oid> argument_types;
   const Datum* checked_value = nullptr;  // VALUE in the condition of a domain
   const Datum* let_value = nullptr;      // of the innermost Expr::Kind::kLet
+  AssignedRowValues* assigned_rows = nullptr;
   uint32_t aggregate_owner = 0;  // not 0: this role needs the privilege for the next routine, a support function
   RoutineCaller* routines = nullptr;     // null: user-defined routines cannot be called
 };

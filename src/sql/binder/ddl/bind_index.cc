@@ -229,7 +229,11 @@ StatusOr<IndexDescriptor> IndexBinder::ExclusionIndex(const ParsedConstraint& co
   if (create.method == "gin" || create.method == "brin" || create.method == "bloom")
     return context_.Error("0A000", "access method \"" + create.method + "\" does not support exclusion constraints");
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
-  if (IsInverted(index) || BucketsOf(index.options) > 0)
+  const auto has_entries = [](const IndexPart& part) {
+    return IsInvertedPart(part) && part.operator_class != "shape_ops";
+  };
+  if (IsInverted(index)) context_.NeedVersion26();
+  if (std::ranges::any_of(index.parts, has_entries) || BucketsOf(index.options) > 0)
     return UnsupportedError("an exclusion constraint with such an index");
   index.constraint = IndexConstraint::kExclusion;
   index.exclusion_deferrable = constraint.foreign_key.deferrable;
@@ -310,6 +314,9 @@ Status IndexBinder::CheckKeyIndex(const ParsedConstraint& constraint, const Tabl
   if (is_missing || index->constraint != IndexConstraint::kNone)
     return refuse("55000", "index " + quoted + " is already associated with a constraint");
   if (!index->unique) return of_kind(quoted + " is not a unique index");
+  const bool is_primary = constraint.kind == ParsedConstraint::Kind::kPrimaryKey;
+  if (is_primary && index->nulls_not_distinct && context_.options().format.dialect == Dialect::k17)
+    return context_.Error("42P16", "primary keys cannot use NULLS NOT DISTINCT indexes");
   const std::vector<IndexPart>& parts = index->parts;
   if (std::any_of(parts.begin(), parts.end(), [](const IndexPart& part) { return part.column_id == 0; }))
     return of_kind("index " + quoted + " contains expressions");
@@ -478,7 +485,7 @@ StatusOr<BoundNode> IndexBinder::CreateIndex(const ParsedCreateIndex& create) {
   ASSIGN_OR_RETURN(IndexDescriptor index, IndexOf(create, table));
   // During an upgrade, the index keeps the order of its type, which older nodes maintain.
   const RoutineUses* const uses = context_.options().routine_uses;
-  const bool is_upgraded = uses == nullptr || !uses->needs_version_22.has_value();
+  const bool is_upgraded = uses == nullptr || uses->has_version_22;
   if (is_upgraded && create.method.ends_with("gist") && !IsInverted(index) && BucketsOf(index.options) == 0)
     for (IndexPart& part : index.parts) part.by_length = HasLengthKey(TypeOfPart(table, part).oid);
   return BoundNode(BoundDdl{AlterTableCommand{.table = {use.table->schema_name, table.name, create.table.only},

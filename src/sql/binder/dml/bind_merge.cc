@@ -217,9 +217,7 @@ class Merging {
     ASSIGN_OR_RETURN(out.set, assignments_.Assignments(action.set, table, scope, rows));
     // There is no relation to compute a row in: each column asks the subquery for itself.
     for (const ExprPtr& row : rows.exprs)
-      if (HasSideEffects(*row->query))
-        return context_.Error("0A000", "assignment of a volatile subquery to several columns in MERGE is not supported",
-                              row->position);
+      if (HasSideEffects(*row->query)) context_.NeedVersion26();
     for (BoundAssignment& assignment : out.set) assignment.expr = AssignmentBinder::WithRows(assignment.expr, rows);
     return out;
   }
@@ -258,6 +256,8 @@ class Merging {
                                           scope));
         continue;
       }
+      if (std::ranges::count(std::span(columns).first(action.values.size()), columns[i]) > 1)
+        return context_.Error("42601", "multiple assignments to same column \"" + column.name + "\"");
       if (written.kind == ParsedExpr::Kind::kDefault) continue;
       RETURN_IF_ERROR(rows_.CheckNotGenerated(table, std::span(columns).subspan(i, 1)));
       ASSIGN_OR_RETURN(const ExprPtr value,
@@ -291,6 +291,11 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   RETURN_IF_ERROR(merging.CheckReachable());
   BoundMerge out;
   ASSIGN_OR_RETURN(out.table, merging.Target());
+  target_.NoteMerge();
+  if (HasAction(merge, ActionKind::kNothing)) {
+    const ChangedView* const through = target_.through();
+    context_.required().Need(through != nullptr ? through->mention : context_.required().target(), privilege::kSelect);
+  }
   const TablePtr& table = out.table;
   const std::string alias = merge.alias.empty() ? target_.TargetName(*table) : merge.alias;
   Scope source_scope;

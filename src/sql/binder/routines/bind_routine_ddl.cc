@@ -363,7 +363,7 @@ class RoutineDefiner {
                             "return data type of cast function must match or be binary-coercible to target data type");
     out_.function = function.oid;
     const RoutineUses* const uses = context_.options().routine_uses;
-    const bool has_older_nodes = uses != nullptr && uses->needs_version_26.has_value();
+    const bool has_older_nodes = uses != nullptr && !uses->has_version_26;
     if (function.oid >= kFirstUserOid && arguments.size() == 1 && !has_older_nodes)
       out_.attributes.push_back(std::string(kAlwaysStoredAsCall) + "=call");
     return OkStatus();
@@ -372,7 +372,11 @@ class RoutineDefiner {
   Status DefineEventTrigger() {
     out_.body = create_.body.value_or("");
     if (out_.body == "table_rewrite") return UnsupportedError("event table_rewrite");
-    if (out_.body != "ddl_command_start" && out_.body != "ddl_command_end" && out_.body != "sql_drop")
+    const bool is_login = out_.body == "login";
+    if (is_login) context_.NeedVersion26();
+    if (is_login && !create_.attributes.empty())
+      return context_.Error("0A000", "tag filtering is not supported for login event triggers");
+    if (!is_login && out_.body != "ddl_command_start" && out_.body != "ddl_command_end" && out_.body != "sql_drop")
       return context_.Error("42601", "unrecognized event name \"" + out_.body + "\"");
     for (const CreateRoutine::Attribute& filter : create_.attributes) {
       if (filter.name != "tag") return context_.Error("42601", "unrecognized filter variable \"" + filter.name + "\"");

@@ -38,7 +38,8 @@ Status AlterTableDdl::Run(const AlterTableCommand& command) {
     ddl_.result.skipped = true;
     return OkStatus();
   }
-  RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
+  RETURN_IF_ERROR(ddl_.scope.locking().maintains ? ddl_.privileges.CheckMayMaintain(ddl_.context, *table)
+                                                 : ddl_.privileges.CheckOwner(ddl_.context, *table));
   if (table->is_sequence() && command.actions.empty()) return OkStatus();
   const bool of_owner = !command.actions.empty() && std::holds_alternative<SetOwnerCommand>(command.actions[0]);
   const auto* const options =
@@ -279,7 +280,7 @@ Status AlterTableDdl::Apply(Alteration& a, const AlterTypeCommand& action) {
   if (ordinal < 0) return a.NoSuchColumn(action.name);
   ColumnDescriptor& column = a.descriptor.columns[size_t(ordinal)];
   RETURN_IF_ERROR(CheckTypeMayChange(ddl_, {ObjectClass::kColumn, a.descriptor.id, column.id}, action.name, &a));
-  if (column.is_identity()) {
+  if (column.is_identity() && !column.inherits_identity) {
     ASSIGN_OR_RETURN(const TablePtr sequence, SequenceDdl(ddl_).IdentityOf(column));
     RETURN_IF_ERROR(
         SequenceDdl(ddl_).ChangeOptions(sequence, {.type = action.type.oid}, SequenceChange::kAlterIdentity));

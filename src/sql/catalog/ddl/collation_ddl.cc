@@ -66,6 +66,10 @@ StatusOr<std::string> LocaleOf(const std::vector<ParsedOption>& options, Collati
     return std::string();
   }
   if (provider == "libc" && IsOfC(locale)) return std::string();
+  if (provider == "libc" && (locale == kLibcUtf8Locale || locale == "C.UTF-8")) {
+    made.builtin_locale = kLibcUtf8Locale;
+    return std::string();
+  }
   if (provider == "libc") return UnsupportedError("a collation of libc's locale " + locale);
   RETURN_IF_ERROR(CheckIcuLocale(locale));
   return locale;
@@ -118,6 +122,7 @@ Status CollationDdl::Run(const CreateCollation& command) {
     if (!command.if_not_exists) return {Code::kAlreadyExists, "42710", message};
     ddl_.NoteSkipped("42710", message);
     ddl_.result.skipped = true;
+    ddl_.result.NoteReused(std::ranges::find_if(all, is_taken)->id, made.name);
     return OkStatus();
   }
   ASSIGN_OR_RETURN(made.id, ddl_.scope.NewId(ddl_.context));

@@ -2,18 +2,26 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/routines.h"
+#include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/quoted_identifiers.h"
+#include "orrery/sql/types/shown_expression.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_changes.h"
@@ -35,7 +43,8 @@ StatusOr<std::vector<TablePtr>> RelationsOfDatabase(const DdlContext& ddl, const
 StatusOr<bool> HasDefinitions(const DdlContext& ddl, DescriptorId database) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl.scope.catalog().FindAccessIn(ddl.context, database));
   ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, RelationsOfDatabase(ddl, *access, database));
-  return !tables.empty() || !RoutinesOf(*access).empty() || !access->descriptor().defaults.empty();
+  const auto is_own = [&](const RoutinePtr& routine) { return routine->database == database; };
+  return !tables.empty() || std::ranges::any_of(RoutinesOf(*access), is_own) || !access->descriptor().defaults.empty();
 }
 
 std::optional<Dialect> StatedDialect(const DatabaseDescriptor& database) {
@@ -60,6 +69,7 @@ class ChangedNames {
     for (const TablePtr& before : catalog.virtual_tables(to == Dialect::k17 ? Dialect::k15 : Dialect::k17)) {
       const TablePtr after = catalog.FindVirtual(to, before->schema_name, before->name());
       if (after == before) continue;
+      if (!after || after->columns().size() != before->columns().size()) reshaped_.push_back(before);
       if (!after) lost_.emplace_back(before->name(), "");
       for (const ColumnDescriptor& column : after ? before->columns() : std::vector<ColumnDescriptor>()) {
         const int ordinal = after->FindColumn(column.name);
@@ -82,37 +92,182 @@ class ChangedNames {
     return {};
   }
 
+  std::string FindRowType(Oid type) const {
+    for (const TablePtr& table : reshaped_)
+      if (RowTypeOf(table->id()) == type) return "type " + table->name();
+    return {};
+  }
+
  private:
   const Dialect to_;
+  std::vector<TablePtr> reshaped_;
   std::vector<std::pair<std::string, std::string>> lost_;  // relations and their columns
 };
 
-// Other definitions are stored in one form for both dialects. The body of a routine is stored as it was written, and
-// may well choose its catalog columns by the version.
-Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::vector<TablePtr>& tables,
-                        const DatabaseDescriptor& database, Dialect to) {
-  constexpr size_t kListedMax = 100;
-  const ChangedNames changed(ddl.scope.catalog(), to);
-  std::vector<std::string> obstacles;
-  const auto note = [&](const std::string& object, const std::string& use) {
-    if (!use.empty() && obstacles.size() < kListedMax) obstacles.push_back(object + " uses " + use);
-  };
-  for (const RoutinePtr& routine : RoutinesOf(access)) {
-    if (routine->database != database.id || !routine->is_callable()) continue;
-    const std::string name = RoutineText(access, {"public"}).Described(*routine);
-    note(name, FindChangedMeaning(routine->body));
-    for (const std::string& sql : routine->statements) note(name, changed.FindIn(sql));
-  }
-  for (const TablePtr& table : tables) {
-    TableDescriptor descriptor = table->descriptor;
-    const std::string name =
-        std::string(KindName(*table)) + " " + access.FindSchema(descriptor.schema)->name + "." + table->name();
-    for (const std::string* const sql : DefinitionsOf(descriptor)) note(name, changed.FindIn(*sql));
-    for (const ColumnDescriptor& column : descriptor.columns) {
-      const auto later = std::ranges::find(LaterCollations(), column.collation, &Collation::oid);
-      if (to == Dialect::k15 && later != LaterCollations().end()) note(name, "collation " + later->name);
+bool ContainsOperator(std::string_view sql, char name) {
+  bool is_in_string = false;
+  return std::ranges::any_of(sql, [&](char c) {
+    is_in_string ^= c == '\'';
+    return c == name && !is_in_string;
+  });
+}
+
+// Finds an immutable operation whose result depends on the dialect. `sql` is in lower case.
+std::string FindDialectResult(std::string_view sql, Dialect to) {
+  for (const char* word : {"age", "json_query", "json_value", "pow", "power", "quote_ident", "ts_headline"})
+    if (ContainsWord(sql, word) && sql.find(word + std::string("(")) != std::string_view::npos)
+      return word + std::string("()");
+  for (const char* part : {"%i", ".bigint(", ".decimal(", ".integer(", ".number("})
+    if (sql.find(part) != std::string_view::npos) return part;
+  if (ContainsOperator(sql, '^')) return "the operator ^";
+  // A handler may have replaced input that only 17 accepts.
+  if (ContainsWord(sql, "exception") && ContainsWord(sql, "when")) return "an exception handler";
+  if (to == Dialect::k17) return {};
+  // These can fail under 15 for a value that 17 has accepted.
+  for (const char* cast : {")::bigint", ")::integer", ")::numeric", ")::pg_type", ")::smallint"}) {
+    for (size_t at = sql.find(cast); at != std::string_view::npos; at = sql.find(cast, at + 1)) {
+      const char before = sql[std::min(sql.find_last_not_of("0123456789.", at - 1), at)];
+      if (before != '(') return "a cast in a key";  // not that of a constant, such as (0)::numeric
     }
   }
+  return ContainsWord(sql, "date_trunc") ? "date_trunc()" : "";
+}
+
+// Describes the definitions that prevent a switch. Other definitions are stored in one form for both dialects.
+class SwitchObstacles {
+ public:
+  SwitchObstacles(const CatalogImpl& catalog, const Access& access, Dialect to)
+      : access_(access), changed_(catalog, to), to_(to) {}
+
+  // The body of a routine is stored as it was written, and may well choose its catalog columns by the version.
+  void Check(const RoutineDescriptor& routine) {
+    const std::string name = RoutineText(access_, {"public"}).Described(routine);
+    Note(name, FindChangedMeaning(routine.body));
+    for (const std::string& sql : routine.statements) Note(name, changed_.FindIn(sql));
+    for (const std::string& word : hidden_)
+      if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"'))
+        Note(name, word);
+    Note(name, changed_.FindRowType(routine.result));
+    for (const RoutineParameter& parameter : routine.parameters) Note(name, changed_.FindRowType(parameter.type));
+  }
+
+  void Check(const Table& table) {
+    TableDescriptor descriptor = table.descriptor;
+    const std::string name = Qualified(KindName(table), descriptor.schema, table.name());
+    for (const std::string* const sql : DefinitionsOf(descriptor)) Note(name, changed_.FindIn(*sql));
+    for (const ColumnDescriptor& column : descriptor.columns) {
+      CheckCollation(name, column.collation);
+      Note(name, changed_.FindRowType(column.type));
+    }
+    std::vector<IndexPart> parts = descriptor.partition_key;
+    for (const IndexDescriptor& index : descriptor.indexes) {
+      parts.insert(parts.end(), index.parts.begin(), index.parts.end());
+      CheckStoredResult(name, index.predicate_sql);
+    }
+    const bool has_times = std::ranges::any_of(descriptor.columns, [](const ColumnDescriptor& column) {
+      return BaseTypeOf(column.type) == oid::kTimestamp || BaseTypeOf(column.type) == oid::kTimestamptz;
+    });
+    for (const IndexPart& part : parts) {
+      // Under 15, infinite timestamps have no difference.
+      if (to_ == Dialect::k15 && has_times && absl::StrContains(part.expression_sql, " - "))
+        Note(name, "the operator -");
+      CheckCollation(name, part.collation);
+      CheckStoredResult(name, part.expression_sql);
+    }
+  }
+
+  // A dump attaches the child, which under 15 requires the parent's expression.
+  void CheckChild(const Table& parent, const Table& child) {
+    for (const ColumnDescriptor& column : parent.columns()) {
+      const int own = column.generated == Generated::kStored ? child.FindColumn(column.name) : -1;
+      if (to_ == Dialect::k15 && own >= 0 &&
+          !IsSameExpression(column.default_sql.value_or(""), child.columns()[size_t(own)].default_sql.value_or("")))
+        Note(Qualified("table", child.descriptor.schema, child.name()), "a generation expression of its own");
+    }
+  }
+
+  void Check(TypeDescriptor type) {
+    const std::string name = Qualified("type", type.schema, type.name);
+    for (const std::string* const sql : DefinitionsOf(type)) Note(name, changed_.FindIn(*sql));
+    CheckCollation(name, type.collation);
+    for (const TypeAttribute& attribute : type.attributes) CheckCollation(name, attribute.collation);
+    if (IsLaterQuotedWord(type.name)) Hide(type.name);
+  }
+
+  void Check(const CollationDescriptor& collation) {
+    if (to_ == Dialect::k15 && !collation.builtin_locale.empty() && collation.builtin_locale != kLibcUtf8Locale)
+      Note(Qualified("collation", collation.schema, collation.name), "the provider builtin");
+  }
+
+  // Under 17, a keyword hides the user's object of this name from the routines that are checked afterwards.
+  void Hide(const std::string& name) {
+    if (to_ == Dialect::k17) hidden_.insert(name);
+  }
+  const std::vector<std::string>& lines() const { return lines_; }
+
+ private:
+  std::string Qualified(std::string_view kind, DescriptorId schema, const std::string& name) const {
+    return std::string(kind) + " " + access_.FindSchema(schema)->name + "." + name;
+  }
+  void Note(const std::string& object, const std::string& use) {
+    constexpr size_t kListedMax = 100;
+    if (!use.empty() && lines_.size() < kListedMax) lines_.push_back(object + " uses " + use);
+  }
+  void CheckCollation(const std::string& object, Oid collation) {
+    const auto later = std::ranges::find(LaterCollations(), collation, &Collation::oid);
+    if (to_ == Dialect::k15 && later != LaterCollations().end()) Note(object, "collation " + later->name);
+  }
+  // If the result of a key's expression changed, its stored entries would no longer be found.
+  void CheckStoredResult(const std::string& object, const std::string& expression) {
+    std::vector<std::string> texts{expression};
+    std::set<Oid> seen;
+    for (size_t i = 0; i < texts.size(); ++i) {
+      const std::string sql = absl::AsciiStrToLower(texts[i]);
+      Note(object, FindDialectResult(sql, to_));
+      const std::vector<Oid> called = RoutinesNamedBy(texts[i]);
+      for (const RoutinePtr& routine : RoutinesOf(access_)) {
+        const bool is_named =
+            i > 0 && routine->is_callable() && ContainsWord(sql, absl::AsciiStrToLower(routine->name));
+        if ((!is_named && std::ranges::count(called, routine->id) == 0) || !seen.insert(routine->id).second) continue;
+        // A body can convert text to a number without a cast, and can catch the error.
+        if (to_ == Dialect::k15) Note(object, routine->name + " in a key");
+        const RoutinePtr function = routine->function != 0 ? FindRoutine(access_, routine->function) : routine;
+        if (function) texts.push_back(function->body);
+      }
+    }
+  }
+
+  const Access& access_;
+  const ChangedNames changed_;
+  const Dialect to_;
+  std::set<std::string> hidden_;
+  std::vector<std::string> lines_;
+};
+
+Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::vector<TablePtr>& tables,
+                        const DatabaseDescriptor& database, Dialect to) {
+  SwitchObstacles found(ddl.scope.catalog(), access, to);
+  const auto is_here = [&](DescriptorId id) {
+    const SchemaDescriptor* const schema = access.FindSchema(id);
+    return schema != nullptr && schema->database == database.id;
+  };
+  for (const TypeDescriptor& type : access.types())
+    if (is_here(type.schema)) found.Check(type);
+  for (const CollationDescriptor& collation : access.descriptor().collations)
+    if (is_here(collation.schema)) found.Check(collation);
+  for (const RoutinePtr& routine : RoutinesOf(access))
+    if (is_here(routine->schema) && (routine->name == "json" || routine->name == "json_object"))
+      found.Hide(routine->name);
+  for (const RoutinePtr& routine : RoutinesOf(access))
+    if (routine->database == database.id && routine->is_callable()) found.Check(*routine);
+  std::map<DescriptorId, TablePtr> by_id;
+  for (const TablePtr& table : tables) by_id[table->id()] = table;
+  for (const TablePtr& table : tables) {
+    found.Check(*table);
+    for (const DescriptorId parent : table->descriptor.parents)
+      if (by_id.contains(parent)) found.CheckChild(*by_id[parent], *table);
+  }
+  const std::vector<std::string>& obstacles = found.lines();
   if (obstacles.empty()) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000",
                 "cannot switch database \"" + database.name + "\" to PostgreSQL " + std::string(DialectName(to)) +
@@ -184,7 +339,8 @@ Status ChooseDialect(const DdlContext& ddl, const Access& access, const std::vec
     }
     if (has_definitions) database.dialect = from.dialect;
   }
-  if (database.dialect == Dialect::k15) return OkStatus();
+  // A requested version is stored even if it is 15, so that pg_dump --create records it.
+  if (database.dialect == Dialect::k15 && !(is_requested && ddl.scope.catalog().has_version_26())) return OkStatus();
   if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("a database of PostgreSQL 17");
   database.settings.push_back(DialectSetting(database.dialect));
   return OkStatus();

@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/user_types.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
@@ -130,12 +131,17 @@ std::string ChooseName(const TableDescriptor& child, const std::vector<uint32_t>
   }
 }
 
-Status CheckTypes(const TableDescriptor& child, const TableDescriptor& parent, const ForeignKeyDescriptor& key) {
+Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const TableDescriptor& parent,
+                  const ForeignKeyDescriptor& key) {
   for (size_t i = 0; i < key.columns.size(); ++i) {
     const ColumnDescriptor& from = ColumnOf(child, key.columns[i]);
     const ColumnDescriptor& to = ColumnOf(parent, key.parent_columns[i]);
-    if (NondeterministicCollation(from.collation) != NondeterministicCollation(to.collation))
-      return UnsupportedError("a foreign key between a nondeterministic collation and another one");
+    if (NondeterministicCollation(from.collation) != NondeterministicCollation(to.collation)) {
+      // Equal values of the child could refer to different parents.
+      if (NondeterministicCollation(from.collation) != 0)
+        return UnsupportedError("a foreign key from a nondeterministic collation to another one");
+      if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("a foreign key between these collations");
+    }
     if (KeyTypesFit(from.type, to.type)) continue;
     return KeyError("42804", "foreign key constraint \"" + key.name + "\" cannot be implemented")
         .WithDetail("Key columns \"" + from.name + "\" and \"" + to.name + "\" are of incompatible types: " +
@@ -158,8 +164,8 @@ Status CheckActions(const TableDescriptor& child, const ForeignKeyDescriptor& ke
 }
 
 // Everything but the ids of key and parent.
-Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child, const TableDescriptor& parent,
-               ForeignKeyDescriptor& key) {
+Status Resolve(const DdlContext& ddl, const AddForeignKeyCommand& command, const TableDescriptor& child,
+               const TableDescriptor& parent, ForeignKeyDescriptor& key) {
   ASSIGN_OR_RETURN(key.columns, ColumnIds(child, command.columns));
   ASSIGN_OR_RETURN(key.set_columns, ColumnIds(child, command.set_columns));
   for (const uint32_t id : key.set_columns)
@@ -188,7 +194,7 @@ Status Resolve(const AddForeignKeyCommand& command, const TableDescriptor& child
   if (!command.name.empty() && HasConstraint(child, key.name))
     return Status(Code::kAlreadyExists, "42710",
                   "constraint \"" + key.name + "\" for relation \"" + child.name + "\" already exists");
-  return CheckTypes(child, parent, key);
+  return CheckTypes(ddl, child, parent, key);
 }
 
 void EraseReference(TableDescriptor& parent, DescriptorId child, DescriptorId key) {
@@ -225,7 +231,7 @@ Status ForeignKeyDdl::AddForeignKey(const AddForeignKeyCommand& command, const s
   }
   ForeignKeyDescriptor key = command.options;
   key.parent = is_self ? child.id : parent->id();
-  RETURN_IF_ERROR(Resolve(command, child, is_self ? child : parent->descriptor, key));
+  RETURN_IF_ERROR(Resolve(ddl_, command, child, is_self ? child : parent->descriptor, key));
   if (!is_self)
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *parent, privilege::kReferences, key.parent_columns));
   ASSIGN_OR_RETURN(key.id, ddl_.scope.NewId(ddl_.context, 1));
@@ -308,14 +314,14 @@ Status ForeignKeyDdl::CheckKeysOfType(Alteration& a, const ColumnDescriptor& col
   for (const ForeignKeyDescriptor& key : a.descriptor.foreign_keys) {
     if (!Contains(key.columns, column.id)) continue;
     ASSIGN_OR_RETURN(const TableDescriptor parent, other(key.parent));
-    RETURN_IF_ERROR(CheckTypes(a.descriptor, parent, key));
+    RETURN_IF_ERROR(CheckTypes(ddl_, a.descriptor, parent, key));
     if (values_change && !key.not_valid) ddl_.result.unchecked.push_back({a.descriptor.id, key.id});
   }
   for (const ReferenceDescriptor& reference : a.descriptor.referenced_by) {
     ASSIGN_OR_RETURN(const TableDescriptor child, other(reference.child));
     const ForeignKeyDescriptor* const key = FindKey(child, reference.foreign_key);
     if (key == nullptr || !Contains(key->parent_columns, column.id)) continue;
-    RETURN_IF_ERROR(CheckTypes(child, a.descriptor, *key));
+    RETURN_IF_ERROR(CheckTypes(ddl_, child, a.descriptor, *key));
     if (!values_change || key->not_valid) continue;
     if (child.id != a.descriptor.id) RETURN_IF_ERROR(writer_.ChangeOther(child.id, [](TableDescriptor&) {}));
     ddl_.result.unchecked.push_back(reference);
@@ -337,27 +343,24 @@ Status ForeignKeyDdl::MoveReferences(TableDescriptor& parent, DescriptorId from_
 }
 
 // The tables to empty: CASCADE adds those that refer to them, else that is an error.
-StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateTablesCommand& command) {
-  std::vector<TableName> out = command.tables;
+StatusOr<std::vector<TablePtr>> ForeignKeyDdl::TablesToTruncate(const TruncateTablesCommand& command) {
   std::vector<TablePtr> tables;
   for (const TableName& name : command.tables) {
     ASSIGN_OR_RETURN(TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, name));
-    if (!table || table->virtual_table) return out;  // the caller has the error
+    if (!table) return ddl_.schemas.NoTable(name);
+    if (table->virtual_table) return SystemCatalog(*table);
     RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *table, privilege::kTruncate));
     tables.push_back(std::move(table));
   }
-  const auto add_descendants = [&](size_t i) -> Status {
+  const auto add_descendants = [&](size_t i, bool only) -> Status {
     const bool is_partitioned = tables[i]->descriptor.is_partitioned();
-    if (out[i].only && is_partitioned) return KeyError("42809", "cannot truncate only a partitioned table");
-    if (out[i].only) return OkStatus();
+    if (only && is_partitioned) return KeyError("42809", "cannot truncate only a partitioned table");
+    if (only) return OkStatus();
     ASSIGN_OR_RETURN(const std::vector<TablePtr> below, LoadDescendants(ddl_, tables[i]));
-    for (const TablePtr& child : below) {
-      out.push_back({child->schema_name, child->name()});
-      tables.push_back(child);
-    }
+    tables.insert(tables.end(), below.begin(), below.end());
     return OkStatus();
   };
-  for (size_t i = 0; i < command.tables.size(); ++i) RETURN_IF_ERROR(add_descendants(i));
+  for (size_t i = 0; i < command.tables.size(); ++i) RETURN_IF_ERROR(add_descendants(i, command.tables[i].only));
   for (size_t i = 0; i < tables.size(); ++i) {
     const TablePtr table = tables[i];
     std::vector<ReferenceDescriptor> references = table->descriptor.referenced_by;
@@ -378,12 +381,11 @@ StatusOr<std::vector<TableName>> ForeignKeyDdl::TablesToTruncate(const TruncateT
                                      .sqlstate = "00000",
                                      .message = "truncate cascades to table \"" + child->name() + "\""});
       RETURN_IF_ERROR(ddl_.privileges.CheckTable(ddl_.context, *child, privilege::kTruncate));
-      out.push_back({child->schema_name, child->name(), !child->descriptor.is_partitioned()});
       tables.push_back(std::move(child));
-      RETURN_IF_ERROR(add_descendants(tables.size() - 1));
+      RETURN_IF_ERROR(add_descendants(tables.size() - 1, !tables.back()->descriptor.is_partitioned()));
     }
   }
-  return out;
+  return tables;
 }
 
 }  // namespace orrery::sql

@@ -8,9 +8,11 @@
 
 #include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/system_columns.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alteration.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
@@ -95,6 +97,8 @@ StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, Obje
   }
   for (const ParsedRoleName& grantee : statement.grantees) {
     ASSIGN_OR_RETURN(out.grantees.emplace_back(), roles_.Find(grantee));
+    if (IsLaterRole(out.grantees.back()) && !ddl_.scope.catalog().has_version_26())
+      return AwaitsUpgrade("a privilege for this role");
   }
   const bool of_relations = kind == ObjectKind::kTable;
   const Privileges allowed =
@@ -182,6 +186,10 @@ StatusOr<std::vector<TablePtr>> GrantDdl::Relations(const GrantPrivileges& state
   for (const ParsedTableName& schema : statement.objects) {
     const DescriptorId id = ddl_.schemas.FindSchema(schema.name);
     if (!id) return NoSuchSchema(schema.name);
+    if (statement.target != GrantTarget::kSequence && statement.revoke && id != kOrrerySchemaId) {
+      for (const TablePtr& catalog : ddl_.schemas.virtual_tables())
+        if (catalog->descriptor.schema == id) out.push_back(catalog);
+    }
     RETURN_IF_ERROR(ddl_.privileges.CheckSchema(ddl_.context, id, kUsage));
     ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
     for (const TablePtr& table : tables) {
@@ -254,7 +262,7 @@ Status GrantDdl::ChangeRelation(const Change& change, const TablePtr& table, Gra
     ddl_.Warn("0LP01", "sequence \"" + table->name() + "\" only supports USAGE, SELECT, and UPDATE privileges");
     privileges &= AllPrivileges(kind);
   }
-  if (table->virtual_table && !is_sequence) return UnsupportedError("changing privileges of system catalogs");
+  if (table->virtual_table && !is_sequence) return ChangeCatalog(change, privileges, *table);
   TableDescriptor after = table->descriptor;
   const std::vector<Grant> before = GrantsInForce(kind, OwnerOf(after), after.grants, dialect);
   if (privileges != 0) {

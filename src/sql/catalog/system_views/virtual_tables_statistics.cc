@@ -22,7 +22,7 @@ Datum TimeOrNull(TimestampUs time) { return time == 0 ? Datum() : Datum::Int(tim
 void StatTables(const CatalogView& view, std::vector<Row>& rows) {
   for (const TablePtr& table : view.tables) {
     if (table->is_view()) continue;
-    const RowChanges changes = view.statistics == nullptr ? RowChanges() : view.statistics->ChangesOf(table->id());
+    const RowChanges changes = view.statistics ? view.statistics->ChangesSinceReset(table->id()) : RowChanges();
     const uint64_t since = view.statistics == nullptr ? 0 : view.statistics->ChangesSinceAnalyze(table->id());
     const TableSummary* const known = SummaryOf(view, table->id());
     const TableSummary summary = known == nullptr ? TableSummary() : *known;
@@ -51,6 +51,17 @@ void StatTables(const CatalogView& view, std::vector<Row>& rows) {
                     zero,
                     Datum::Int(int64_t(summary.analyze_count)),
                     Datum::Int(int64_t(summary.autoanalyze_count))});
+  }
+}
+
+// Scans are not counted for each transaction.
+void TransactionStatTables(const CatalogView& view, std::vector<Row>& rows) {
+  for (const TablePtr& table : view.tables) {
+    if (table->is_view()) continue;
+    const RowChanges changes = view.own_changes ? view.own_changes(table->id()) : RowChanges();
+    rows.push_back({Datum::Int(TableOid(*table)), Text(table->schema_name), Text(table->name()), Datum(), Datum(),
+                    Datum(), Datum(), Datum::Int(int64_t(changes.inserted)), Datum::Int(int64_t(changes.updated)),
+                    Datum::Int(int64_t(changes.deleted)), Datum::Int(0)});
   }
 }
 
@@ -138,6 +149,8 @@ constexpr RowMaker kStatisticsMakers[] = {
     {"pg_catalog.pg_stat_wal", kNoTables, &WalStatistics},
     {"pg_catalog.pg_stat_bgwriter", kNoTables, &BackgroundWriter},
     {"pg_catalog.pg_stat_user_tables", kTables, &StatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_xact_all_tables", kTables, &TransactionStatTables, kByAnalyzedTable},
+    {"pg_catalog.pg_stat_xact_user_tables", kTables, &TransactionStatTables, kByAnalyzedTable},
     {"pg_catalog.pg_statistic_ext", kTables, &StatisticsObjects, kByTableOfObject},
     {"pg_catalog.pg_stats", kTables, &Stats, kByDescribedTable},
 };

@@ -48,6 +48,7 @@
 #include "orrery/sql/session/replication_service.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
+#include "sql/session/commands/extension_scripts.h"
 #include "sql/session/definition_upgrader.h"
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/ddl_locks.h"
@@ -64,6 +65,7 @@
 #include "sql/session/runner/statement_compiler.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/runner/statement_runner.h"
+#include "sql/session/runner/typed_table_cascade.h"
 #include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_info_source.h"
@@ -337,6 +339,9 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
   for (const Type& type : types) steps.parameter_types.push_back(type.oid);
   const ParsedStatement& statement = call.compiled() ? substituted : written;
   RETURN_IF_ERROR(names_.Refresh());  // Functions() depends on the latest refresh
+  ASSIGN_OR_RETURN(const auto cascade, CascadeToTypedTables(state_.context, catalog_.Get(), roles_.acting(), written));
+  for (const ParsedStatement& part : cascade) RETURN_IF_ERROR(RunSchemaChange(part, sink, tag));
+  if (!cascade.empty()) return OkStatus();
   const bool has_query = HasQuery(statement.node);
   RETURN_IF_ERROR(UpgradeDefinitionsBefore(state_.context, statement.node, state_.shared.services,
                                            compiler_.OptionsFor(BindAs::kServer), catalog_.Get()));
@@ -377,7 +382,9 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     steps.made = result.made;
     if (has_query && steps.made && steps.made->descriptor.kind == RelationKind::kMaterializedView) {  // its rows follow
       ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
-      as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor));
+      using enum RestrictedOperation::Path;
+      as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor),
+                       state_.eval.format.dialect == Dialect::k17 ? kSafe : kGuarded);
     }
   }
 }
@@ -483,6 +490,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   } else {
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
   }
+  if (state_.extension_script != nullptr)
+    RETURN_IF_ERROR(CheckReusedByScript(*state_.extension_script, catalog_.Get(), ddl_result, state_.context));
   state_.SendNotes(sink);
   for (const DdlNotice& notice : ddl_result.notices) {
     state_.Warn(sink, notice.severity == "WARNING" ? Severity::kWarning : Severity::kNotice, notice.sqlstate,
@@ -508,6 +517,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
 }
 
 Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& statement, DdlResult& result) {
+  if (state_.extension_script != nullptr && statement->action == ReplicationStatement::Action::kCreate)
+    return UnsupportedError(std::string(statement->command) + " in the script of an extension");
   CatalogTxn& catalog = catalog_.Get();
   ASSIGN_OR_RETURN(AccessPtr access, catalog.FindAccess(state_.context));
   RETURN_IF_ERROR(catalog.RunDdl(state_.context, statement, result));

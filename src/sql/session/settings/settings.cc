@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/session/retained_memory.h"
 #include "sql/session/settings/setting_values.h"
@@ -20,10 +21,11 @@ std::string_view Trim(std::string_view s) {
   return s;
 }
 
-// The settings of pgvector. They have no default value, because the default depends on the index.
+// The settings of extensions. They have no default value, because that of pgvector's depends on the index.
 const SettingDefinition* FindExtensionSetting(std::string_view lower) {
   static constexpr SettingDefinition kSettings[] = {
       {.name = "hnsw.ef_search", .kind = SettingDefinition::Kind::kInt, .min = 1},
+      {.name = kWeakIsnSetting, .kind = SettingDefinition::Kind::kBool},
       {.name = "ivfflat.probes", .kind = SettingDefinition::Kind::kInt, .min = 1}};
   const auto* const found = std::ranges::find(kSettings, lower, &SettingDefinition::name);
   return found == std::end(kSettings) ? nullptr : found;
@@ -265,11 +267,19 @@ Status CheckMeansSomething(const SettingDefinition& d, std::string_view value) {
   static constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
       {"array_nulls", "off"},
       {"default_with_oids", "on"},
-      {"event_triggers", "off"},
       {"transform_null_equals", "on"},
   };
   if (std::ranges::find(kRefused, std::pair(d.name, value)) == std::end(kRefused)) return OkStatus();
   return UnsupportedError(std::string(d.name) + " = " + std::string(value));
+}
+
+// The settings of pg_cron would otherwise be accepted as custom parameters, and have no effect.
+Status CheckNotOfCron(const std::string& key) {
+  static constexpr std::string_view kNames[] = {
+      "database_name", "enable_superuser_jobs", "host",     "launch_active_jobs",    "log_min_messages", "log_run",
+      "log_statement", "max_running_jobs",      "timezone", "use_background_workers"};
+  if (!key.starts_with("cron.") || std::ranges::count(kNames, key.substr(key.find('.') + 1)) == 0) return OkStatus();
+  return UnsupportedError("the parameter " + key);
 }
 }  // namespace
 
@@ -306,6 +316,7 @@ Status Settings::Set(std::string_view name, std::string_view value, SettingScope
   std::string canonical(value);
   if (definition == nullptr) {
     if (key.find('.') == std::string::npos) return Unrecognized(name);
+    RETURN_IF_ERROR(CheckNotOfCron(key));
     if (const SettingDefinition* const known = FindExtensionSetting(key); known != nullptr && !value.empty()) {
       ASSIGN_OR_RETURN(canonical, Validate(*known, value));
     }
@@ -344,7 +355,7 @@ Status Settings::CheckStored(std::string_view name, std::string_view value) cons
   // It is stored as name=value, and would be read as another parameter.
   if (key.find('=') != std::string::npos)
     return {Code::kInvalidArgument, "42602", "invalid configuration parameter name \"" + std::string(name) + "\""};
-  if (definition == nullptr) return key.find('.') == std::string::npos ? Unrecognized(name) : OkStatus();
+  if (definition == nullptr) return key.find('.') == std::string::npos ? Unrecognized(name) : CheckNotOfCron(key);
   if (definition->access == SettingDefinition::Access::kReadOnly) return CannotChange(*definition);
   return Validate(*definition, value).status();
 }
@@ -610,6 +621,7 @@ void Settings::Changed() {
                   Get("datestyle").value_or("") + '\0' + Get("intervalstyle").value_or("") + '\0' +
                   Get("bytea_output").value_or("") + '\0' +
                   Get("extra_float_digits").value_or("") + (hot_.quotes_all_identifiers ? "q" : "");
+  if (Get(kWeakIsnSetting) == "on") hot_.plan_key += 'w';
   RefreshPlanner();
 }
 

@@ -73,38 +73,38 @@ constexpr CastRowData kVectorCasts[] = {
 };
 
 constexpr FunctionRow kHalfVectorFunctions[] = {
-    {15610, "l2_distance", "halfvec_l2_distance", "15600 15600", 701, 'f', 'i', true, false, 0},
-    {15611, "inner_product", "halfvec_inner_product", "15600 15600", 701, 'f', 'i', true, false, 0},
-    {15612, "cosine_distance", "halfvec_cosine_distance", "15600 15600", 701, 'f', 'i', true, false, 0},
-    {15613, "l1_distance", "halfvec_l1_distance", "15600 15600", 701, 'f', 'i', true, false, 0},
+    {15610, "l2_distance", "halfvec_l2_distance", "15600 15600", 701, 'f', 'i', true, false, 0, 26},
+    {15611, "inner_product", "halfvec_inner_product", "15600 15600", 701, 'f', 'i', true, false, 0, 26},
+    {15612, "cosine_distance", "halfvec_cosine_distance", "15600 15600", 701, 'f', 'i', true, false, 0, 26},
+    {15613, "l1_distance", "halfvec_l1_distance", "15600 15600", 701, 'f', 'i', true, false, 0, 26},
     {15614, "halfvec_negative_inner_product", "halfvec_negative_inner_product", "15600 15600", 701, 'f', 'i', true,
-     false, 0},
-    {15615, "vector_dims", "halfvec_vector_dims", "15600", 23, 'f', 'i', true, false, 0},
-    {15616, "l2_norm", "halfvec_l2_norm", "15600", 701, 'f', 'i', true, false, 0},
-    {15617, "l2_normalize", "halfvec_l2_normalize", "15600", kHalfVector, 'f', 'i', true, false, 0},
-    {15618, "subvector", "halfvec_subvector", "15600 23 23", kHalfVector, 'f', 'i', true, false, 0},
-    {15619, "halfvec_add", "halfvec_add", "15600 15600", kHalfVector, 'f', 'i', true, false, 0},
-    {15620, "halfvec_sub", "halfvec_sub", "15600 15600", kHalfVector, 'f', 'i', true, false, 0},
-    {15621, "halfvec_mul", "halfvec_mul", "15600 15600", kHalfVector, 'f', 'i', true, false, 0},
-    {15622, "halfvec_concat", "halfvec_concat", "15600 15600", kHalfVector, 'f', 'i', true, false, 0},
-    {15623, "halfvec_eq", "halfvec_eq", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15624, "halfvec_ne", "halfvec_ne", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15625, "halfvec_lt", "halfvec_lt", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15626, "halfvec_le", "halfvec_le", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15627, "halfvec_gt", "halfvec_gt", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15628, "halfvec_ge", "halfvec_ge", "15600 15600", 16, 'f', 'i', true, false, 0},
-    {15629, "halfvec_cmp", "halfvec_cmp", "15600 15600", 23, 'f', 'i', true, false, 0},
-    {15630, "halfvec_to_float4", "halfvec_to_float4", "15600", 1021, 'f', 'i', true, false, 0},
-    {15631, "array_to_halfvec", "array_to_halfvec", "1007", kHalfVector, 'f', 'i', true, false, 0},
-    {15632, "array_to_halfvec", "array_to_halfvec", "1021", kHalfVector, 'f', 'i', true, false, 0},
-    {15633, "array_to_halfvec", "array_to_halfvec", "1022", kHalfVector, 'f', 'i', true, false, 0},
-    {15634, "array_to_halfvec", "array_to_halfvec", "1231", kHalfVector, 'f', 'i', true, false, 0},
-    {15635, "binary_quantize", "halfvec_binary_quantize", "15600", 1560, 'f', 'i', true, false, 0},
-    {15636, "halfvec_send", "halfvec_send", "15600", 17, 'f', 'i', true, false, 0},
-    {15637, "vector_to_halfvec", "vector_to_halfvec", "14800", kHalfVector, 'f', 'i', true, false, 0},
-    {15638, "halfvec_to_vector", "halfvec_to_vector", "15600", kVector, 'f', 'i', true, false, 0},
-    {15639, "hamming_distance", "hamming_distance", "1560 1560", 701, 'f', 'i', true, false, 0},
-    {15640, "jaccard_distance", "jaccard_distance", "1560 1560", 701, 'f', 'i', true, false, 0},
+     false, 0, 26},
+    {15615, "vector_dims", "halfvec_vector_dims", "15600", 23, 'f', 'i', true, false, 0, 26},
+    {15616, "l2_norm", "halfvec_l2_norm", "15600", 701, 'f', 'i', true, false, 0, 26},
+    {15617, "l2_normalize", "halfvec_l2_normalize", "15600", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15618, "subvector", "halfvec_subvector", "15600 23 23", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15619, "halfvec_add", "halfvec_add", "15600 15600", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15620, "halfvec_sub", "halfvec_sub", "15600 15600", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15621, "halfvec_mul", "halfvec_mul", "15600 15600", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15622, "halfvec_concat", "halfvec_concat", "15600 15600", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15623, "halfvec_eq", "halfvec_eq", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15624, "halfvec_ne", "halfvec_ne", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15625, "halfvec_lt", "halfvec_lt", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15626, "halfvec_le", "halfvec_le", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15627, "halfvec_gt", "halfvec_gt", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15628, "halfvec_ge", "halfvec_ge", "15600 15600", 16, 'f', 'i', true, false, 0, 26},
+    {15629, "halfvec_cmp", "halfvec_cmp", "15600 15600", 23, 'f', 'i', true, false, 0, 26},
+    {15630, "halfvec_to_float4", "halfvec_to_float4", "15600", 1021, 'f', 'i', true, false, 0, 26},
+    {15631, "array_to_halfvec", "array_to_halfvec", "1007", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15632, "array_to_halfvec", "array_to_halfvec", "1021", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15633, "array_to_halfvec", "array_to_halfvec", "1022", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15634, "array_to_halfvec", "array_to_halfvec", "1231", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15635, "binary_quantize", "halfvec_binary_quantize", "15600", 1560, 'f', 'i', true, false, 0, 26},
+    {15636, "halfvec_send", "halfvec_send", "15600", 17, 'f', 'i', true, false, 0, 26},
+    {15637, "vector_to_halfvec", "vector_to_halfvec", "14800", kHalfVector, 'f', 'i', true, false, 0, 26},
+    {15638, "halfvec_to_vector", "halfvec_to_vector", "15600", kVector, 'f', 'i', true, false, 0, 26},
+    {15639, "hamming_distance", "hamming_distance", "1560 1560", 701, 'f', 'i', true, false, 0, 26},
+    {15640, "jaccard_distance", "jaccard_distance", "1560 1560", 701, 'f', 'i', true, false, 0, 26},
 };
 constexpr OperatorRow kHalfVectorOperators[] = {
     {15660, "<->", kHalfVector, kHalfVector, 701, 15610, 15660, 0, false, false},
@@ -443,6 +443,17 @@ Status ToHalves(EvalContext& context, Args a, Datum* out) {
   return OkStatus();
 }
 
+template <class Operation>
+Status CombineHalves(EvalContext& context, Args a, Datum* out) {
+  Datum wide;
+  RETURN_IF_ERROR((OfHalves<CombineVectors<Operation>, 2>(context, a, &wide)));
+  StatusOr<Datum> narrow = NarrowedVector(wide);
+  if (!narrow.ok()) return {Code::kOutOfRange, "22003", "value out of range: overflow"};
+  *out = *std::move(narrow);
+  if (std::ranges::count(HalvesOf(*out), 0) == std::ranges::count(FloatsOf(wide), 0.0F)) return OkStatus();
+  return {Code::kOutOfRange, "22003", "value out of range: underflow"};
+}
+
 Status SameVector(EvalContext&, Args a, Datum* out) {
   *out = a[0].Owned();
   return OkStatus();
@@ -463,9 +474,9 @@ void RegisterHalfVectorFunctions(EvaluatorTable& table) {
   table.Add("halfvec_cosine_distance", &OfHalves<MeasureVectors<CosineDistance>, 2>);
   table.Add("halfvec_inner_product", &OfHalves<MeasureVectors<InnerProduct>, 2>);
   table.Add("halfvec_negative_inner_product", &OfHalves<MeasureVectors<NegativeInnerProduct>, 2>);
-  table.Add("halfvec_add", &ToHalves<OfHalves<CombineVectors<std::plus<>>, 2>>);
-  table.Add("halfvec_sub", &ToHalves<OfHalves<CombineVectors<std::minus<>>, 2>>);
-  table.Add("halfvec_mul", &ToHalves<OfHalves<CombineVectors<std::multiplies<>>, 2>>);
+  table.Add("halfvec_add", &CombineHalves<std::plus<>>);
+  table.Add("halfvec_sub", &CombineHalves<std::minus<>>);
+  table.Add("halfvec_mul", &CombineHalves<std::multiplies<>>);
   table.Add("halfvec_concat", &ToHalves<OfHalves<ConcatenateVectors, 2>>);
   table.Add("halfvec_l2_normalize", &ToHalves<OfHalves<NormalizeVector, 1>>);
   table.Add("halfvec_subvector", &ToHalves<OfHalves<PartOfVector, 1>>);

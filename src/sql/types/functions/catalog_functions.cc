@@ -117,6 +117,7 @@ Status ToReg(EvalContext& c, Args a, Datum* out) {
   }
   const auto found = SessionOf(c).RegLookup(kType, a[0].as_bytes());
   *out = found.ok() ? Datum::Int(*found) : Datum();
+  if (!found.ok() && found.status().sqlstate() == "42602" && c.format.dialect == Dialect::k17) return OkStatus();
   const bool null = !found.ok() && (found.status().code() == Code::kNotFound || found.status().sqlstate() == "42725");
   return found.ok() || null ? OkStatus() : found.status();
 }
@@ -200,7 +201,14 @@ Status FunctionResult(EvalContext& c, Args a, Datum* out) {
 }
 Status FunctionDefinition(EvalContext& c, Args a, Datum* out) {
   ASSIGN_OR_RETURN(CatalogInfo* const catalog, CatalogOf(c));
-  return SetOptional(catalog->FunctionDefinition(Oid(a[0].as_int())), out);
+  RETURN_IF_ERROR(SetOptional(catalog->FunctionDefinition(Oid(a[0].as_int())), out));
+  if (out->is_null() || c.format.dialect == Dialect::k15) return OkStatus();
+  // A body in quotes is shown as it was written.
+  const std::string_view text = out->as_bytes(), generated = text.substr(0, text.find("\nAS $"));
+  const std::string_view signature = generated.substr(0, generated.find("\n LANGUAGE "));
+  std::string quoted = WithLaterKeywordsQuoted(signature, GeneratedText::kTypes);
+  quoted += WithLaterKeywordsQuoted(generated.substr(signature.size()), GeneratedText::kStatement);
+  return SetText(quoted.append(text.substr(generated.size())), out);
 }
 
 Status LiveTuples(EvalContext& c, Args a, Datum* out) {
@@ -292,7 +300,7 @@ void RegisterRoutineFunctions(EvaluatorTable& table) {
   using Part = CatalogInfo::RoutinePart;
   table.Add("pg_get_function_identity_arguments", &QuotingTypes<PartOfRoutine<Part::kIdentityArguments>>);
   table.Add("pg_get_function_arg_default", &InStringSyntax<PartOfRoutine<Part::kArgumentDefault>>);
-  table.Add("pg_get_function_sqlbody", &QuotingTypes<InStringSyntax<PartOfRoutine<Part::kSqlBody>>>);
+  table.Add("pg_get_function_sqlbody", &Quoting<PartOfRoutine<Part::kSqlBody>>);
   for (const char* symbol : {"pg_get_triggerdef", "pg_get_triggerdef_ext"})
     table.Add(symbol, &Quoting<PartOfRoutine<Part::kTriggerDefinition>>);
   for (const char* symbol : {"pg_function_is_visible", "pg_operator_is_visible", "pg_ts_config_is_visible"})
@@ -371,14 +379,14 @@ std::span<const FunctionRow> CatalogFunctionRows() {
       {2763, "regexp_matches", "regexp_matches_no_flags", "25 25", 1009, 'f', 'i', true, false, 0},
       {2764, "regexp_matches", "regexp_matches", "25 25 25", 1009, 'f', 'i', true, false, 0},
       {2509, "pg_get_expr", "pg_get_expr", "25 26 16", 25, 'f', 's', true, false, 0},
-      {3051, "xml_is_well_formed", "xml_is_well_formed", "25", 16, 'f', 's', true, false, 0},
-      {3052, "xml_is_well_formed_document", "xml_is_well_formed_document", "25", 16, 'f', 'i', true, false, 0},
-      {3053, "xml_is_well_formed_content", "xml_is_well_formed_content", "25", 16, 'f', 'i', true, false, 0},
-      {15480, "xmlparse_content", "xmlparse_content", "25", 142, 'f', 'i', true, false, 0},
-      {15481, "xmlparse_document", "xmlparse_document", "25", 142, 'f', 'i', true, false, 0},
-      {15482, "xmlserialize_content", "xmltotext", "142", 25, 'f', 'i', true, false, 0},
-      {15483, "xmlserialize_document", "xmlserialize_document", "142", 25, 'f', 'i', true, false, 0},
-      {15484, "xml_is_document", "xml_is_well_formed_document", "142", 16, 'f', 'i', true, false, 0},
+      {3051, "xml_is_well_formed", "xml_is_well_formed", "25", 16, 'f', 's', true, false, 0, 22},
+      {3052, "xml_is_well_formed_document", "xml_is_well_formed_document", "25", 16, 'f', 'i', true, false, 0, 22},
+      {3053, "xml_is_well_formed_content", "xml_is_well_formed_content", "25", 16, 'f', 'i', true, false, 0, 22},
+      {15480, "xmlparse_content", "xmlparse_content", "25", 142, 'f', 'i', true, false, 0, 26},
+      {15481, "xmlparse_document", "xmlparse_document", "25", 142, 'f', 'i', true, false, 0, 26},
+      {15482, "xmlserialize_content", "xmltotext", "142", 25, 'f', 'i', true, false, 0, 26},
+      {15483, "xmlserialize_document", "xmlserialize_document", "142", 25, 'f', 'i', true, false, 0, 26},
+      {15484, "xml_is_document", "xml_is_well_formed_document", "142", 16, 'f', 'i', true, false, 0, 26},
       {324, "json_send", "json_send", "114", 17, 'f', 'i', true, false, 0},
       {3803, "jsonb_send", "jsonb_send", "3802", 17, 'f', 'i', true, false, 0},
       {4004, "jsonpath_send", "jsonpath_send", "4072", 17, 'f', 'i', true, false, 0},

@@ -13,6 +13,7 @@
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/routine_caller.h"
 #include "orrery/sql/types/row_codec.h"
+#include "orrery/sql/types/soft_errors.h"
 #include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/binary_reader.h"
@@ -45,10 +46,7 @@ Status TryInput(EvalContext& context, Args a, Status& fault) {
   if (const TypeInfo* const info = FindType(type.oid); info == nullptr || info->kind == 'p')
     return UnsupportedError("input of type " + std::string(a[1].as_bytes()));
   fault = context.routines->ParseInput(type, a[0]).status();
-  if (fault.ok()) return fault;
-  const std::string_view category = fault.sqlstate().substr(0, 2);
-  const bool is_of_value = category == "22" || category == "23" || category == "3F" || category == "42";
-  return is_of_value && fault.sqlstate() != "42501" ? OkStatus() : fault;
+  return IsSoftError(fault) ? OkStatus() : fault;
 }
 
 Status InputIsValid(EvalContext& context, Args a, Datum* out) {
@@ -268,43 +266,51 @@ void RegisterLaterMathematics(EvaluatorTable& table) {
 // IsLaterFunction knows them by their OIDs.
 std::span<const FunctionRow> LaterFunctionRows() {
   static constexpr FunctionRow kRows[] = {
-      {15400, "any_value", "any_value", "2283", 2283, 'a', 'i', false, false, 0},
-      {15401, "pg_input_is_valid", "pg_input_is_valid", "25 25", 16, 'f', 's', true, false, 0},
-      {15402, "to_regtypemod", "to_regtypemod", "25", 23, 'f', 's', true, false, 0},
-      {15403, "pg_basetype", "pg_basetype", "2206", 2206, 'f', 's', true, false, 0},
-      {15404, "uuidv4", "gen_random_uuid", "", 2950, 'f', 'v', true, false, 0},
-      {15405, "uuidv7", "uuidv7", "", 2950, 'f', 'v', true, false, 0},
-      {15406, "uuidv7", "uuidv7", "1186", 2950, 'f', 'v', true, false, 0},
-      {15407, "uuid_extract_version", "uuid_extract_version", "2950", 21, 'f', 'i', true, false, 0},
-      {15408, "uuid_extract_timestamp", "uuid_extract_timestamp", "2950", 1184, 'f', 'i', true, false, 0},
-      {15409, "array_reverse", "array_reverse", "2277", 2277, 'f', 'i', true, false, 0},
-      {15410, "array_sort", "array_sort", "2277", 2277, 'f', 'i', true, false, 0},
-      {15411, "array_sort", "array_sort", "2277 16", 2277, 'f', 'i', true, false, 0},
-      {15412, "array_sort", "array_sort", "2277 16 16", 2277, 'f', 'i', true, false, 0},
-      {15413, "array_shuffle", "array_sample", "2277", 2277, 'f', 'v', true, false, 0},
-      {15414, "array_sample", "array_sample", "2277 23", 2277, 'f', 'v', true, false, 0},
-      {15415, "random", "random_integer", "23 23", 23, 'f', 'v', true, false, 0},
-      {15416, "random", "random_integer", "20 20", 20, 'f', 'v', true, false, 0},
-      {15417, "random", "random_numeric", "1700 1700", 1700, 'f', 'v', true, false, 0},
-      {15418, "random_normal", "random_normal", "701 701", 701, 'f', 'v', true, false, 2},
-      {15419, "erf", "erf", "701", 701, 'f', 'i', true, false, 0},
-      {15420, "erfc", "erfc", "701", 701, 'f', 'i', true, false, 0},
-      {15421, "gamma", "gamma", "701", 701, 'f', 'i', true, false, 0},
-      {15422, "lgamma", "lgamma", "701", 701, 'f', 'i', true, false, 0},
-      {15423, "date_add", "date_add", "1184 1186", 1184, 'f', 's', true, false, 0},
-      {15424, "date_add", "date_add", "1184 1186 25", 1184, 'f', 'i', true, false, 0},
-      {15425, "date_subtract", "date_subtract", "1184 1186", 1184, 'f', 's', true, false, 0},
-      {15426, "date_subtract", "date_subtract", "1184 1186 25", 1184, 'f', 'i', true, false, 0},
-      {15427, "to_bin", "to_bin32", "23", 25, 'f', 'i', true, false, 0},
-      {15428, "to_bin", "to_bin64", "20", 25, 'f', 'i', true, false, 0},
-      {15429, "to_oct", "to_oct32", "23", 25, 'f', 'i', true, false, 0},
-      {15430, "to_oct", "to_oct64", "20", 25, 'f', 'i', true, false, 0},
-      {15431, "crc32", "crc32", "17", 20, 'f', 'i', true, false, 0},
-      {15432, "crc32c", "crc32c", "17", 20, 'f', 'i', true, false, 0},
-      {15433, "xmltext", "xmltext", "25", 142, 'f', 'i', true, false, 0},
-      {15434, "timezone", "timestamptz_timestamp", "1184", 1114, 'f', 's', true, false, 0},
-      {15435, "timezone", "timestamp_timestamptz", "1114", 1184, 'f', 's', true, false, 0},
-      {15436, "timezone", "timetz_at_local", "1266", 1266, 'f', 's', true, false, 0},
+      {15400, "any_value", "any_value", "2283", 2283, 'a', 'i', false, false, 0, 22},
+      {15401, "pg_input_is_valid", "pg_input_is_valid", "25 25", 16, 'f', 's', true, false, 0, 22},
+      {15402, "to_regtypemod", "to_regtypemod", "25", 23, 'f', 's', true, false, 0, 22},
+      {15403, "pg_basetype", "pg_basetype", "2206", 2206, 'f', 's', true, false, 0, 22},
+      {15404, "uuidv4", "gen_random_uuid", "", 2950, 'f', 'v', true, false, 0, 22},
+      {15405, "uuidv7", "uuidv7", "", 2950, 'f', 'v', true, false, 0, 22},
+      {15406, "uuidv7", "uuidv7", "1186", 2950, 'f', 'v', true, false, 0, 22},
+      {15407, "uuid_extract_version", "uuid_extract_version", "2950", 21, 'f', 'i', true, false, 0, 22},
+      {15408, "uuid_extract_timestamp", "uuid_extract_timestamp", "2950", 1184, 'f', 'i', true, false, 0, 22},
+      {15409, "array_reverse", "array_reverse", "2277", 2277, 'f', 'i', true, false, 0, 22},
+      {15410, "array_sort", "array_sort", "2277", 2277, 'f', 'i', true, false, 0, 22},
+      {15411, "array_sort", "array_sort", "2277 16", 2277, 'f', 'i', true, false, 0, 22},
+      {15412, "array_sort", "array_sort", "2277 16 16", 2277, 'f', 'i', true, false, 0, 22},
+      {15413, "array_shuffle", "array_sample", "2277", 2277, 'f', 'v', true, false, 0, 22},
+      {15414, "array_sample", "array_sample", "2277 23", 2277, 'f', 'v', true, false, 0, 22},
+      {15415, "random", "random_integer", "23 23", 23, 'f', 'v', true, false, 0, 22},
+      {15416, "random", "random_integer", "20 20", 20, 'f', 'v', true, false, 0, 22},
+      {15417, "random", "random_numeric", "1700 1700", 1700, 'f', 'v', true, false, 0, 22},
+      {15418, "random_normal", "random_normal", "701 701", 701, 'f', 'v', true, false, 2, 22},
+      {15419, "erf", "erf", "701", 701, 'f', 'i', true, false, 0, 22},
+      {15420, "erfc", "erfc", "701", 701, 'f', 'i', true, false, 0, 22},
+      {15421, "gamma", "gamma", "701", 701, 'f', 'i', true, false, 0, 22},
+      {15422, "lgamma", "lgamma", "701", 701, 'f', 'i', true, false, 0, 22},
+      {15423, "date_add", "date_add", "1184 1186", 1184, 'f', 's', true, false, 0, 22},
+      {15424, "date_add", "date_add", "1184 1186 25", 1184, 'f', 'i', true, false, 0, 22},
+      {15425, "date_subtract", "date_subtract", "1184 1186", 1184, 'f', 's', true, false, 0, 22},
+      {15426, "date_subtract", "date_subtract", "1184 1186 25", 1184, 'f', 'i', true, false, 0, 22},
+      {15427, "to_bin", "to_bin32", "23", 25, 'f', 'i', true, false, 0, 22},
+      {15428, "to_bin", "to_bin64", "20", 25, 'f', 'i', true, false, 0, 22},
+      {15429, "to_oct", "to_oct32", "23", 25, 'f', 'i', true, false, 0, 22},
+      {15430, "to_oct", "to_oct64", "20", 25, 'f', 'i', true, false, 0, 22},
+      {15431, "crc32", "crc32", "17", 20, 'f', 'i', true, false, 0, 22},
+      {15432, "crc32c", "crc32c", "17", 20, 'f', 'i', true, false, 0, 22},
+      {15433, "xmltext", "xmltext", "25", 142, 'f', 'i', true, false, 0, 22},
+      {15434, "timezone", "timestamptz_timestamp", "1184", 1114, 'f', 's', true, false, 0, 26},
+      {15435, "timezone", "timestamp_timestamptz", "1114", 1184, 'f', 's', true, false, 0, 26},
+      {15436, "timezone", "timetz_at_local", "1266", 1266, 'f', 's', true, false, 0, 26},
+      {15472, "json_agg_strict", "", "2283", 114, 'a', 's', false, false, 0, 26},
+      {15473, "json_object_agg_strict", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15474, "json_object_agg_unique", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15475, "json_object_agg_unique_strict", "", "2276 2276", 114, 'a', 's', false, false, 0, 26},
+      {15476, "jsonb_agg_strict", "", "2283", 3802, 'a', 's', false, false, 0, 26},
+      {15477, "jsonb_object_agg_strict", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
+      {15478, "jsonb_object_agg_unique", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
+      {15479, "jsonb_object_agg_unique_strict", "", "2276 2276", 3802, 'a', 's', false, false, 0, 26},
   };
   return kRows;
 }
