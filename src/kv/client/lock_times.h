@@ -23,7 +23,7 @@ class LockTimes {
   void Add(std::span<const ClaimedLock> granted, Timestamp at) {
     for (const ClaimedLock& lock : granted) {
       const uint64_t hash = Hash64(lock.key);
-      if (!storage::Conflicts(lock.strength, lock.strength) || Find(hash) != nullptr) continue;
+      if (has_given_up_ || !storage::Conflicts(lock.strength, lock.strength) || Find(hash) != nullptr) continue;
       if (locks_.size() >= kUnindexed) positions_.emplace(hash, locks_.size());
       locks_.push_back({hash, at, lock.sequence});
     }
@@ -31,6 +31,11 @@ class LockTimes {
   void RollBackTo(uint32_t savepoint) {
     for (; !locks_.empty() && locks_.back().sequence > savepoint; locks_.pop_back())
       positions_.erase(locks_.back().key_hash);
+  }
+  // For a transaction whose locks may be missing without any failure. Only the versions of its rows protect it.
+  void GiveUp() {
+    RollBackTo(0);
+    has_given_up_ = true;
   }
 
   // Sets `locked_at`, which a conditional put gets from the write buffer.
@@ -65,6 +70,7 @@ class LockTimes {
 
   absl::InlinedVector<Lock, kUnindexed> locks_;  // oldest first
   absl::flat_hash_map<uint64_t, size_t> positions_;
+  bool has_given_up_ = false;
 };
 
 }  // namespace orrery::kv

@@ -116,7 +116,7 @@ void TxnCoordinator::Reset() {
   savepoints_.Restart();
   write_sequences_.clear();
   buffer_.Clear();
-  lock_times_.RollBackTo(0);
+  lock_times_ = {};
   left_locks_ = left_only_row_locks_ = false;
   locks_.Clear();
   reads_.Clear();
@@ -260,8 +260,8 @@ bool TxnCoordinator::ClaimLocks(const BatchResponse& response) {
   const size_t count = granted.size();
   const size_t listed = ledger.locks().size() + count;
   if (ledger.Add(granted)) {
-    // A new leaseholder lacks the locks that the ledger has dropped, although no failure has occurred.
-    if (ledger.locks().size() < listed || !env_.Has(Feature::kLockRecovery)) lock_times_.RollBackTo(0);
+    // A new leaseholder lacks the locks that the ledger has dropped.
+    if (ledger.locks().size() < listed || !env_.Has(Feature::kLockRecovery)) lock_times_.GiveUp();
     else lock_times_.Add(std::span(ledger.locks()).last(count), LockedAt(txn(), response));
     return true;
   }
@@ -565,7 +565,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   txn().ignored.clear();
   write_sequences_.clear();
   buffer_.Clear();
-  lock_times_.RollBackTo(0);
+  lock_times_ = {};
   reads_.Clear();
   txn_has_read_ = false;
   statement_has_read_ = false;

@@ -349,7 +349,9 @@ void LockTable::AddDiscovered(Admission& request, const storage::LockConflict& c
 void LockTable::OnAcquired(const TxnMeta& txn, std::string_view key, LockStrength strength,
                            LockDurability durability) {
   // Replicated locks are on disk: the table learns of them when they are met. Unreplicated ones live here.
-  const bool may_add = durability != LockDurability::kReplicated && keys_.size() < kKeysMax;
+  // A transaction that fills the table must not cost the others their locks. Its sequence number counts its requests.
+  const size_t keys_max = txn.sequence < kKeysMax / 8 ? 2 * kKeysMax : kKeysMax;
+  const bool may_add = durability != LockDurability::kReplicated && keys_.size() < keys_max;
   KeyLocks* const found = may_add ? &At(key) : Find(key);
   if (!found) return;
   for (LockHolder& holder : found->holders) {
