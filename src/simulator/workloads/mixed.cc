@@ -17,6 +17,17 @@ constexpr std::string_view kUsualErrorsRule =
 constexpr std::string_view kInternalErrorRule = "T17 no statement ends with an internal error";
 constexpr std::string_view kServiceRule = "R16 a node in the majority commits within ten seconds";
 constexpr uint64_t kParentSlots = 4;
+// Each change of an item is counted in an indexed column, and a deletion is skipped.
+constexpr std::string_view kItemsSchema =
+    "DROP TABLE IF EXISTS items, tally;"
+    "CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items SELECT generate_series(0, 39), 0;"
+    "CREATE TABLE tally (id int PRIMARY KEY, n int); CREATE INDEX ON tally (n); INSERT INTO tally VALUES (1, 0);"
+    "CREATE OR REPLACE FUNCTION tally() RETURNS trigger LANGUAGE plpgsql AS "
+    "'BEGIN UPDATE tally SET n = n + 1; RETURN new; END';"
+    "CREATE TRIGGER tally BEFORE UPDATE OR DELETE ON items FOR EACH ROW EXECUTE FUNCTION tally();";
+constexpr std::string_view kItemChanges[] = {
+    "UPDATE items SET n = n + 1", "DELETE FROM items",
+    "UPDATE items SET n = m + 1 FROM (SELECT n AS m FROM items WHERE id = 0 FOR UPDATE) AS first"};
 
 Status SleepBetween(const runtime::Context& context, Rng& rng, Duration low, Duration high) {
   return context.runtime().scheduler().SleepFor(context, rng.Between(low, high));
@@ -36,12 +47,17 @@ struct MixedStyle {
     for (uint64_t* const percent : {&one_snapshot, &watched, &rolled_back, &unbuffered, &split_meanwhile}) {
       if (rng.Percent(45)) *percent = 90;
     }
+    if (rng.Percent(25)) prepared = contested = 90;
+    runs_procedures = rng.Percent(30);
   }
   uint64_t one_snapshot = 40;
   uint64_t watched = 15;
   uint64_t rolled_back = 20;
   uint64_t unbuffered = 20;
   uint64_t split_meanwhile = 0;
+  uint64_t prepared = 20;
+  uint64_t contested = 30;
+  bool runs_procedures = false;
 };
 
 class MixedWorkload final : public Workload {
@@ -54,6 +70,7 @@ class MixedWorkload final : public Workload {
 
   Status Setup(ClientEnv& env) override {
     std::string sql = model_.Schema();
+    if (style_.runs_procedures) sql += kItemsSchema;
     for (uint64_t slot = 0; slot < kParentSlots; ++slot)
       sql += "INSERT INTO parents VALUES (" + std::to_string(++last_id_) + ", " + std::to_string(slot) + ");";
     SqlAnswer tables;
@@ -68,6 +85,7 @@ class MixedWorkload final : public Workload {
     if (kind < 5) return Judge(env, FinishAbandoned(env).status(), Conflicts::kNone);
     if (kind < 15) return Beat(env);
     if (kind < 30) return Judge(env, ReadSnapshots(env), Conflicts::kNone);
+    if (kind < 55 && style_.runs_procedures) return Judge(env, RunProcedure(env), Conflicts::kNone);
     const bool is_read_committed = !env.rng.Percent(style_.one_snapshot);
     const char* const level = is_read_committed     ? "READ COMMITTED"
                               : env.rng.Percent(60) ? "REPEATABLE READ"
@@ -134,6 +152,13 @@ class MixedWorkload final : public Workload {
     const Duration took = env.context.runtime().clock().MonoNow() - began;
     if (took > 10s && in_majority_.contains(env.life->node))
       report_.Violate(kServiceRule, "node " + ToString(env.life->node) + " needed " + std::to_string(took / 1s) + " s");
+  }
+
+  // After its COMMIT, a procedure cannot restart, which would hide a needless conflict.
+  static Status RunProcedure(ClientEnv& env) {
+    const std::string change(kItemChanges[env.rng.Below(std::size(kItemChanges))]);
+    const std::string rows = " WHERE id / 8 = " + std::to_string(env.rng.Below(5));
+    return SqlClient(env).Run("DO $$BEGIN COMMIT; " + change + rows + "; PERFORM pg_sleep(0.02); END$$");
   }
 
   static Status OpenSnapshot(SqlClient& client) {
@@ -258,7 +283,7 @@ class MixedWorkload final : public Workload {
 
   Status End(ClientEnv& env, Writer& writer) {
     const std::string verb = writer.rolls_back ? "ROLLBACK" : "COMMIT";
-    const bool prepares = env.rng.Percent(20);
+    const bool prepares = env.rng.Percent(style_.prepared);
     model_.BeginCommit(writer.increments);
     Status status = prepares ? EndInTwoPhases(env, writer.client, verb) : writer.client.Run(verb);
     const bool has_failed = !prepares && status.sqlstate() == "40001";
@@ -271,7 +296,7 @@ class MixedWorkload final : public Workload {
   Status EndInTwoPhases(ClientEnv& env, SqlClient& client, const std::string& verb) {
     const std::string name = verb + " " + std::to_string(++last_id_);
     const std::string slot = std::to_string(env.rng.Below(kParentSlots));
-    const bool is_contested = env.rng.Percent(30);
+    const bool is_contested = env.rng.Percent(style_.contested);
     if (is_contested) RETURN_IF_ERROR(AddChildren(env, client, slot, 50));
     attended_.insert(name);
     Status status = client.Run("PREPARE TRANSACTION '" + name + "'");
