@@ -1,5 +1,5 @@
-// LockTimes records when a transaction took the exclusive locks that exist only in a leaseholder's memory (T33). Pure,
-// and not thread-safe.
+// LockTimes records when a transaction took the locks that exist only in a leaseholder's memory (T33): exclusive ones,
+// and those of foreign key checks. Pure, and not thread-safe.
 //
 // Invariant: each later request that locks or writes such a key carries that time. The leaseholder would otherwise
 // grant the lock again, and so hide that another transaction has held it in between.
@@ -22,8 +22,8 @@ class LockTimes {
   // `at` is at or above the versions that were locked, and below any later ones.
   void Add(std::span<const ClaimedLock> granted, Timestamp at) {
     for (const ClaimedLock& lock : granted) {
-      const uint64_t hash = Hash64(lock.key);
-      if (has_given_up_ || !storage::Conflicts(lock.strength, lock.strength) || Find(hash) != nullptr) continue;
+      const uint64_t hash = HashOf(lock.key, lock.strength);
+      if (has_given_up_ || lock.strength == LockStrength::kShared || Find(hash) != nullptr) continue;
       if (locks_.size() >= kUnindexed) positions_.emplace(hash, locks_.size());
       locks_.push_back({hash, at, lock.sequence});
     }
@@ -40,13 +40,13 @@ class LockTimes {
 
   // Sets `locked_at`, which a conditional put gets from the write buffer.
   void Mark(std::span<Request> requests) const {
-    const auto mark = [&](auto* command) {
-      if (command == nullptr) return;
-      const Lock* const lock = locks_.empty() ? nullptr : Find(Hash64(command->key));
-      command->locked_at = lock != nullptr ? lock->at : Timestamp();
-    };
     for (Request& request : requests) {
       if (!LocksRows(request)) continue;
+      const auto mark = [&](auto* command) {
+        if (command == nullptr) return;
+        const Lock* const lock = locks_.empty() ? nullptr : Find(HashOf(command->key, LockOf(request)));
+        command->locked_at = lock != nullptr ? lock->at : Timestamp();
+      };
       mark(std::get_if<GetRequest>(&request));
       mark(std::get_if<PutRequest>(&request));
       mark(std::get_if<DeleteRequest>(&request));
@@ -60,6 +60,10 @@ class LockTimes {
     Timestamp at;
     uint32_t sequence;
   };
+  // A request for FOR KEY SHARE continues only a lock of that strength, and any other request an exclusive one.
+  static uint64_t HashOf(std::string_view key, LockStrength strength) {
+    return Hash64(key) + uint64_t(strength == LockStrength::kKeyShared);
+  }
   const Lock* Find(uint64_t hash) const {
     for (const Lock& lock : std::span(locks_).first(std::min(locks_.size(), kUnindexed))) {
       if (lock.key_hash == hash) return &lock;

@@ -237,6 +237,7 @@ void TxnCoordinator::NumberRequests() {
     txn().meta.sequence = view_sequence_;  // only reads come here then
     return;
   }
+  if (!Planted(PlantedBug::kRetakesLostLocks)) lock_times_.Mark(request_.requests);
   NumberMoves(request_.requests, last_sequence_);
   txn().meta.sequence = last_sequence_ + 1;
   last_sequence_ += uint32_t(request_.requests.size());
@@ -337,7 +338,6 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   const bool makes_record = nothing_left && left_locks_;
   request_.requests.swap(batch.requests);
   newer_.MarkWrites(request_.requests);
-  if (!Planted(PlantedBug::kRetakesLostLocks)) lock_times_.Mark(request_.requests);
   if (makes_record) request_.requests.emplace_back(HeartbeatTxnRequest{});
   SetLimits(batch, request_.header);
   NumberRequests();

@@ -4,6 +4,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/kv/concurrency/granted_locks.h"
 
 namespace orrery::kv {
 
@@ -269,10 +270,10 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
   return std::nullopt;
 }
 
-bool LockTable::IsHeldExclusivelyBy(const TxnMeta& txn, std::string_view key) const {
+bool LockTable::IsHeldBy(const TxnMeta& txn, std::string_view key, LockStrength requested) const {
   const KeyLocks* found = Find(key);
   const auto is_holder = [&](const LockHolder& holder) {
-    return holder.txn.id == txn.id && storage::Conflicts(holder.strength, holder.strength);
+    return holder.txn.id == txn.id && Continues(requested, holder.strength);
   };
   return found != nullptr && std::any_of(found->holders.begin(), found->holders.end(), is_holder);
 }

@@ -90,7 +90,7 @@ class ConcurrencyManager {
   bool TracksLocksIn(SpanRef span) const { return locks_.HasKeysIn(span); }
   // T33: whether `txn` has lost the lock that it took at `locked_at`, and another may have held the key since.
   LockFate FateOfLock(const TxnMeta& txn, std::string_view key, LockStrength strength, Timestamp locked_at) const {
-    if (locks_.IsHeldExclusivelyBy(txn, key)) return LockFate::kHeld;
+    if (locks_.IsHeldBy(txn, key, strength)) return LockFate::kHeld;
     return granted_.MayInclude(key, strength, locked_at) ? LockFate::kLostToAnother : LockFate::kLost;
   }
 

@@ -57,7 +57,7 @@ class LockTable {
   // Another transaction that keeps `txn` from locking the key by a lock in memory, and of whose record nothing has been
   // heard here. Null: none. Valid until the table changes.
   const TxnMeta* UnheardHolder(const TxnMeta& txn, std::string_view key, LockStrength strength) const;
-  bool IsHeldExclusivelyBy(const TxnMeta& txn, std::string_view key) const;
+  bool IsHeldBy(const TxnMeta& txn, std::string_view key, LockStrength requested) const;  // see Continues
   bool HasKeysIn(SpanRef span) const;
   // Leaves all queues; keys it claimed go to the next.
   void Dequeue(Admission& request, Woken& woken);

@@ -12,10 +12,11 @@ Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength stre
   // An earlier request has passed this check and replicated the lock.
   ASSIGN_OR_RETURN(const auto stored, storage::MvccScanLocks(e.reader, key, ""));
   const auto is_own = [&](const storage::LockConflict& lock) {
-    return lock.txn.id == e.txn->id && storage::Conflicts(lock.strength, lock.strength);
+    return lock.txn.id == e.txn->id && Continues(strength, lock.strength);
   };
   if (std::ranges::any_of(stored, is_own)) return OkStatus();
   if (fate == LockFate::kLost) {
+    if (strength == LockStrength::kKeyShared) return OkStatus();  // it allows updates, and a deletion shows (T23)
     // The request itself waits for an intent, and is then evaluated again.
     const Status unchanged = storage::MvccRefresh(e.reader, key, "", locked_at, Timestamp::Max(), e.txn);
     const auto* changed = unchanged.payload<storage::RefreshFailedError>();
