@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-#include "kv/client/lock_ledger.h"
+#include "kv/client/locks/lock_ledger.h"
 #include "orrery/kv/client/kv_client.h"
 
 namespace orrery::kv {

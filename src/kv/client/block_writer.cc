@@ -71,7 +71,8 @@ KvBlock BlockWriter::BlockAt(size_t& next, const Limits& limits) {
   const auto left = size_t(std::ranges::partition_point(rest, is_of_index) - rest.begin());
   const size_t share = 1 + (left - 1) / (1 + (left - 1) / limits.pairs_max);
   KvBlock block;
-  for (const size_t end = next + left; next < end && block.count() < share && block.bytes() < limits.bytes_max; ++next) {
+  const size_t end = next + left;
+  for (; next < end && block.count() < share && block.bytes() < limits.bytes_max; ++next) {
     if (next + kAhead < end) __builtin_prefetch(KeyOf(pairs_[next + kAhead]).data());
     if (!IsReplaced(next)) block.Append(KeyOf(pairs_[next]), ValueOf(pairs_[next]));
   }

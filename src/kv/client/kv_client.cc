@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "kv/client/claims_survey.h"
 #include "kv/client/cold_reads.h"
 #include "kv/client/export.h"
+#include "kv/client/locks/claims_survey.h"
 #include "kv/client/past_txn.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"

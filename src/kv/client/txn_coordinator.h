@@ -25,7 +25,7 @@
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
 #include "kv/client/concurrent_blocks.h"
-#include "kv/client/lock_times.h"
+#include "kv/client/locks/lock_times.h"
 #include "kv/client/newer_versions.h"
 #include "kv/client/read_set.h"
 #include "kv/client/savepoints.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/client/lock_times.h"
+#include "kv/client/locks/lock_times.h"
 #include "kv/client/newer_versions.h"
 #include "kv/client/read_set.h"
 #include "kv/client/savepoints.h"

@@ -1,4 +1,4 @@
-#include "kv/client/lock_ledger.h"
+#include "kv/client/locks/lock_ledger.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
-// SkippedRows collects the rows that a statement has locked and a trigger has kept it from changing. The client may rely
-// on their locks, but no write would notice their loss, so they are replicated (T33). Not thread-safe.
+// SkippedRows collects the rows that a statement has locked and a trigger has kept it from changing. The client may
+// rely on their locks, but no write would notice their loss, so they are replicated (T33). Not thread-safe.
 //
 // Invariant: a statement calls KeepLocks before it ends or returns a row.
 #pragma once

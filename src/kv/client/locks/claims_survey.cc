@@ -1,4 +1,4 @@
-#include "kv/client/claims_survey.h"
+#include "kv/client/locks/claims_survey.h"
 
 #include <algorithm>
 #include <set>
