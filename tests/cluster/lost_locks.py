@@ -20,7 +20,10 @@ FOR_KEY_SHARE = FOR_UPDATE.replace("UPDATE", "KEY SHARE")
 DELETE = f"DELETE FROM {ranges.TABLE} WHERE id = {{}}"
 SKIPPED_UPSERT = (f"INSERT INTO {ranges.TABLE} SELECT * FROM {ranges.TABLE} WHERE id = {{}} "
                   "ON CONFLICT (id) DO UPDATE SET v = 'y' WHERE false")
-PAIRS = [*itertools.product((TOUCH, UPSERT, REPLACE), (TOUCH, REPLACE, FOR_UPDATE)), (DELETE, FOR_KEY_SHARE)]
+PAIRS = [*itertools.product((TOUCH, UPSERT, REPLACE), (TOUCH, REPLACE, FOR_UPDATE)), (DELETE, FOR_KEY_SHARE),
+         ("INSERT INTO children VALUES ({})", FOR_UPDATE), (TOUCH, FOR_UPDATE), (TOUCH, FOR_UPDATE)]
+# The last holders lock their rows a second time, which must not hide the loss.
+AGAIN = {len(PAIRS) - 2: f"{FOR_UPDATE}; ", len(PAIRS) - 1: f"{DELETE}; "}
 
 
 def attempt(session, statement):
@@ -49,8 +52,8 @@ def check_lost(cluster, leader, other):
         session.query(f"{TOUCH.format(19)}; {insert}")
         cluster.signal(leader, signal.SIGCONT)
         cluster.wait_whole(60)
-        for holder, (lock, rival) in zip(holders, PAIRS):
-            outcome = attempt(holder, "COMMIT")
+        for row, (holder, (lock, rival)) in enumerate(zip(holders, PAIRS)):
+            outcome = attempt(holder, AGAIN.get(row, "").format(row) + "COMMIT")
             check(outcome == "40001", f"{lock}, then {rival} by another transaction: {outcome}")
             holder.close()
         outcome = attempt(collider, insert)
@@ -77,6 +80,7 @@ def test(run):
     cluster.up()
     with cluster.session(1, 60) as session:
         session.query(f"CREATE TABLE ledger (n int); CREATE TABLE {ranges.TABLE} (id int PRIMARY KEY, v text)")
+        session.query(f"CREATE TABLE children (id int REFERENCES {ranges.TABLE})")
         session.query(f"INSERT INTO {ranges.TABLE} SELECT g, 'x' FROM generate_series(0, 20) g")
         session.query(f"ALTER TABLE {ranges.TABLE} SPLIT AT VALUES (0)")
         right = int(session.rows(f"SHOW RANGES FROM TABLE {ranges.TABLE}")[-1][0])
