@@ -198,6 +198,23 @@ void LockTable::Queue(Admission& request, KeyLocks& key, LockStrength strength) 
   }
 }
 
+// A batch takes all its locks or none, so another transaction may take an earlier key while it waits. Its claim on the
+// later key would then deadlock with that transaction, although both lock in the same order.
+void LockTable::LeaveLaterQueues(Admission& request, const KeyLocks& awaited, Woken& woken) {
+  const auto position = [&](const KeyLocks& key) {
+    const auto covers = [&](const LockSpan& lock) { return lock.span.Contains(key.key); };
+    return std::pair(std::ranges::find_if(request.spec_.locks, covers), std::string_view(key.key));
+  };
+  for (auto& keys = request.queued_at_; !keys.empty() && position(*keys.back()) > position(awaited); keys.pop_back())
+    LeaveQueue(request, *keys.back(), woken);
+}
+
+void LockTable::LeaveQueue(Admission& request, KeyLocks& key, Woken& woken) {
+  std::erase(key.readers, &request);
+  if (std::erase_if(key.queue, [&](const QueuedLocker& q) { return q.request == &request; }) > 0) HandOver(key, woken);
+  EraseIfUnused(key);
+}
+
 bool LockTable::VisitKey(Admission& request, KeyLocks& key, LockStrength strength, ScanResult& result,
                          Woken& woken) {
   const size_t to_resolve = result.resolve.size();
@@ -205,6 +222,7 @@ bool LockTable::VisitKey(Admission& request, KeyLocks& key, LockStrength strengt
   if (result.resolve.size() > to_resolve) return true;  // not in the way once they are resolved
   std::optional<LockWait> wait = Obstacle(request, key, strength);
   if (!wait) return true;
+  LeaveLaterQueues(request, key, woken);
   Queue(request, key, strength);
   request.waits_at_ = &key;
   result.wait = std::move(wait);
@@ -311,12 +329,7 @@ void LockTable::HandOver(KeyLocks& key, Woken& woken) {
 
 void LockTable::Dequeue(Admission& request, Woken& woken) {
   request.waits_at_ = nullptr;
-  for (KeyLocks* key : request.queued_at_) {
-    std::erase(key->readers, &request);
-    const size_t left = std::erase_if(key->queue, [&](const QueuedLocker& q) { return q.request == &request; });
-    if (left > 0) HandOver(*key, woken);
-    EraseIfUnused(*key);
-  }
+  for (KeyLocks* key : request.queued_at_) LeaveQueue(request, *key, woken);
   request.queued_at_.clear();
 }
 
