@@ -2,6 +2,8 @@
 """A statement that changes many rows waits for them in key order, although it writes blocks concurrently (T46).
 A cascade that leaves its locks to its writes sees the changes that it has waited for."""
 
+import itertools
+
 from between_sessions import later, wait_blocked
 from harness import run as run_module, servers
 from harness.run import Run, check
@@ -41,6 +43,41 @@ def cascade_meets_a_moved_child(run: Run, server: servers.Cluster) -> None:
             check(small.rows(query) == [("25000", "0")], f"only the moved child is left: {query}")
 
 
+def ordered_locks_do_not_deadlock(run: Run, server: servers.Cluster) -> None:
+    """One session locks all rows with a statement, and another two of them singly, in the same order."""
+    with server.session(1, 120) as single, server.session(1, 120) as batch, server.session(1, 120) as first:
+        single.query("""
+            CREATE TABLE whole (id int PRIMARY KEY); CREATE TABLE split (id int PRIMARY KEY);
+            CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY LIST (id);
+            CREATE TABLE odd PARTITION OF parts FOR VALUES IN (1, 3); CREATE TABLE even PARTITION OF parts DEFAULT""")
+        for table in "split", "even":
+            single.query(f"ALTER TABLE {table} SPLIT AT VALUES (2)")
+        for table in "whole", "split", "parts":
+            single.query(f"INSERT INTO {table} SELECT generate_series(1, 4)")
+            for early, late in itertools.permutations(range(1, 5), 2):
+                touch = f"UPDATE {table} SET id = id WHERE id = "
+                single.query(f"BEGIN; {touch}{early}")
+                batch.query("BEGIN; SELECT FROM whole")  # so that a deadlock is not retried
+                order = "ASC" if early < late else "DESC"
+                outcome, thread = later(batch, f"SELECT FROM {table} ORDER BY id {order} FOR UPDATE; COMMIT", 120)
+                wait_blocked(run, single, batch.backend_key[0])
+                single.query(f"{touch}{late}; COMMIT")
+                thread.join()
+                check(outcome[0][0] == "", f"{table}, rows {early} and {late}: {outcome}")
+        # The batch is first in the queue of the late row, and finds the early one taken when its turn comes.
+        touch = "UPDATE whole SET id = id"
+        first.query(f"BEGIN; {touch} WHERE id = 2")
+        waiting = []
+        for session, statements in (batch, touch), (single, f"{touch} WHERE id = 1; {touch} WHERE id = 2"):
+            session.query("BEGIN; SELECT FROM whole")
+            waiting.append(later(session, statements + "; COMMIT", 120))
+            wait_blocked(run, first, session.backend_key[0])
+        first.query("COMMIT")
+        for outcome, thread in waiting:
+            thread.join()
+            check(outcome[0][0] == "", f"a claim on a later row: {outcome}")
+
+
 def test(run: Run) -> None:
     server = servers.Cluster(run, 1)
     server.up()
@@ -50,6 +87,7 @@ def test(run: Run) -> None:
     holds_no_later_rows(run, server, "UPDATE stock SET v = v + 1", f"{ROWS} {ROWS + 20}")
     holds_no_later_rows(run, server, "DELETE FROM stock WHERE v < 15", "2 42")
     cascade_meets_a_moved_child(run, server)
+    ordered_locks_do_not_deadlock(run, server)
     server.down()
 
 

@@ -12,6 +12,7 @@
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/left_locks.h"
 #include "sql/exec/dml/moved_rows.h"
+#include "sql/exec/dml/ordered_locks.h"
 #include "sql/exec/dml/update_lock.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
@@ -370,7 +371,9 @@ class LockRowsOperator final : public RowOperator {
   // A row that has moved is written at its new key, which the statement's scan may still come to: from then on the scan
   // must not see the statement's writes.
   Status RunLocks(ExecState& state, const PhysicalLockRows::Target& target, kv::Batch& batch) const {
-    RETURN_IF_ERROR(state.RunKv(batch, target.table.get()));
+    const bool is_ordered =
+        node_.purpose == LockPurpose::kHold && KvStrength(target.lock.strength) != kv::LockStrength::kKeyShared;
+    RETURN_IF_ERROR(is_ordered ? LockInOrder(state, *target.table, batch) : state.RunKv(batch, target.table.get()));
     ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *target.table, batch));
     if (!has_moved || node_.purpose != LockPurpose::kWrite || state.own_writes_up_to != 0) return OkStatus();
     return state.HideOwnWrites();
