@@ -78,6 +78,25 @@ def ordered_locks_do_not_deadlock(run: Run, server: servers.Cluster) -> None:
             check(outcome[0][0] == "", f"a claim on a later row: {outcome}")
 
 
+def ordered_locks_keep_earlier_blocks(run: Run, server: servers.Cluster) -> None:
+    """A block meets a lock and is written again, while a subquery releases the locks that it took out of order."""
+    with server.session(1, 120) as large, server.session(1, 120) as first, server.session(1, 120) as second:
+        large.query("""
+            CREATE TABLE pairs (g int, id int, PRIMARY KEY (g, id)); INSERT INTO pairs VALUES (12500, 1), (12500, 2);
+            CREATE TABLE totals (id int PRIMARY KEY, n int); INSERT INTO totals SELECT generate_series(1, 13000), 0""")
+        first.query("BEGIN; SELECT FROM totals WHERE id = 8000 FOR UPDATE")
+        second.query("BEGIN; SELECT FROM pairs WHERE id = 1 FOR UPDATE")
+        outcome, thread = later(large, "UPDATE totals SET n = 1 + cardinality(array("
+                                "SELECT id FROM pairs WHERE g = totals.id ORDER BY id DESC FOR UPDATE))", 120)
+        for holder in first, second:
+            is_awaited = f"SELECT pg_backend_pid() = ANY (pg_blocking_pids({large.backend_key[0]}))"
+            run.wait_until(lambda: holder.value(is_awaited) == "t", 60, "the statement waits for this session")
+            holder.query("ROLLBACK")
+        thread.join()
+        check(outcome[0][0] == "", f"the update has failed: {outcome}")
+        check(first.value("SELECT sum(n) FROM totals") == "13002", "the update has missed rows")
+
+
 def test(run: Run) -> None:
     server = servers.Cluster(run, 1)
     server.up()
@@ -88,6 +107,7 @@ def test(run: Run) -> None:
     holds_no_later_rows(run, server, "DELETE FROM stock WHERE v < 15", "2 42")
     cascade_meets_a_moved_child(run, server)
     ordered_locks_do_not_deadlock(run, server)
+    ordered_locks_keep_earlier_blocks(run, server)
     server.down()
 
 

@@ -45,6 +45,7 @@ Status TxnCoordinator::ResendBlock(const runtime::Context& context, SentBlock& b
 
 Status TxnCoordinator::VoidBlocks(const runtime::Context& context, std::span<const SentBlock* const> blocks) {
   BatchRequest release;
+  rewritten_ = {blocks.front()->sequence, last_sequence_};
   for (const SentBlock* block : blocks) {
     const SequenceRange sequences{block->sequence, block->sequence};
     std::erase(write_sequences_, block->sequence);

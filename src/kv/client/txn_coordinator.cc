@@ -113,6 +113,7 @@ void TxnCoordinator::Reset() {
   state_ = State::kOpen;
   last_sequence_ = 0;
   replicated_sequence_ = 0;
+  rewritten_.reset();
   savepoints_.Restart();
   write_sequences_.clear();
   buffer_.Clear();

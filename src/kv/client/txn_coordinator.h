@@ -224,6 +224,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   LockTimes lock_times_;
   Savepoints savepoints_;
   uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
+  std::optional<SequenceRange> rewritten_;  // of the blocks that were voided, and written again under later numbers
   struct Suspended {
     ReadView view;
     NewerVersions::ByKey newer;

@@ -52,6 +52,11 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   if (is_client && (state_ == State::kFailed || state_ == State::kGaveUp)) state_ = State::kOpen;
   RETURN_IF_ERROR(CheckUsable());
   if (savepoint >= last_sequence_) return OkStatus();
+  if (rewritten_ && savepoint < rewritten_->first) rewritten_.reset();
+  if (rewritten_ && savepoint <= rewritten_->last) {
+    state_ = State::kFailed;
+    return failed_with_ = InternalError("T46: a rollback would lose a block that was in flight at its savepoint");
+  }
   buffer_.RollbackTo(savepoint);
   lock_times_.RollBackTo(savepoint);
   auto& ignored = txn().ignored;

@@ -7,6 +7,7 @@
 
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "sql/exec/dml/sorted_writes.h"
 
 namespace orrery::sql {
 namespace {
@@ -20,6 +21,7 @@ bool AscendInOneTable(std::span<const kv::Request> locks) {
 // Returns false, and holds none of the new locks, if it would have to wait.
 StatusOr<bool> TryToLockAll(const ExecState& state, const Table& table, kv::Batch& batch) {
   kv::Txn& txn = *state.env.txn;
+  RETURN_IF_ERROR(AwaitAllBlocks(*state.context, txn));
   const uint32_t before = txn.CreateSavepoint(kv::SavepointUse::kClient);
   batch.wait = kv::WaitPolicy::kError;
   Status status = state.RunKv(batch, &table);

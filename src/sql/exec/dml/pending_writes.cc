@@ -103,6 +103,7 @@ Status PendingWrites::Send(const runtime::Context& context, ExecEnv& env, const 
   if (batch.requests.empty()) return OkStatus();
   const uint64_t many_rows = SeededLimit(env.workspace, SeededChoice::kWriteBlocks, kManyRows);
   if (std::optional<kv::BlockWriter> pairs = NewPairsOf(batch, writer.table(), many_rows)) {
+    RETURN_IF_ERROR(AwaitAllBlocks(context, *env.txn));
     const uint32_t before = env.txn->CreateSavepoint(kv::SavepointUse::kStatement);
     Status status = InsertBlocks(context, env, writer.table(), *pairs);
     // The error must name the first row with a duplicate key, so the block is undone and the rows are sent in order.

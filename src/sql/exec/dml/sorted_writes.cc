@@ -64,4 +64,9 @@ Status SortedWrites::Await(const runtime::Context& context, const Table& table) 
   return pipeline_ == nullptr ? OkStatus() : ToSqlError(std::exchange(pipeline_, nullptr)->Await(context), &table);
 }
 
+Status AwaitAllBlocks(const runtime::Context& context, kv::Txn& txn) {
+  kv::BlockPipeline* const pipeline = txn.pipeline();
+  return pipeline == nullptr ? OkStatus() : ToSqlError(pipeline->Await(context));
+}
+
 }  // namespace orrery::sql

@@ -35,4 +35,8 @@ class SortedWrites {
   kv::BlockPipeline* pipeline_ = nullptr;  // until Await
 };
 
+// Waits for the blocks that any part of the statement has in flight. This must precede a savepoint, because a block may
+// have to be written again under a later sequence number.
+Status AwaitAllBlocks(const runtime::Context& context, kv::Txn& txn);
+
 }  // namespace orrery::sql
