@@ -149,7 +149,8 @@ std::optional<LockWait> LockTable::Obstacle(const Admission& request, const KeyL
   for (const QueuedLocker& earlier : key.queue) {
     if (earlier.request->sequence() >= request.sequence()) break;
     const TxnMeta* txn = earlier.request->spec().txn;
-    if (txn && !IsOwn(request, *txn) && storage::Conflicts(earlier.strength, strength) && !MayBeOvertaken(key, earlier))
+    if (!txn || IsOwn(request, *txn) || !storage::Conflicts(earlier.strength, strength)) continue;
+    if (!MayBeOvertaken(key, earlier) && !YieldsClaim(*earlier.request, key, request))
       return wait_for(*txn, true, true);
   }
   return std::nullopt;
@@ -198,21 +199,20 @@ void LockTable::Queue(Admission& request, KeyLocks& key, LockStrength strength) 
   }
 }
 
-// A batch takes all its locks or none, so another transaction may take an earlier key while it waits. Its claim on the
-// later key would then deadlock with that transaction, although both lock in the same order.
-void LockTable::LeaveLaterQueues(Admission& request, const KeyLocks& awaited, Woken& woken) {
-  const auto position = [&](const KeyLocks& key) {
-    const auto covers = [&](const LockSpan& lock) { return lock.span.Contains(key.key); };
-    return std::pair(std::ranges::find_if(request.spec_.locks, covers), std::string_view(key.key));
-  };
-  for (auto& keys = request.queued_at_; !keys.empty() && position(*keys.back()) > position(awaited); keys.pop_back())
-    LeaveQueue(request, *keys.back(), woken);
-}
-
-void LockTable::LeaveQueue(Admission& request, KeyLocks& key, Woken& woken) {
-  std::erase(key.readers, &request);
-  if (std::erase_if(key.queue, [&](const QueuedLocker& q) { return q.request == &request; }) > 0) HandOver(key, woken);
-  EraseIfUnused(key);
+// A batch takes all its locks or none, so other transactions may take its earlier keys while it waits. Its claim on a
+// later key would deadlock with them, although all lock in the same order. The claim therefore yields to a transaction
+// that is waited for between the two keys. It yields to no other, or the batch could starve.
+bool LockTable::YieldsClaim(const Admission& claimant, const KeyLocks& key, const Admission& request) const {
+  constexpr int kSearchedKeysMax = 4096;
+  if (claimant.waits_at_ == nullptr || claimant.waits_at_ == &key) return false;
+  const auto& [low, high] = std::minmax(claimant.waits_at_->key, key.key);
+  const auto is_own = [&](const LockHolder& holder) { return IsOwn(request, holder.txn); };
+  int searched = 0;
+  for (auto it = keys_.find(low); it != keys_.end() && it->first <= high; ++it) {
+    if (++searched > kSearchedKeysMax) return true;
+    if (!it->second->queue.empty() && std::ranges::any_of(it->second->holders, is_own)) return true;
+  }
+  return false;
 }
 
 bool LockTable::VisitKey(Admission& request, KeyLocks& key, LockStrength strength, ScanResult& result,
@@ -222,7 +222,6 @@ bool LockTable::VisitKey(Admission& request, KeyLocks& key, LockStrength strengt
   if (result.resolve.size() > to_resolve) return true;  // not in the way once they are resolved
   std::optional<LockWait> wait = Obstacle(request, key, strength);
   if (!wait) return true;
-  LeaveLaterQueues(request, key, woken);
   Queue(request, key, strength);
   request.waits_at_ = &key;
   result.wait = std::move(wait);
@@ -329,7 +328,12 @@ void LockTable::HandOver(KeyLocks& key, Woken& woken) {
 
 void LockTable::Dequeue(Admission& request, Woken& woken) {
   request.waits_at_ = nullptr;
-  for (KeyLocks* key : request.queued_at_) LeaveQueue(request, *key, woken);
+  for (KeyLocks* key : request.queued_at_) {
+    std::erase(key->readers, &request);
+    const size_t left = std::erase_if(key->queue, [&](const QueuedLocker& q) { return q.request == &request; });
+    if (left > 0) HandOver(*key, woken);
+    EraseIfUnused(*key);
+  }
   request.queued_at_.clear();
 }
 

@@ -116,8 +116,7 @@ class LockTable {
   void DropHolders(SpanRef span, Woken& woken, const Predicate& goes);
   void Queue(Admission& request, KeyLocks& key, LockStrength strength);
   void HandOver(KeyLocks& key, Woken& woken);
-  void LeaveQueue(Admission& request, KeyLocks& key, Woken& woken);
-  void LeaveLaterQueues(Admission& request, const KeyLocks& awaited, Woken& woken);
+  bool YieldsClaim(const Admission& claimant, const KeyLocks& key, const Admission& request) const;
   void EraseIfUnused(KeyLocks& key);
   const KnownRecord* Known(const TxnMeta& txn) const;
 
