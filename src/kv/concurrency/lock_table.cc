@@ -290,7 +290,8 @@ std::optional<LockWait> LockTable::WouldWaitAt(const TxnMeta* txn, std::string_v
 bool LockTable::IsHeldBy(const TxnMeta& txn, std::string_view key, LockStrength requested) const {
   const KeyLocks* found = Find(key);
   const auto is_holder = [&](const LockHolder& holder) {
-    return holder.txn.id == txn.id && Continues(requested, holder.strength);
+    return holder.txn.id == txn.id &&
+           (holder.durability == LockDurability::kUnreplicated || Continues(requested, holder.strength));
   };
   return found != nullptr && std::any_of(found->holders.begin(), found->holders.end(), is_holder);
 }

@@ -17,7 +17,7 @@ namespace orrery::kv {
 
 // What has become of a lock in memory. kLostToAnother: a transaction may have locked the key since, without a version.
 enum class LockFate : uint8_t { kHeld, kLost, kLostToAnother };
-// Whether the lock that a transaction holds can be the one that the `locked_at` of its request refers to.
+// Whether a replicated lock can have replaced the one that the `locked_at` of a request refers to.
 inline bool Continues(storage::LockStrength requested, storage::LockStrength held) {
   return requested == storage::LockStrength::kKeyShared || storage::Conflicts(held, held);
 }

@@ -1,5 +1,4 @@
-// LockTimes records when a transaction took the locks that exist only in a leaseholder's memory (T33): exclusive ones,
-// and those of foreign key checks. Pure, and not thread-safe.
+// LockTimes records when a transaction first locked each key in a leaseholder's memory (T33). Pure, not thread-safe.
 //
 // Invariant: each later request that locks or writes such a key carries that time. The leaseholder would otherwise
 // grant the lock again, and so hide that another transaction has held it in between.
@@ -22,8 +21,8 @@ class LockTimes {
   // `at` is at or above the versions that were locked, and below any later ones.
   void Add(std::span<const ClaimedLock> granted, Timestamp at) {
     for (const ClaimedLock& lock : granted) {
-      const uint64_t hash = HashOf(lock.key, lock.strength);
-      if (has_given_up_ || lock.strength == LockStrength::kShared || Find(hash) != nullptr) continue;
+      const uint64_t hash = Hash64(lock.key);
+      if (has_given_up_ || Find(hash) != nullptr) continue;
       if (locks_.size() >= kUnindexed) positions_.emplace(hash, locks_.size());
       locks_.push_back({hash, at, lock.sequence});
     }
@@ -44,7 +43,7 @@ class LockTimes {
       if (!LocksRows(request)) continue;
       const auto mark = [&](auto* command) {
         if (command == nullptr) return;
-        const Lock* const lock = locks_.empty() ? nullptr : Find(HashOf(command->key, LockOf(request)));
+        const Lock* const lock = locks_.empty() ? nullptr : Find(Hash64(command->key));
         command->locked_at = lock != nullptr ? lock->at : Timestamp();
       };
       mark(std::get_if<GetRequest>(&request));
@@ -60,10 +59,6 @@ class LockTimes {
     Timestamp at;
     uint32_t sequence;
   };
-  // A request for FOR KEY SHARE continues only a lock of that strength, and any other request an exclusive one.
-  static uint64_t HashOf(std::string_view key, LockStrength strength) {
-    return Hash64(key) + uint64_t(strength == LockStrength::kKeyShared);
-  }
   const Lock* Find(uint64_t hash) const {
     for (const Lock& lock : std::span(locks_).first(std::min(locks_.size(), kUnindexed))) {
       if (lock.key_hash == hash) return &lock;
