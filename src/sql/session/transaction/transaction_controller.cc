@@ -219,6 +219,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     notifications_.RollBackTo(notifications);
     transaction_.large_objects = large_objects;
     settings.Undo();
+    state_.AdoptFormat();
     state_.recorder.NoteRetry();
     locks_.OnRerun();
     sequences_.OnRerun();
