@@ -245,6 +245,9 @@ StatusOr<IndexDescriptor> IndexBinder::ExclusionIndex(const ParsedConstraint& co
     ASSIGN_OR_RETURN(const ResolvedOperator found, ResolveOperator(context_.options().functions, name, type, type));
     const std::string shown = "operator " + name + "(" + std::string(TypeName(found.op->left)) + "," +
                               std::string(TypeName(found.op->right)) + ")";
+    const bool has_overlap = found.op->left == kBoxType || found.op->left == kCircleType;
+    if (IsInvertedPart(index.parts[i]) && (!has_overlap || name != "&&"))
+      return UnsupportedError("an exclusion constraint with the " + shown);
     if (name != "=" && name != "<>" && name != "&&" && name != "-|-")
       return context_.Error("42809", shown + " is not commutative");
     if (name != "=" && index.declared_method.empty())
