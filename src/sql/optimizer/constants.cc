@@ -4,6 +4,7 @@
 
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/types/eval_cache.h"
+#include "orrery/sql/types/numeric.h"
 
 namespace orrery::sql::optimizer {
 namespace {
@@ -111,7 +112,11 @@ ExprPtr Evaluated(const ExprPtr& expr) {
   const ExprPtr constant = MakeConstant(expr->type, value->Owned());
   eval.format.dialect = Dialect::k17;
   value = EvaluateConstant(eval, *expr);
-  return value.ok() && SameExpr(*constant, *MakeConstant(expr->type, std::move(*value))) ? constant : expr;
+  if (!value.ok()) return expr;
+  const bool is_number = expr->type.oid == oid::kNumeric && !value->is_null() && !constant->value.is_null();
+  if (is_number && Numeric::FromDatum(*value).display_scale() != Numeric::FromDatum(constant->value).display_scale())
+    return expr;
+  return SameExpr(*constant, *MakeConstant(expr->type, std::move(*value))) ? constant : expr;
 }
 
 ExprPtr SimplifiedParts(const ExprPtr& expr) {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/jsonb.h"
 #include "orrery/sql/types/text_io.h"
@@ -67,9 +68,15 @@ struct JsonMembers {
     if (args[index].is_null() && form.options.absent_on_null) return OkStatus();
     const bool breaks_line =
         form.kind() == FormKind::kJsonArrayAgg && !args[index].is_null() && IsJsonStructure(argument.type.oid);
+    const size_t begin = text.size();
     if (!text.empty()) text += breaks_line ? ", \n " : ", ";
     if (is_object) text.append(key).append(" : ");
-    return AppendFormValue(context, argument, args[index], text);
+    const size_t value = text.size();
+    RETURN_IF_ERROR(AppendFormValue(context, argument, args[index], text));
+    // As in PostgreSQL, an object of the type jsonb omits JSON's null too.
+    const bool omits_null = is_object && form.options.absent_on_null && form.result.oid == oid::kJsonb;
+    if (omits_null && absl::StripAsciiWhitespace(absl::string_view(text).substr(value)) == "null") text.resize(begin);
+    return OkStatus();
   }
 
   StatusOr<std::string> Finish(const SpecialForm& form) const {
@@ -77,9 +84,11 @@ struct JsonMembers {
     for (std::string_view rest = keys; !rest.empty(); rest.remove_prefix(sorted.back().size() + 1))
       sorted.push_back(rest.substr(0, rest.find('\0')));
     SpendWork(keys.size());
-    std::ranges::sort(sorted);
-    if (const auto twice = std::ranges::adjacent_find(sorted); twice != sorted.end())
-      return DuplicateJsonKey(form, *twice);
+    std::ranges::stable_sort(sorted);
+    std::string_view twice;  // the first key that repeats an earlier one
+    for (size_t i = 1; i < sorted.size(); ++i)
+      if (sorted[i] == sorted[i - 1] && (twice.empty() || sorted[i].data() < twice.data())) twice = sorted[i];
+    if (!twice.empty()) return DuplicateJsonKey(form, twice);
     if (!IsObjectForm(form)) return "[" + text + "]";
     return form.is_aggregate() ? "{ " + text + " }" : "{" + text + "}";
   }
