@@ -28,7 +28,8 @@ bool IsLiteralKind(ExprKind kind) {
 // Whether it holds a query, which bound twice is two.
 bool HasQuery(const ParsedExpr& e) {
   const auto has = [](const ParsedExprPtr& arg) { return arg && HasQuery(*arg); };
-  return e.subquery || has(e.filter) || std::any_of(e.args.begin(), e.args.end(), has);
+  return e.subquery || has(e.filter) || std::any_of(e.args.begin(), e.args.end(), has) ||
+         std::ranges::any_of(e.order_by, has, &ParsedSortItem::expr);
 }
 
 // Grouping sets tell equal targets apart, which only their numbers can express.

@@ -136,6 +136,19 @@ Status RenameColumn(const Table& table, const RenameCommand& command, TableDescr
   return OkStatus();
 }
 
+// PostgreSQL renames in the descendants first, so their errors take precedence.
+Status RenameInParent(const DdlContext& ddl, const TablePtr& table, const RenameCommand& command,
+                      TableDescriptor& descriptor) {
+  Status own = RenameColumn(*table, command, descriptor);
+  if (own.ok() || table->descriptor.children.empty()) return own;
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> children, RenamedDescendants(ddl, table, command));
+  for (const TablePtr& child : children) {
+    TableDescriptor unused = child->descriptor;
+    RETURN_IF_ERROR(RenameColumn(*child, command, unused));
+  }
+  return own;
+}
+
 Status RenameConstraint(const Table& table, const RenameCommand& command, TableDescriptor& descriptor) {
   if (!HasConstraint(descriptor, command.constraint)) {
     return {Code::kNotFound, "42704",
@@ -193,7 +206,7 @@ Status TableDdl::Run(const RenameCommand& command) {
   } else if (table->is_sequence()) {
     return Status(Code::kInvalidArgument, "42809", "cannot rename columns of relation \"" + table->name() + "\"")
         .WithDetail("This operation is not supported for sequences.");
-  } else if (!command.column.empty()) RETURN_IF_ERROR(RenameColumn(*table, command, descriptor));
+  } else if (!command.column.empty()) RETURN_IF_ERROR(RenameInParent(ddl_, table, command, descriptor));
   else RETURN_IF_ERROR(RenameConstraint(*table, command, descriptor));
   if (whole && command.new_name == table->name()) return NameIsTaken(command.new_name);
   RETURN_IF_ERROR(ddl_.changes.Lock(ddl_.context, *table, TableLockMode::kAccessExclusive));
