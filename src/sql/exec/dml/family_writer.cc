@@ -2,6 +2,7 @@
 
 #include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/foreign_keys.h"
+#include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
@@ -164,6 +165,7 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   if (expr.foreign_keys != nullptr)
     RETURN_IF_ERROR(expr.foreign_keys->NoteMove(rules_.members[from], old_row, family_.members[from].Own(after)));
   if (expr.journal != nullptr) expr.journal->Add(*family_.members[from].table, JournalStep::Kind::kDelete, key);
+  if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(*family_.members[from].table, key, {}));
   batch.DeleteMoved(key, WriterOf(to).Key(new_row));
   RETURN_IF_ERROR(WriterOf(from).DeleteEntries(expr, old_row, batch));
   RETURN_IF_ERROR(WriterOf(to).Insert(expr, new_row, batch));
