@@ -46,8 +46,12 @@ OBSTACLES = {
          "CREATE INDEX ON t ((a::int))", "CREATE INDEX ON t (int8(a))", "CREATE INDEX ON t (n) WHERE a::numeric > 0",
          "CREATE INDEX ON t (JSON_VALUE(a::jsonb, '$' RETURNING int))",
          "CREATE TABLE p (a int, b int GENERATED ALWAYS AS (a) STORED) PARTITION BY LIST (a); "
-         "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT"),
+         "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT",
+         "CREATE TABLE p (a int GENERATED ALWAYS AS IDENTITY) PARTITION BY LIST (a); "
+         "CREATE TABLE c PARTITION OF p DEFAULT"),
     17: ("CREATE INDEX ON t (quote_ident(a))",
+         "CREATE TABLE p (a int) PARTITION BY LIST (a); CREATE TABLE c (a int GENERATED ALWAYS AS IDENTITY); "
+         "ALTER TABLE p ATTACH PARTITION c DEFAULT",
          "CREATE FUNCTION g(numeric) RETURNS numeric IMMUTABLE RETURN $1^30; CREATE FUNCTION f(numeric) "
          "RETURNS numeric IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN g($1); END'; CREATE INDEX ON t (f(n))",
          "CREATE FUNCTION f() RETURNS SETOF pg_auth_members LANGUAGE sql AS 'TABLE pg_auth_members'",

@@ -158,6 +158,9 @@ class SwitchObstacles {
     for (const ColumnDescriptor& column : descriptor.columns) {
       CheckCollation(name, column.collation);
       Note(name, changed_.FindRowType(column.type));
+      // A dump could not restore these: only 17 shares an identity, and only 15 attaches a table that has one.
+      if (descriptor.is_partition && column.is_identity() && column.inherits_identity == (to_ == Dialect::k15))
+        Note(name, column.inherits_identity ? "the identity of its parent" : "an identity of its own");
     }
     std::vector<IndexPart> parts = descriptor.partition_key;
     for (const IndexDescriptor& index : descriptor.indexes) {
