@@ -68,14 +68,27 @@ std::vector<uint32_t> UniqueColumns(const IndexDescriptor& index) {
   return out;
 }
 
+// Parents are found through the index and children by the column's collation, so both must agree on what is equal.
+bool ComparesAsColumns(const TableDescriptor& table, const IndexDescriptor& index) {
+  return std::ranges::all_of(index.parts, [&](const IndexPart& part) {
+    return part.collation == 0 || NondeterministicCollation(part.collation) ==
+                                      NondeterministicCollation(ColumnOf(table, part.column_id).collation);
+  });
+}
+
 // The unique index over just these columns, in any order; zero: the primary key's.
 StatusOr<DescriptorId> FindUnique(const TableDescriptor& parent, const std::vector<uint32_t>& columns) {
   for (size_t i = 0; i < columns.size(); ++i)
     if (std::find(columns.begin(), columns.begin() + ptrdiff_t(i), columns[i]) != columns.begin() + ptrdiff_t(i))
       return KeyError("42830", "foreign key referenced-columns list must not contain duplicates");
   if (!parent.primary_key_name.empty() && SameColumns(PrimaryKeyOf(parent), columns)) return DescriptorId();
-  for (const IndexDescriptor& index : parent.indexes)
-    if (SameColumns(UniqueColumns(index), columns)) return index.id;
+  DescriptorId unsuited;  // CheckTypes refuses it
+  for (const IndexDescriptor& index : parent.indexes) {
+    if (!SameColumns(UniqueColumns(index), columns)) continue;
+    if (ComparesAsColumns(parent, index)) return index.id;
+    unsuited = index.id;
+  }
+  if (unsuited) return unsuited;
   for (const IndexDescriptor& index : parent.indexes) {
     IndexDescriptor as_unique = index;
     as_unique.unique = index.is_deferrable();
@@ -133,6 +146,9 @@ std::string ChooseName(const TableDescriptor& child, const std::vector<uint32_t>
 
 Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const TableDescriptor& parent,
                   const ForeignKeyDescriptor& key) {
+  const auto index = std::ranges::find(parent.indexes, key.parent_index, &IndexDescriptor::id);
+  if (key.parent_index && index != parent.indexes.end() && !ComparesAsColumns(parent, *index))
+    return UnsupportedError("a foreign key to an index that adds or removes a nondeterministic collation");
   for (size_t i = 0; i < key.columns.size(); ++i) {
     const ColumnDescriptor& from = ColumnOf(child, key.columns[i]);
     const ColumnDescriptor& to = ColumnOf(parent, key.parent_columns[i]);
@@ -140,6 +156,8 @@ Status CheckTypes(const DdlContext& ddl, const TableDescriptor& child, const Tab
       // Equal values of the child could refer to different parents.
       if (NondeterministicCollation(from.collation) != 0)
         return UnsupportedError("a foreign key from a nondeterministic collation to another one");
+      if (BaseTypeOf(from.type) == oid::kName)
+        return UnsupportedError("a foreign key from the type name to a nondeterministic collation");
       if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("a foreign key between these collations");
     }
     if (KeyTypesFit(from.type, to.type)) continue;
