@@ -14,6 +14,7 @@
 #include "orrery/sql/types/key_search.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/routine_caller.h"
+#include "orrery/sql/types/stored_types.h"
 #include "sql/binder/bind_context.h"
 #include "sql/binder/catalog_resolver.h"
 #include "sql/binder/ddl/alter_steps.h"
@@ -32,6 +33,12 @@
 namespace orrery::sql {
 
 namespace {
+
+bool KeepsInvertedClass(Oid type, const IndexPart& part) {
+  if (part.operator_class != "shape_ops") return TakesInvertedClass(type, InvertedClassNamed(part.operator_class));
+  if (part.exclusion_operator.empty()) return IsGeometricOrXml(type) && type != kXmlType;
+  return BaseTypeOf(type) == kBoxType || BaseTypeOf(type) == kCircleType;
+}
 
 using Kind = ParsedAlterTable::Kind;
 
@@ -344,8 +351,7 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
                                    [&](const ColumnDescriptor& c) { return c.name == command.name; });
   // Entries of another class are others: an index keeps its own as long as that takes the type.
   const auto class_again = [&](Oid type, IndexPart& part) -> Status {
-    const bool fits = TakesInvertedClass(type, InvertedClassNamed(part.operator_class));
-    return fits ? OkStatus() : indexes_.ClassOfInverted({}, type, part);
+    return KeepsInvertedClass(type, part) ? OkStatus() : indexes_.ClassOfInverted({}, type, part);
   };
   for (IndexDescriptor index : table.indexes) {
     bool changes = false;

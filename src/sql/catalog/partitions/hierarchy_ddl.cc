@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_types.h"
@@ -74,6 +75,11 @@ Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index
   const std::string kind = index.constraint == IndexConstraint::kPrimaryKey ? "PRIMARY KEY"
                            : index.is_exclusion()                           ? "EXCLUDE"
                                                                             : "UNIQUE";
+  const auto collation_of = [&](const IndexPart& part) -> uint32_t {
+    if (part.collation != 0) return part.collation;
+    const uint32_t own = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->collation;
+    return own != 0 ? own : kDefaultCollation;
+  };
   for (const IndexPart& part : table.partition_key) {
     if (part.column_id == 0) {
       return LinkError("0A000", "unsupported " + kind + " constraint with partition key definition")
@@ -81,7 +87,7 @@ Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index
     }
     const std::string column = InQuotes(std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->name);
     if (const auto own = std::ranges::find(index.parts, part.column_id, &IndexPart::column_id);
-        own != index.parts.end()) {
+        own != index.parts.end() && (part.collation == 0 || part.collation == collation_of(*own))) {
       if (!index.is_exclusion() || own->exclusion_operator == "=") continue;
       return LinkError("0A000", "cannot match partition key to index on column " + column +
                                     " using non-equal operator " + InQuotes(own->exclusion_operator));
