@@ -44,8 +44,7 @@ WORKLOADS = {
     "transfers of one client": Workload(ROWS, TRANSFER, 1000, clients=1),
     "reads on five nodes": Workload(table("t", 200), "\\set id random(1, 200)\nSELECT n FROM t WHERE id = :id;", 4000,
                                     clients=1, nodes=5),
-    "pipelined reads": Workload(ROWS, PICK + "\\startpipeline\n" + "SELECT n FROM t WHERE id = :id;\n" * 16
-                                + "\\endpipeline", 1500),
+    "reads by key": Workload(ROWS, PICK + "SELECT n FROM t WHERE id = :id;", 8000),
     "range reads": Workload(ROWS, "\\set id random(1, 20000)\nSELECT pad FROM t WHERE id BETWEEN :id AND :id + 99;",
                             1500),
     "scattered lookups": Workload(ROWS, PICK + "SELECT sum(n) FROM generate_series(1, 60) i "
@@ -75,8 +74,8 @@ SHORTCUTS = {
     "absent-keys": ("appends", "engine.caches_gaps=low"),
     "deleted-runs": ("queue head", "mvcc.deleted_run_min=high"),
     "lock-index": ("transfers", "engine.indexes_locks=low"),
-    "unlatched-reads": ("pipelined reads", "eval.reads_without_latches=low"),
-    "table-writer": ("large update", "engine.writes_own_tables=low"),
+    "unlatched-reads": ("reads by key", "eval.reads_without_latches=low"),
+    "table-writer": ("large index build", "engine.writes_own_tables=low"),
     "prefetch": ("scattered lookups", "eval.prefetched_rows_min=high"),
     "iterator-pool": ("random inserts", "engine.pooled_iterators_max=low"),
     "load-spans": ("index build", "engine.marks_loads_by_span=low"),
