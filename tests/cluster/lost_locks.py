@@ -21,6 +21,7 @@ DELETE = f"DELETE FROM {ranges.TABLE} WHERE id = {{}}"
 SKIPPED_UPSERT = (f"INSERT INTO {ranges.TABLE} SELECT * FROM {ranges.TABLE} WHERE id = {{}} "
                   "ON CONFLICT (id) DO UPDATE SET v = 'y' WHERE false")
 PAIRS = [*itertools.product((TOUCH, UPSERT, REPLACE), (TOUCH, REPLACE, FOR_UPDATE)), (DELETE, FOR_KEY_SHARE),
+         (f"{FOR_UPDATE.replace('UPDATE', 'NO KEY UPDATE')}; {DELETE}".replace("{}", "{0}"), FOR_KEY_SHARE),
          *2 * [("INSERT INTO children VALUES ({})", FOR_UPDATE)], (TOUCH, FOR_UPDATE), (TOUCH, FOR_UPDATE)]
 # The last holders lock their rows a second time, which must not hide the loss.
 AGAIN = {len(PAIRS) - 3: f"{TOUCH}; ", len(PAIRS) - 2: f"{FOR_UPDATE}; ", len(PAIRS) - 1: f"{DELETE}; "}

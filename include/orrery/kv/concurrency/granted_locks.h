@@ -19,7 +19,8 @@ namespace orrery::kv {
 enum class LockFate : uint8_t { kHeld, kLost, kLostToAnother };
 // Whether a replicated lock can have replaced the one that the `locked_at` of a request refers to.
 inline bool Continues(storage::LockStrength requested, storage::LockStrength held) {
-  return requested == storage::LockStrength::kKeyShared || storage::Conflicts(held, held);
+  constexpr storage::LockStrength kWeakest = storage::LockStrength::kKeyShared;
+  return requested == kWeakest || storage::Conflicts(held, storage::Conflicts(requested, kWeakest) ? kWeakest : held);
 }
 
 class GrantedLocks {

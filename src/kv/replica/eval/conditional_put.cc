@@ -37,8 +37,9 @@ StatusOr<Response> Evaluate(Evaluation& e, const ConditionalPutRequest& request)
   const bool is_locked = e.txn != nullptr && !request.locked_at.IsZero();
   const bool checks_version = is_locked && e.takes_newest();
   const auto lost = [&] { return ToStatus(KvError{ConditionFailedError{request.key, std::nullopt}, std::nullopt}); };
+  const LockStrength needed = expected ? IntentOf(request) : LockStrength::kNoKeyIntent;  // nothing refers to a new row
+  const Status held = CheckNotLost(e, request.key, needed, request.locked_at);
   // The commit of a buffered write expects a failed condition, also on the gateway of an older release.
-  const Status held = CheckNotLost(e, request.key, IntentOf(request), request.locked_at);
   if (!held.ok()) return GetError<TxnRetryError>(held) ? lost() : held;
   auto result = storage::MvccConditionalPut(
       e.overlay, request.key, checks_version ? request.locked_at : e.condition_ts(), request.written(), expected,
