@@ -55,6 +55,17 @@ const Table* MemberWithRow(const Table& target, const Datum& tableoid) {
   return found == target.family->by_id.end() ? nullptr : target.family->members[found->second].table.get();
 }
 
+// The column as the cursor's query knows it. It may have been renamed since.
+const ColumnDescriptor& AsDeclared(const CompiledStatement& query, const Table& table, const ColumnDescriptor& column) {
+  for (const TableUse& use : query.uses) {
+    const bool is_it = use.table && !use.table->family && use.table->id() == table.id();
+    const int ordinal = is_it ? use.table->OrdinalOfId(column.id) : -1;
+    if (ordinal >= 0 && use.table->columns()[size_t(ordinal)].type == column.type)
+      return use.table->columns()[size_t(ordinal)];
+  }
+  return column;
+}
+
 // The values of IdentityOf(target) for a row of its member. They are all NULL if the row has been deleted.
 std::vector<Datum> IdentityOfRow(const Table& target, const Table& member, std::vector<Datum> key) {
   if (!target.family) return key;
@@ -154,7 +165,8 @@ StatusOr<std::vector<Datum>> CurrentRow::AddKey(const CompiledStatement& compile
   const auto columns = std::span(portal.keys).subspan(begin);
   std::vector<Datum> key;
   for (const Table::KeyPart& part : member->key()) {
-    const auto named = std::ranges::find(columns, FamilyKeyName(member->columns()[part.ordinal]), &ResultColumn::name);
+    const ColumnDescriptor& declared = AsDeclared(*portal.compiled, *member, member->columns()[part.ordinal]);
+    const auto named = std::ranges::find(columns, FamilyKeyName(declared), &ResultColumn::name);
     const size_t offset = reads_family ? size_t(named - columns.begin()) : key.size();
     if (offset >= columns.size()) return BadCursor(portal.name, "was declared before the key of its table changed");
     key.push_back(keys[begin + offset].Owned());
