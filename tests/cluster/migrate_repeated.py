@@ -140,7 +140,9 @@ def foreign_fence(pair, address):
     first.query("CREATE DATABASE fenced2")
     promotions_without_fence(pair, first)
     expect(first, "SET ROLE app; ALTER DATABASE standby SET dbctl.pause = 'target x'", "42501")
-    pair.dbctl("migrate", "--force", "--from", pair.urls[0].replace("fenced", "standby"), refusal="not the source")
+    for state in "DISABLE", "ENABLE":
+        first.query(f"RESET ROLE; ALTER SUBSCRIPTION {pair.name} {state}")
+        pair.dbctl("migrate", "--force", "--from", pair.urls[0].replace("fenced", "standby"), refusal="not the source")
     pair.urls[1] += "2"
     pair.migrate(name="second")
     pair.source().query("CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO "

@@ -31,6 +31,15 @@ StatusOr<std::string> IdentifyPublisher(Migration& migration) {
   return publisher.Identify();
 }
 
+// Unlike CheckSlotIsRead, this also holds while the subscription is interrupted.
+Status CheckDatabaseOfSlot(Migration& migration) {
+  ASSIGN_OR_RETURN(const std::string slot, ReadSubscription(migration, "subslotname"));
+  const std::string query = "SELECT database FROM pg_replication_slots WHERE database <> current_database()";
+  ASSIGN_OR_RETURN(const std::string other, migration.source.Value(query + " AND slot_name = " + QuotedText(slot)));
+  if (other.empty()) return OkStatus();
+  return WrongSource("the slot " + slot + " belongs to the database " + other).WithHint("Check --from and --name.");
+}
+
 }  // namespace
 
 StatusOr<std::string> ReadSubscription(Migration& migration, const std::string& column) {
@@ -63,7 +72,10 @@ Status CheckSourceIdentity(Migration& migration, Operation& operation) {
   if (migration.source_id == migration.target_id) return InvalidArgumentError("--from and --to are the same database");
   ASSIGN_OR_RETURN(const bool is_subscribed, HasSubscription(migration));
   if (!is_subscribed && migration.report.state.empty()) return OkStatus();
-  if (migration.options.is_forced) return CheckSlotIsRead(migration);
+  if (migration.options.is_forced) {
+    RETURN_IF_ERROR(CheckDatabaseOfSlot(migration));
+    return CheckSlotIsRead(migration);
+  }
   ASSIGN_OR_RETURN(std::string recorded,
                    ReadDatabaseSetting(migration.target, MigrationSetting("source", migration.options.name)));
   if (recorded.empty()) {
