@@ -72,8 +72,6 @@ inline constexpr Row kTable[] = {
     {"eval.resolved_by_command_max", 8000, 16, 100'000},
 
     // ---- Replication and background work.
-    // A larger commit would gain little, and its client may next plan by the statistics in its effects.
-    {"raft.acknowledged_early_bytes_max", 64 << 10, 0, kNever},
     // Each ingestion creates files.
     {"raft.ingested_changes_min", 1024, 4, kNever},
     {"raft.delays_spare_appends", 1, 0, 1},

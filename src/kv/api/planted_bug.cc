@@ -82,7 +82,6 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kAppliesPartsAlone, "applies-parts-alone"},
     {PlantedBug::kTrustsIndexes, "trusts-indexes"},
     {PlantedBug::kEffectsAfterCommit, "effects-after-commit"},
-    {PlantedBug::kReadsBehindAnswers, "reads-behind-answers"},
     {PlantedBug::kRecoversLostLocks, "recovers-lost-locks"},
     {PlantedBug::kForgetsLocks, "forgets-locks"},
     {PlantedBug::kRepeatsCommits, "repeats-commits"},

@@ -98,7 +98,6 @@ BatchResponse BatchExecutor::Send(const runtime::Context& context, const BatchRe
   if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0]))
     return follower_reads_.GiveBackLoan();
   const ActiveRequest active(activity_, batch);
-  if (const Status passed = answer_gate_.Pass(context, batch.header); !passed.ok()) return Fail(passed, batch);
   BatchResponse response;
   if (ReadAtOnce(context, batch, response)) return response;
   if (WantsSomeOf(batch)) return TakeFirstFree(context, batch);
@@ -198,7 +197,6 @@ Status BatchExecutor::Execute(const runtime::Context& context, const BatchReques
 
 Status BatchExecutor::HoldPart(const runtime::Context& context, CommitPart& part) {
   part.active = std::make_shared<ActiveRequest>(activity_, part.batch);
-  RETURN_IF_ERROR(answer_gate_.Pass(context, part.batch.header));
   if (gate_.IsLeaving()) return NotTogether();
   RETURN_IF_ERROR(gate_.AwaitLease(context));
   ASSIGN_OR_RETURN(const LeaseSequence recovered, recovery_.Await(context, part.batch));

@@ -2,7 +2,7 @@
 //
 //   lease ─► latches and locks ─► routing (R1) ─► timestamps (T7) ─► evaluation
 //     read:  ─► timestamp cache (T6) ─► latches released ─► lease checked again (T27) ─► response
-//     write: ─► proposal ─► log, sync, commit, apply ─► latches released ─► response (earlier for a commit, T32)
+//     write: ─► proposal ─► log, sync, commit, apply ─► latches released ─► response (T32)
 //
 // Invariants:
 // * Routing is checked, and timestamps are chosen, in one critical section while the latches are held.
@@ -18,7 +18,6 @@
 
 #include "kv/replica/care.h"
 #include "kv/replica/commit_part.h"
-#include "kv/replica/driver/answer_gate.h"
 #include "kv/replica/requests/follower_reads.h"
 #include "kv/replica/requests/lock_recovery.h"
 #include "kv/replica/requests/proposer.h"
@@ -29,13 +28,12 @@ namespace orrery::kv {
 class BatchExecutor {
  public:
   BatchExecutor(ReplicaHost& host, const Fitness& fitness, const PublishedState& state, LeaseGate& gate,
-                AnswerGate& answer_gate, RequestActivity& activity, RequestSequencer& sequencer,
-                FollowerReads& follower_reads, Proposer& proposer, LockRecovery& recovery, ReplicaCare& care)
+                RequestActivity& activity, RequestSequencer& sequencer, FollowerReads& follower_reads,
+                Proposer& proposer, LockRecovery& recovery, ReplicaCare& care)
       : host_(host),
         fitness_(fitness),
         state_(state),
         gate_(gate),
-        answer_gate_(answer_gate),
         activity_(activity),
         sequencer_(sequencer),
         follower_reads_(follower_reads),
@@ -80,7 +78,6 @@ class BatchExecutor {
   const Fitness& fitness_;
   const PublishedState& state_;
   LeaseGate& gate_;
-  AnswerGate& answer_gate_;
   RequestActivity& activity_;
   RequestSequencer& sequencer_;
   FollowerReads& follower_reads_;

@@ -101,8 +101,7 @@ class Waiter {
   bool is_done_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Filled in by the proposer; from Submit on it belongs to the driver until the waiter is done; if that
-// is ahead of its effects, the proposer may look at `status` alone.
+// Filled in by the proposer; from Submit on it belongs to the driver until the waiter is done.
 struct Proposal {
   Command command;  // its effects are moved away as it is applied
   raft::EntryId entry;  // set when it is proposed
@@ -113,7 +112,6 @@ struct Proposal {
   std::optional<storage::WriteBatch> effects;   // the originals, if those of the command are compressed
   RangeGeneration cut_at;                   // a CommitPart's: of the descriptor by which the whole was cut
   Status status;                            // set before the waiter is notified
-  bool is_answered = false;                 // ahead of its effects (T32)
   Waiter waiter;
 };
 

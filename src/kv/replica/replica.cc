@@ -228,10 +228,6 @@ void Replica::PublishState(const StateLock& lock) {
   state_.Publish(lock, group_.descriptor(), group_.lease(), group_.applied());
 }
 
-void Replica::AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) {
-  proposals_.AnswerAhead(answer_gate(), answered);
-}
-
 void Replica::PublishApplied(CycleOutput& out) {
   {
     ToWake to_wake;

@@ -95,7 +95,6 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   void RefuseTogether(const std::shared_ptr<Proposal>& proposal, CycleOutput& out) override;
   void Collect(CycleOutput& out) override;
   bool ApplyAwaited(CycleOutput& out) override;
-  void AnswerAhead(std::vector<std::shared_ptr<Proposal>>& answered) override;
   void PublishApplied(CycleOutput& out) override;
   void ApplyAlone(CycleOutput& out) override;
   void Persisted(CycleOutput& out) override;
@@ -153,7 +152,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
                     range_lease_,    peer_space_, state_,
                     inbox_,          gate_,       activity_,
                     follower_reads_, proposer_,   [this](const Status& why) { host_.OnFitnessChanged(*this, why); }};
-  BatchExecutor executor_{host_,      fitness_,        state_,    gate_,     answer_gate(), activity_,
+  BatchExecutor executor_{host_,      fitness_,        state_,    gate_,     activity_,
                           sequencer_, follower_reads_, proposer_, recovery_, care_};
   std::map<ReplicaId, ReplicaDescriptor> peers_heard_;  // addresses of senders, for the uninitialised
   raft::PersistToken persist_token_;

@@ -19,14 +19,6 @@ namespace {
 constexpr size_t kSnapshotInstallers = 2;
 constexpr size_t kDigestsQueued = 16;  // each holds a snapshot of the store; an audit beyond them comes to nothing
 
-// T32: long enough for a client that has its answer to ask again, through another node.
-void MaybeStallAfterAnswers(const runtime::Context& context) {
-  constexpr uint64_t kStallMaxNs = 20'000'000;
-  runtime::Runtime& runtime = context.runtime();
-  if (!runtime.probes().Buggify("store: effects come long after their answers", 200)) return;
-  (void)runtime.scheduler().SleepFor(context, Duration(int64_t(runtime.random().Next() % kStallMaxNs))).ok();
-}
-
 // Who was routed by old borders learns the new ones here, before the meta records tell them.
 void AddDescriptorOf(const ReplicaMap& replicas, std::string_view key, std::vector<RangeDescriptor>& descriptors) {
   const ReplicaPtr replica = replicas.FindByStart(key);
@@ -107,7 +99,6 @@ Status StoreImpl::Start(const runtime::Context& context) {
   if (bound) initial_read_promise_ = *bound;
   RaftDriver::Options driver{RaftWorkersFor(options_.cpus), initial_read_promise_, {.planted = options_.planted}};
   driver.hooks.send = [this](NodeId to, RaftMessageBatch batch) { SendMessages(to, std::move(batch)); };
-  if (runtime_->probes().enabled()) driver.hooks.after_answers = [this] { MaybeStallAfterAnswers(*context_); };
   driver_ = std::make_unique<RaftDriver>(deps_.engine, runtime_->clock(), std::move(driver));
   RETURN_IF_ERROR(snapshots_.FinishInstalls());
   RETURN_IF_ERROR(LoadReplicas());

@@ -133,11 +133,9 @@ struct ListHolder {
 
 class Memtable final : private ListHolder, public ReadOnlyList {
  public:
-  Memtable(Allocator* allocator, DurableCall& durable)
-      : ReadOnlyList(allocator, ListHolder::list), durable_(durable) {}
+  explicit Memtable(Allocator* allocator) : ReadOnlyList(allocator, ListHolder::list) {}
 
   KeyHandle Allocate(const size_t bytes, char** packed) override {
-    durable_.OnInsert();
     *packed = AllocateAligned(sizeof(SortedList::Link) + bytes) + sizeof(SortedList::Link);
     // An arena gives its memory out downwards, and none of it has been touched lately.
     for (size_t below = kLineBytes; below <= kNextEntryBytes; below += kLineBytes) {
@@ -150,27 +148,19 @@ class Memtable final : private ListHolder, public ReadOnlyList {
  private:
   static constexpr size_t kLineBytes = 64;
   static constexpr size_t kNextEntryBytes = 6 * kLineBytes;
-
-  DurableCall& durable_;
 };
 
 class MemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
-  explicit MemtableFactory(DurableCall& durable) : durable_(durable) {}
   const char* Name() const override { return "OrreryMemtable"; }
   MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, Allocator* allocator, const rocksdb::SliceTransform*,
                                  rocksdb::Logger*) override {
-    return new Memtable(allocator, durable_);
+    return new Memtable(allocator);
   }
-
- private:
-  DurableCall& durable_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(DurableCall& durable) {
-  return std::make_shared<MemtableFactory>(durable);
-}
+std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory() { return std::make_shared<MemtableFactory>(); }
 
 }  // namespace orrery::storage

@@ -8,7 +8,6 @@
 #include <memory>
 
 #include "rocksdb/memtablerep.h"
-#include "storage/engine/durable_call.h"
 
 namespace orrery::storage {
 
@@ -16,7 +15,6 @@ namespace orrery::storage {
 // Lower counts are exact, which bulk/bulk_views.cc relies on.
 inline constexpr uint64_t kEntriesCountedMax = 2000;
 
-// `durable` hears of each entry, and outlives the memtables.
-std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory(DurableCall& durable);
+std::shared_ptr<rocksdb::MemTableRepFactory> MakeMemtableFactory();
 
 }  // namespace orrery::storage

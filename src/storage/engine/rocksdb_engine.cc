@@ -25,7 +25,6 @@
 #include "storage/engine/bulk/checked_walk.h"
 #include "storage/engine/compaction_priority.h"
 #include "storage/engine/disk_room.h"
-#include "storage/engine/durable_call.h"
 #include "storage/engine/encrypted_files.h"
 #include "storage/engine/erased_spans.h"
 #include "storage/engine/key_index.h"
@@ -237,10 +236,10 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
         rocksdb::NewLRUCache(options.block_cache_bytes, CacheShardBits(options.block_cache_bytes));
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
     families.emplace_back(rocksdb::kDefaultColumnFamilyName,
-                          MakeColumnFamilyOptions(ColumnFamily::kState, cache, options, durable_));
+                          MakeColumnFamilyOptions(ColumnFamily::kState, cache, options));
     for (size_t i = 0; i < kColumnFamilyCount; ++i) {
       families.emplace_back(kColumnFamilyNames[i],
-                            MakeColumnFamilyOptions(ColumnFamily(i), cache, options, durable_));
+                            MakeColumnFamilyOptions(ColumnFamily(i), cache, options));
     }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* db = nullptr;
@@ -324,7 +323,6 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       }
     });
     for (const auto& [begin, end] : erased) bulk_->BeginErasure(begin, end);
-    const DurableCall::Scope told(durable_, sync == SyncMode::kSync ? batch.when_durable() : nullptr);
     log_priority_->BeginWrite();
     const rocksdb::Status written = Put(rocks, sync);
     log_priority_->EndWrite();
@@ -702,7 +700,6 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   std::shared_ptr<rocksdb::WriteBufferManager> memtables_;
   std::optional<DiskRoom> disk_room_;  // since Open
   const std::shared_ptr<Health> health_;
-  DurableCall durable_;
   runtime::SerialStage writes_{"engine writes"};
   const std::shared_ptr<SeekerPool> seekers_ = std::make_shared<SeekerPool>();
   const std::shared_ptr<BulkViews> bulk_ = std::make_shared<BulkViews>();

@@ -65,7 +65,7 @@ rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options)
   db.two_write_queues = false;
   db.unordered_write = false;
   db.allow_concurrent_memtable_write = false;  // memtable.h
-  db.enable_pipelined_write = false;  // DurableCall counts on it, too
+  db.enable_pipelined_write = false;
   db.allow_mmap_writes = false;
   // A background error is fatal: no second try behind our back (B53, B54).
   db.max_bgerror_resume_count = 0;
@@ -90,7 +90,7 @@ rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options)
 
 rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
                                                      const std::shared_ptr<rocksdb::Cache>& cache,
-                                                     const StoreOptions& options, DurableCall& durable) {
+                                                     const StoreOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.force_consistency_checks = true;
   family.paranoid_file_checks = true;
@@ -133,7 +133,7 @@ rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
     table.whole_key_filtering = cf == ColumnFamily::kLock;
   }
   if (cf == ColumnFamily::kMvcc) family.table_properties_collector_factories.push_back(MakeSuffixCollectorFactory());
-  family.memtable_factory = MakeMemtableFactory(durable);
+  family.memtable_factory = MakeMemtableFactory();
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return family;
 }

@@ -9,7 +9,6 @@
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "rocksdb/options.h"
 #include "rocksdb/slice_transform.h"
-#include "storage/engine/durable_call.h"
 
 namespace orrery::storage {
 
@@ -25,7 +24,7 @@ inline constexpr const char* kColumnFamilyNames[kColumnFamilyCount] = {"raft", "
 rocksdb::DBOptions MakeDbOptions(rocksdb::Env& env, const StoreOptions& options);
 rocksdb::ColumnFamilyOptions MakeColumnFamilyOptions(ColumnFamily cf,
                                                      const std::shared_ptr<rocksdb::Cache>& cache,
-                                                     const StoreOptions& options, DurableCall& durable);
+                                                     const StoreOptions& options);
 // The part of a kMvcc or kLock key that belongs to its user key: what prefix filters are kept on.
 std::shared_ptr<const rocksdb::SliceTransform> MakeKeyPrefixTransform();
 

@@ -33,7 +33,6 @@ class SlowEngine final : public storage::CachedEngine {
       (void)context_.runtime().scheduler().SleepFor(context_, takes).ok();
     }
     if (options_.effect_time > Duration(0) && WritesRows(batch)) {
-      if (sync == storage::SyncMode::kSync && batch.when_durable() != nullptr) (*batch.when_durable())();
       (void)context_.runtime().scheduler().SleepFor(context_, options_.effect_time).ok();
     }
     return CachedEngine::Write(batch, sync);

@@ -243,7 +243,6 @@ std::unique_ptr<rocksdb::DB> MustOpenDb(const rocksdb::Options& options, const s
 // RocksDB over this memtable and over its own, with the same writes: the same answers, before and after flushes.
 TEST(MemtableTest, AnswersAsRocksDbsOwn) {
   const std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
-  DurableCall durable;
   const auto open = [&](const std::string& path, bool ours) {
     rocksdb::Options options;
     options.env = env.get();
@@ -251,7 +250,7 @@ TEST(MemtableTest, AnswersAsRocksDbsOwn) {
     options.flush_verify_memtable_count = true;
     options.write_buffer_size = 64 << 10;
     if (ours) {
-      options.memtable_factory = MakeMemtableFactory(durable);
+      options.memtable_factory = MakeMemtableFactory();
       options.allow_concurrent_memtable_write = false;
     }
     return MustOpenDb(options, path);

@@ -98,7 +98,7 @@ class SortedMemtableTest : public ::testing::Test {
     options.create_if_missing = true;
     options.flush_verify_memtable_count = true;
     options.arena_block_size = 4 << 10;
-    options.memtable_factory = MakeMemtableFactory(durable_);
+    options.memtable_factory = MakeMemtableFactory();
     options.allow_concurrent_memtable_write = false;
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, "/store", &opened).ok());
@@ -108,7 +108,6 @@ class SortedMemtableTest : public ::testing::Test {
 
  private:
   const std::unique_ptr<rocksdb::Env> env_{rocksdb::NewMemEnv(rocksdb::Env::Default())};
-  DurableCall durable_;
   std::unique_ptr<rocksdb::DB> db_;
 };
 

@@ -85,7 +85,6 @@ SHORTCUTS = {
     "bulk-walk": ("large index build", "engine.walks_files=low"),
     "resolved-together": ("large update", "mvcc.resolved_together_min=high"),
     "ingested-changes": ("large update", "raft.ingested_changes_min=high"),
-    "early-response": ("transfers of one client", "raft.acknowledged_early_bytes_max=low"),
     "spare-appends": ("transfers on three nodes", "raft.delays_spare_appends=low"),
     "log-cache": ("transfers on three nodes", "raft.log_cache_bytes_max=low"),
     "lent-rows": ("reads on five nodes", "client.caches_lent_rows=low"),

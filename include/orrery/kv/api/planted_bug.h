@@ -96,7 +96,6 @@ enum class PlantedBug : uint8_t {
   kAppliesPartsAlone,   // T31: a part of a joint entry is applied without a look at its siblings
   kTrustsIndexes,       // T31: a sibling counts as committed because its index is, under whatever term
   kEffectsAfterCommit,  // A3: a lone voter does without log entries, and writes what they did unsynced
-  kReadsBehindAnswers,  // T32: a read with a slower clock passes by a commit that is answered and not yet applied
   // Redis commands.
   kScriptInSteps,  // I28: each command of a script commits separately
   kRepeatsPops,    // I28: a pop returns the element of an attempt that was rolled back

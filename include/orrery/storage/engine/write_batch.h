@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -66,10 +65,6 @@ class WriteBatch {
   // by then. So it is with the effects of commands: their evaluation has looked.
   void PromiseNewestVersions() { newest_versions_ = true; }
   bool has_newest_versions() const { return newest_versions_; }
-  // A wish of the writer, no part of the serialised form either. An engine that has the batch on its disk before it is
-  // visible may call this in between, once, on the writer's task. It must not use the engine. Null: nobody is called.
-  void CallWhenDurable(const std::function<void()>* call) { when_durable_ = call; }
-  const std::function<void()>* when_durable() const { return when_durable_; }
 
   // Whether it holds puts into kMvcc and kLock alone, in each of them by ascending key, each key once.
   bool IsLoad() const;
@@ -152,7 +147,6 @@ class WriteBatch {
   std::shared_ptr<const LoadExtents> extents_;  // reset whenever bytes_ shrinks
   size_t extents_at_ = 0;
   bool newest_versions_ = false;
-  const std::function<void()>* when_durable_ = nullptr;
 };
 
 }  // namespace orrery::storage

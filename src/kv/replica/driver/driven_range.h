@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/replica/driver/answer_gate.h"
 #include "kv/replica/proposal.h"
 #include "kv/replica/raft_messages.h"
 #include "orrery/base/time.h"
@@ -45,9 +44,8 @@ struct CycleOutput {
   std::vector<std::function<void()>> snapshot_offers;
   uint64_t entry_count = 0;
 
-  // Records the outcome for the proposal's waiter, unless it was acknowledged ahead of its effects.
+  // Records the outcome for the proposal's waiter.
   void Finish(std::shared_ptr<Proposal> proposal, Status status) {
-    if (proposal->is_answered) return;
     proposal->status = std::move(status);
     finished.push_back(std::move(proposal));
   }
@@ -78,9 +76,6 @@ class DrivenRange {
   // Before a sync: applies what was committed earlier into out.effects, if it has a local waiter. True: it did, and
   // PublishApplied follows.
   virtual bool ApplyAwaited(CycleOutput&) { return false; }
-  // What has been applied into out.effects is durable on a majority, but not yet visible: adds the commits among it
-  // that have not been acknowledged, and closes the gate for them. May be called from inside a write of the engine.
-  virtual void AnswerAhead(std::vector<std::shared_ptr<Proposal>>&) {}
   // Those effects are in the engine: the decided proposals go to out.finished.
   virtual void PublishApplied(CycleOutput&) {}
   // Also before a sync: applies what that sync commits into out.effects, which are then written with it.
@@ -95,13 +90,8 @@ class DrivenRange {
   // The engine failed: the store is lost.
   virtual void OnStoreFailure(const Status& status, CycleOutput& out) = 0;
 
- protected:
-  AnswerGate& answer_gate() { return answer_gate_; }
-
  private:
   friend class CycleQueue;
-  friend class RaftCycle;
-  AnswerGate answer_gate_;  // the cycle opens it
   QueuePlace place_;
 };
 

@@ -6,22 +6,11 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
-#include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
 
 using storage::SyncMode;
-
-namespace {
-
-// The waiter of a split or a similar command is notified when all its consequences exist.
-bool MayAnswerAhead(const CycleOutput& out) {
-  const size_t bytes = out.effects.expanded_bytes();
-  return bytes > 0 && bytes <= Knob("raft.acknowledged_early_bytes_max") && out.loads.empty() && out.after.empty();
-}
-
-}  // namespace
 
 std::vector<DrivenRange::Next> RaftCycle::Run() {
   deps_.watch.BeginCycle();
@@ -36,7 +25,6 @@ std::vector<DrivenRange::Next> RaftCycle::Run() {
   for (const auto& range : work_.ranges) {
     if (!status.ok()) range->OnStoreFailure(status, out_);
     next.push_back(status.ok() ? range->Finish(out_) : DrivenRange::Next::kNone);
-    range->answer_gate_.Open();
   }
   out_.failed = !status.ok();
   for (const auto& action : out_.after) action();
@@ -91,19 +79,9 @@ Status RaftCycle::ApplyAwaited() {
     if (range->ApplyAwaited(out_)) applied.push_back(range.get());
   }
   RETURN_IF_ERROR(WriteEffects());
-  for (DrivenRange* range : applied) {
-    range->PublishApplied(out_);
-    range->answer_gate_.Open();
-  }
+  for (DrivenRange* range : applied) range->PublishApplied(out_);
   if (out_.after.empty()) NotifyFinished();  // the waiter of a split is notified when its right half exists
   return OkStatus();
-}
-
-void RaftCycle::AnswerAhead() {
-  std::vector<std::shared_ptr<Proposal>> answered;
-  for (const auto& range : work_.ranges) range->AnswerAhead(answered);
-  for (const auto& proposal : answered) proposal->waiter.Notify();
-  if (!answered.empty() && deps_.hooks.after_answers) deps_.hooks.after_answers();
 }
 
 void RaftCycle::NotifyFinished() {
@@ -113,22 +91,18 @@ void RaftCycle::NotifyFinished() {
 Status RaftCycle::Persist() {
   for (const auto& range : work_.ranges) range->ApplyAlone(out_);
   if (!out_.sync) return out_.log.empty() ? OkStatus() : deps_.engine.Write(out_.log, SyncMode::kNoSync);
-  const std::function<void()> answer = [this] { AnswerAhead(); };
   const bool has_effects = !out_.effects.empty() && deps_.hooks.planted != PlantedBug::kEffectsAfterCommit;
   if (has_effects) {
     ORRERY_ASSERT(out_.loads.empty(), "A3: a load is written after its entry");
-    if (MayAnswerAhead(out_)) out_.log.CallWhenDurable(&answer);
     out_.log.Append(out_.effects);
     out_.log.PromiseNewestVersions();
     out_.effects.Clear();
   }
   // B4: effects must not be visible before they are durable. An exclusive cycle has none to share a sync with.
-  Status status = deps_.watch.TimeSynced(out_.log.bytes().size(), [&] {
+  return deps_.watch.TimeSynced(out_.log.bytes().size(), [&] {
     return has_effects || work_.is_exclusive ? deps_.log.WriteSynced(out_.log)
                                              : deps_.log.WriteAndAwaitSync(deps_.context, out_.log);
   });
-  out_.log.CallWhenDurable(nullptr);
-  return status;
 }
 
 Status RaftCycle::Apply() {
@@ -141,7 +115,6 @@ Status RaftCycle::Apply() {
 // A3: a command's effects and the applied index reach the store atomically. A load's rows go first: if a crash loses
 // the index, the command is applied again and writes the same rows.
 Status RaftCycle::WriteEffects() {
-  if (MayAnswerAhead(out_)) AnswerAhead();
   for (auto& load : out_.loads) {
     load.before.PromiseNewestVersions();
     if (!load.before.empty()) RETURN_IF_ERROR(deps_.engine.Write(load.before, SyncMode::kNoSync));

@@ -2,8 +2,8 @@
 // writes what they want persisted in one batch, sends their messages and applies what is committed.
 //
 // Invariants: no message that promises durability leaves before the sync that covers it (B2). Commands that were
-// already committed and have a local waiter are applied before that sync. Commits are acknowledged before their effects
-// are written, behind a gate (T32). Thread safety: none; it belongs to the worker that took its ranges.
+// already committed and have a local waiter are applied before that sync. No waiter is notified before the effects of
+// its command are written (T32). Thread safety: none; it belongs to the worker that took its ranges.
 #pragma once
 
 #include <functional>
@@ -19,8 +19,6 @@ namespace orrery::kv {
 struct CycleHooks {
   std::function<void(NodeId to, RaftMessageBatch)> send;
   PlantedBug planted = PlantedBug::kNone;
-  // Between acknowledgements and their effects. A simulation lets time pass here.
-  std::function<void()> after_answers = {};
 };
 
 class RaftCycle {
@@ -45,7 +43,6 @@ class RaftCycle {
   Status SendAndPersist();
   void SendMessages();
   Status ApplyAwaited();
-  void AnswerAhead();
   Status Persist();
   Status Apply();
   Status WriteEffects();

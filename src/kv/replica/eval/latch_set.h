@@ -59,7 +59,7 @@ class LatchSet {
   }
 
   // Reads wait for the writes up to its read_ts. A later write that is uncertain and still has its latch was not
-  // acknowledged when the reader began, because the reader has passed the AnswerGate (T32).
+  // acknowledged when the reader began (T32).
   AdmissionSpec spec_;
   RequestStorage& storage_;
   const RangeDescriptor& range_;

@@ -174,17 +174,6 @@ void ProposalQueue::OnStoreFailure(const Status& status, CycleOutput& out) {
   FinishCompleted(out);
 }
 
-// Only commits qualify: their client sends nothing more in that transaction.
-void ProposalQueue::AnswerAhead(AnswerGate& gate, std::vector<ProposalPtr>& answered) {
-  for (const auto& [proposal, status] : completed_) {
-    const std::optional<TxnRecord>& record = proposal->local.record;
-    if (!record || record->status != TxnStatus::kCommitted || record->meta.id != proposal->txn.id) continue;
-    if (!status.ok() || std::exchange(proposal->is_answered, true)) continue;
-    if (!Planted(host_, PlantedBug::kReadsBehindAnswers)) gate.Close(record->meta.write_ts);
-    answered.push_back(proposal);
-  }
-}
-
 void ProposalQueue::ReleaseCompleted(const StateLock& lock, ToWake& to_wake) {
   for (const auto& [proposal, status] : completed_) {
     if (status.ok()) {

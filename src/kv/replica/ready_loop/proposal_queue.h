@@ -69,8 +69,6 @@ class ProposalQueue {
   void FinishAll(const Status& status, CycleOutput& out);
   void OnStoreFailure(const Status& status, CycleOutput& out);
 
-  // T32: adds the completed commits that have not been acknowledged, and closes the gate for them.
-  void AnswerAhead(AnswerGate& gate, std::vector<ProposalPtr>& answered);
   // These two follow the write of the effects, in this order.
   void ReleaseCompleted(const StateLock& lock, ToWake& to_wake);
   void FinishCompleted(CycleOutput& out);

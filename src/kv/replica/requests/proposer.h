@@ -1,8 +1,8 @@
 // Proposer submits commands to the Ready loop, and waits for their outcome.
 //
 // Invariants:
-// * A wait has one of three results. OK: the command is applied, or is a commit that is durable on a majority (T32).
-//   NotLeaseholder: it is certainly not executed. Ambiguous: it may still be applied (T18).
+// * A wait has one of three results. OK: the command is applied (T32). NotLeaseholder: it is certainly not executed.
+//   Ambiguous: it may still be applied (T18).
 // * A submitted proposal keeps its latches until its outcome is known, even if the caller stops waiting.
 // * N10: a write that the disks cannot take is refused before it is proposed, so that its outcome is known.
 //

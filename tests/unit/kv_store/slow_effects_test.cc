@@ -1,4 +1,4 @@
-// T32: commits that are answered before their effects are written (docs/design/replica.md, "Answers ahead of effects").
+// T32: every request observes an acknowledged commit, however slowly the engine writes its effects.
 #include <gtest/gtest.h>
 
 #include "unit/kv_store/cluster.h"
@@ -34,14 +34,13 @@ StatusOr<Duration> CommitValue(Cluster& cluster, const Context& context, const s
   return NowOf(context) - began;
 }
 
-// On one voter, whose engine tells when the batch is durable, and on three.
-class AnswersAhead : public testing::TestWithParam<uint64_t> {
+// On one voter, whose effects are written with the sync, and on three.
+class SlowEffects : public testing::TestWithParam<uint64_t> {
  protected:
-  static void InCluster(PlantedBug planted, const std::function<Status(Cluster&, const Context&)>& body) {
+  static void InCluster(const std::function<Status(Cluster&, const Context&)>& body) {
     const uint64_t nodes = GetParam();
     for (uint64_t seed = 1; seed <= 3; ++seed) {
-      Cluster cluster(
-          {.seed = seed, .nodes = nodes, .planted = planted, .replication = nodes, .effect_time = kEffectTime});
+      Cluster cluster({.seed = seed, .nodes = nodes, .replication = nodes, .effect_time = kEffectTime});
       const Status status = cluster.Run([&](const Context& context) -> Status {
         CLUSTER_CHECK(nodes == 1 || cluster.Eventually(context, 60s, [&] { return cluster.OnThreeVoters(kKey); }));
         RETURN_IF_ERROR(cluster.Put(context, kOnlyLocked, "row"));
@@ -53,58 +52,44 @@ class AnswersAhead : public testing::TestWithParam<uint64_t> {
     }
   }
 };
-INSTANTIATE_TEST_SUITE_P(Voters, AnswersAhead, testing::Values(1, 3));
+INSTANTIATE_TEST_SUITE_P(Voters, SlowEffects, testing::Values(1, 3));
 
-TEST_P(AnswersAhead, ACommitDoesNotWaitForItsEffectsButWhoReadsThemDoes) {
-  InCluster(PlantedBug::kNone, [](Cluster& cluster, const Context& context) -> Status {
+TEST_P(SlowEffects, ACommitWaitsForItsEffects) {
+  InCluster([](Cluster& cluster, const Context& context) -> Status {
     ASSIGN_OR_RETURN(const Duration took, CommitValue(cluster, context, "new"));
-    CLUSTER_CHECK(took < kEffectTime);
+    CLUSTER_CHECK(took >= kEffectTime);
     ASSIGN_OR_RETURN(const auto value, cluster.Get(context, kKey));
     CLUSTER_CHECK(value == "new");
     return OkStatus();
   });
 }
 
-TEST_P(AnswersAhead, ALargeCommitWaitsForThem) {
-  InCluster(PlantedBug::kNone, [](Cluster& cluster, const Context& context) -> Status {
-    ASSIGN_OR_RETURN(const Duration took, CommitValue(cluster, context, std::string(100'000, 'x')));
-    CLUSTER_CHECK(took >= kEffectTime);
+TEST_P(SlowEffects, AReaderWithASlowerClockMeetsTheCommit) {
+  InCluster([](Cluster& cluster, const Context& context) -> Status {
+    const Transaction behind = cluster.NewTxn(kKey);
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1ms));
+    RETURN_IF_ERROR(CommitValue(cluster, context, "new").status());
+    const BatchResponse response = cluster.Send(context, BatchOf(behind, {GetRequest{kKey}}));
+    const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
+    CLUSTER_CHECK(retry != nullptr && retry->reason == RetryReason::kUncertainty);
     return OkStatus();
   });
 }
 
-TEST_P(AnswersAhead, AReaderWithASlowerClockMeetsTheCommit) {
-  for (const PlantedBug planted : {PlantedBug::kNone, PlantedBug::kReadsBehindAnswers}) {
-    InCluster(planted, [planted](Cluster& cluster, const Context& context) -> Status {
-      const Transaction behind = cluster.NewTxn(kKey);
-      RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1ms));
-      RETURN_IF_ERROR(CommitValue(cluster, context, "new").status());
-      const BatchResponse response = cluster.Send(context, BatchOf(behind, {GetRequest{kKey}}));
-      const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
-      const bool meets_it = retry != nullptr && retry->reason == RetryReason::kUncertainty;
-      CLUSTER_CHECK(meets_it == (planted == PlantedBug::kNone));
-      return OkStatus();
-    });
-  }
+TEST_P(SlowEffects, SkipLockedFindsTheLocksOfTheCommitFree) {
+  InCluster([](Cluster& cluster, const Context& context) -> Status {
+    RETURN_IF_ERROR(CommitValue(cluster, context, "new").status());
+    BatchRequest lock = BatchOf(cluster.NewTxn(kOnlyLocked), {GetRequest{kOnlyLocked, LockStrength::kExclusive}});
+    lock.header.wait = WaitPolicy::kSkip;
+    const BatchResponse response = cluster.Send(context, lock);
+    if (response.error) return ToStatus(*response.error);
+    CLUSTER_CHECK(std::get<GetResponse>(response.responses[0]).value == "row");
+    return OkStatus();
+  });
 }
 
-TEST_P(AnswersAhead, WhoDoesNotWaitForLocksFindsThoseOfTheCommitFree) {
-  for (const PlantedBug planted : {PlantedBug::kNone, PlantedBug::kReadsBehindAnswers}) {
-    InCluster(planted, [planted](Cluster& cluster, const Context& context) -> Status {
-      RETURN_IF_ERROR(CommitValue(cluster, context, "new").status());
-      BatchRequest lock = BatchOf(cluster.NewTxn(kOnlyLocked), {GetRequest{kOnlyLocked, LockStrength::kExclusive}});
-      lock.header.wait = WaitPolicy::kSkip;
-      const BatchResponse response = cluster.Send(context, lock);
-      if (response.error) return ToStatus(*response.error);
-      const bool is_free = std::get<GetResponse>(response.responses[0]).value == "row";
-      CLUSTER_CHECK(is_free == (planted == PlantedBug::kNone));
-      return OkStatus();
-    });
-  }
-}
-
-// The leaseholder has the commit in its log alone when it dies, or finds that it cannot write any more.
-TEST(AnswersAheadOfFaults, WhatWasAnsweredStays) {
+// The leaseholder dies, or cannot write any more, before the followers have applied the commit.
+TEST(SlowEffectsAndFaults, AnAcknowledgedCommitStays) {
   for (const bool crashes : {true, false}) {
     Cluster cluster({.nodes = 3, .replication = 3, .effect_time = kEffectTime});
     const Status status = cluster.Run([&](const Context& context) -> Status {
@@ -112,8 +97,7 @@ TEST(AnswersAheadOfFaults, WhatWasAnsweredStays) {
       RETURN_IF_ERROR(cluster.Put(context, kKey, "old"));
       RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
       const NodeId leader = cluster.LeaseholderOf(kKey);
-      ASSIGN_OR_RETURN(const Duration took, CommitValue(cluster, context, "new"));
-      CLUSTER_CHECK(took < kEffectTime);
+      RETURN_IF_ERROR(CommitValue(cluster, context, "new").status());
       if (crashes) {
         cluster.Crash(leader);
       } else {
