@@ -97,6 +97,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kGivesUpOnLoss, "gives-up-on-loss"},
     {PlantedBug::kNeverRelays, "never-relays"},
     {PlantedBug::kRetakesLostLocks, "retakes-lost-locks"},
+    {PlantedBug::kSkipsVoidDeletions, "skips-void-deletions"},
 };
 
 }  // namespace

@@ -123,6 +123,8 @@ enum class PlantedBug : uint8_t {
   kGivesUpOnLoss,        // T41: a statement fails when the response to a write is lost during a split
   kNeverRelays,          // R16: no request goes around a broken link
   kRetakesLostLocks,     // T33: a transaction is granted a lock again that it has lost to another
+  // Runs of deleted keys.
+  kSkipsVoidDeletions,  // T30: a block of deletions that was rolled back to a savepoint is skipped by later scans
 };
 
 struct PlantedBugName {
