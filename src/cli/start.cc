@@ -39,6 +39,7 @@
 #include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/engine/reclaim.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
+#include "orrery/storage/engine/saved_runs.h"
 #include "replication/libpq/libpq_server.h"
 #include "server/administration.h"
 #include "server/cluster_id.h"
@@ -434,6 +435,10 @@ void WarnOfSettings(observability::Logger& log, const StartSettings& settings) {
   }
 }
 
+void WarnAboutRuns(observability::Logger& log, const Status& status) {
+  if (!status.ok()) log.Warning("the first scans will walk over deleted rows", {{"why", status.message()}});
+}
+
 enum class Next : uint8_t { kEnd, kStartAnew };
 
 // One life of the node. Returns the exit status.
@@ -468,6 +473,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   // A quarter of the rows' memory is for those that are scanned.
   const uint64_t row_bytes = memory->version_cache;
   storage::CachedEngine cached(**engine, row_bytes / 4 * 3, row_bytes / 4);
+  WarnAboutRuns(log, storage::RestoreDeletedRuns(cached));
   server::NodeOptions options = MakeNodeOptions(settings, mode, descriptors, *memory);
   options.unreadable_store = unreadable;
   options.certificates = *certificates;
@@ -491,6 +497,7 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
   const bool outdated = ended == Ended::kByItself && node->store_is_outdated();
   const bool waits_for_clock = ended == Ended::kByItself && node->waits_for_clock();
   node.reset();
+  WarnAboutRuns(log, storage::SaveDeletedRuns(cached));
   const Status closed = (*engine)->Close();
   if (outdated) {
     if (const Status moved = MoveStoreAway(settings.store, log); !moved.ok()) return Fail(moved);

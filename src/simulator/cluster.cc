@@ -2,7 +2,9 @@
 
 #include <cstdio>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/runtime/transport.h"
+#include "orrery/storage/engine/saved_runs.h"
 #include "orrery/storage/store_records.h"
 #include "simulator/engine.h"
 #include "simulator/host.h"
@@ -146,6 +148,7 @@ void SimCluster::Main(const Context& context, NodeId id) {
   node.stopped_itself = false;
   SimStore engine(node.image, sim_);
   SimEngine cached(engine, options_.version_cache_bytes, options_.version_cache_bytes / 4);
+  IgnoreError(storage::RestoreDeletedRuns(cached), "the node starts without them");
   Bootstrap(node, id, engine);
   const auto identity = storage::ReadStoreIdentity(engine);
   ORRERY_ASSERT(identity.ok(), "the identity can be read");
@@ -208,6 +211,7 @@ void SimCluster::Main(const Context& context, NodeId id) {
   if (const uint64_t broken = cached.metrics().broken_promises; broken > 0) {
     report_.Violate("commands put the newest version of a key", std::to_string(broken) + " on node " + ToString(id));
   }
+  if (!life->fenced) IgnoreError(storage::SaveDeletedRuns(cached), "the next start does without them");
   if (!life->fenced) node.image = engine.CrashImage({storage::CrashPolicy::Unsynced::kKept, 0});
   life->engine = nullptr;
 }

@@ -3,6 +3,7 @@
 // then, so that loads meet rows, deleted rows and nothing. A block is there as a whole, where nothing was before, or not at all.
 #include <algorithm>
 
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/block_pipeline.h"
@@ -73,6 +74,7 @@ class LoadWorkload final : public Workload {
   void LoadInTxn(ClientEnv& env);
   void Erase(ClientEnv& env);
   Status EraseInBlocks(const runtime::Context& context, Rng& rng, kv::Txn& txn, const SeenReads& rows);
+  void EraseAndRollBack(ClientEnv& env, kv::Txn& txn, const SeenReads& rows);
   void Read(ClientEnv& env);
   void CheckBlock(size_t id, const VersionModel& model);
 
@@ -213,10 +215,11 @@ void LoadWorkload::LoadInTxn(ClientEnv& env) {
 Status LoadWorkload::EraseInBlocks(const runtime::Context& context, Rng& rng, kv::Txn& txn, const SeenReads& rows) {
   kv::BlockPipeline& pipeline = *txn.pipeline();
   const bool keeps_lock_order = rng.Percent(50);
+  const uint64_t block_max = rng.Percent(70) ? 20 : 2 * kKeysOfRegion;
   Status status;
   for (size_t next = 0; next < rows.keys.size() && status.ok();) {
     KvBlock block;
-    for (uint64_t left = 1 + rng.Below(20); left > 0 && next < rows.keys.size(); --left)
+    for (uint64_t left = 1 + rng.Below(block_max); left > 0 && next < rows.keys.size(); --left)
       block.Append(rows.keys[next++].first, "");
     status = pipeline.Start(context, std::move(block),
                             {.in_flight_max = 1 + rng.Below(3), .keeps_lock_order = keeps_lock_order});
@@ -229,8 +232,21 @@ Status LoadWorkload::EraseInBlocks(const runtime::Context& context, Rng& rng, kv
       report_.Violate(kPipelineRule, "a read of " + Printable(rows.keys[chosen].first) + " disagrees with them");
   }
   RETURN_IF_ERROR(pipeline.Await(context));
-  RETURN_IF_ERROR(status);
-  return txn.Commit(context);
+  return status;
+}
+
+// Commits a transaction whose deletions were all rolled back, so later scans must still find the rows.
+void LoadWorkload::EraseAndRollBack(ClientEnv& env, kv::Txn& txn, const SeenReads& rows) {
+  const runtime::Context context = env.context.WithTimeout(15s);
+  const auto use = env.rng.Percent(50) ? kv::SavepointUse::kClient : kv::SavepointUse::kStatement;
+  const auto erase = [&]() -> Status {
+    const uint32_t before = txn.CreateSavepoint(use);
+    RETURN_IF_ERROR(EraseInBlocks(context, env.rng, txn, rows));
+    RETURN_IF_ERROR(txn.RollbackTo(context, before, use));
+    return txn.Commit(context);
+  };
+  if (erase().ok()) return report_.Count("erasures rolled back to a savepoint");
+  IgnoreError(txn.Rollback(env.context), "the transaction has no effect in any case");
 }
 
 void LoadWorkload::Erase(ClientEnv& env) {
@@ -254,8 +270,10 @@ void LoadWorkload::Erase(ClientEnv& env) {
       (void)txn->Rollback(env.context).ok();
       return;
     }
-    status = in_blocks && txn->pipeline() != nullptr ? EraseInBlocks(context, env.rng, *txn, seen)
-                                                     : txn->RunAndCommit(context, erase);
+    const bool has_blocks = in_blocks && txn->pipeline() != nullptr;
+    if (has_blocks && env.rng.Percent(25)) return EraseAndRollBack(env, *txn, seen);
+    status = has_blocks ? EraseInBlocks(context, env.rng, *txn, seen) : txn->RunAndCommit(context, erase);
+    if (has_blocks && status.ok()) status = txn->Commit(context);
   }
   if (!status.ok() || env.life->fenced) {
     report_.Count("erasures that failed");

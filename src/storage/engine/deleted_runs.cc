@@ -23,6 +23,10 @@ bool AreAsOld(Timestamp a, Timestamp b, Timestamp now) {
   return newer - std::min(a, b).wall_ns <= now.wall_ns - newer;
 }
 
+bool IsTombstoneValue(std::string_view value) {
+  return value.size() > kVersionFlagsOffset && (uint8_t(value[kVersionFlagsOffset]) & kTombstoneFlag) != 0;
+}
+
 }  // namespace
 
 DeletedRuns::Runs::iterator DeletedRuns::EndingBehind(std::string_view at) {
@@ -92,18 +96,69 @@ void DeletedRuns::MakeRoom() {
   if (runs_.size() > kRunsMax) runs_.clear();
 }
 
+void DeletedRuns::AddPending(PendingRun pending) {
+  MutexLock lock(mutex_);
+  // A store that loses the lease never learns how these transactions end.
+  if (std::max(pending_.size(), pending_txns_.size()) >= kPendingMax) {
+    pending_.clear();
+    pending_txns_.clear();
+  }
+  DropPending(pending.run.begin, pending.run.end);
+  pending_txns_.insert(pending.txn_id);
+  has_pending_txns_ = true;
+  std::string end = pending.run.end;
+  pending_.emplace(std::move(end), std::move(pending));
+}
+
+void DeletedRuns::EndTransaction(std::string_view txn_id, Timestamp commit_ts,
+                                 absl::FunctionRef<bool(const PendingRun&)> is_committed) {
+  if (!has_pending_txns_) return;
+  MutexLock lock(mutex_);
+  const auto txn = pending_txns_.find(txn_id);
+  if (txn == pending_txns_.end()) return;
+  pending_txns_.erase(txn);
+  has_pending_txns_ = !pending_txns_.empty();
+  for (auto it = pending_.begin(); it != pending_.end();) {
+    const PendingRun& pending = it->second;
+    const bool is_own = pending.txn_id == txn_id;
+    if (is_own && is_committed(pending)) {
+      ORRERY_ASSERT(pending.run.newest <= commit_ts, "T17: a committed deletion is not above its commit timestamp");
+      DropRuns(pending.run.begin, pending.run.end);
+      runs_.emplace(pending.run.begin, Run{.end = pending.run.end, .newest = commit_ts});
+    }
+    it = is_own ? pending_.erase(it) : std::next(it);
+  }
+  MakeRoom();
+}
+
+// Drops those that contain a key from `lower` to `last`.
+void DeletedRuns::DropPending(std::string_view lower, std::string_view last) {
+  for (auto it = pending_.upper_bound(lower); it != pending_.end() && it->second.run.begin <= last;)
+    it = pending_.erase(it);
+}
+
+void DeletedRuns::DropRuns(std::string_view lower, std::string_view upper) {
+  for (auto it = EndingBehind(lower); it != runs_.end() && it->first < upper;) it = runs_.erase(it);
+}
+
 void DeletedRuns::OnWrite(const MvccOps& ops) {
   MutexLock lock(mutex_);
-  if (runs_.empty() && reading_.empty()) return;
+  if (runs_.empty() && reading_.empty() && pending_.empty()) return;
   ops.ForEach([&](const MvccOp& op) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (op.kind == WriteBatch::OpKind::kPut && !op.prefix.empty()) CutOut(op.prefix);
+    if (op.kind == WriteBatch::OpKind::kDeleteRange) return DropPending(op.key, op.value);
+    if (op.prefix.empty()) return;
+    DropPending(op.prefix, op.prefix);
+    if (op.kind != WriteBatch::OpKind::kPut) return;
+    // A walk may have taken a provisional tombstone for a committed one.
+    for (auto& [ticket, reading] : reading_) {
+      if (reading.lower <= op.prefix && op.prefix < reading.upper) reading.upper = op.prefix;
+    }
+    if (!IsTombstoneValue(op.value)) CutOut(op.prefix);
   });
+  MakeRoom();
 }
 
 void DeletedRuns::CutOut(std::string_view prefix) {
-  for (auto& [ticket, reading] : reading_) {
-    if (reading.lower <= prefix && prefix < reading.upper) reading.upper = prefix;
-  }
   if (runs_.empty()) return;
   const auto it = EndingBehind(prefix);
   if (it == runs_.end() || it->first > prefix) return;
@@ -123,7 +178,21 @@ void DeletedRuns::OnLoad(std::string_view lower, std::string_view upper) {
     if (lower >= reading.upper || reading.lower >= upper) continue;
     reading.upper = std::max<std::string_view>(lower, reading.lower);
   }
-  for (auto it = EndingBehind(lower); it != runs_.end() && it->first < upper;) it = runs_.erase(it);
+  DropRuns(lower, upper);
+  DropPending(lower, upper);
+}
+
+std::vector<DeletedRun> DeletedRuns::All() const {
+  MutexLock lock(mutex_);
+  std::vector<DeletedRun> all;
+  for (const auto& [begin, run] : runs_) all.push_back({begin, run.end, run.newest});
+  return all;
+}
+
+void DeletedRuns::Restore(const std::vector<DeletedRun>& runs) {
+  MutexLock lock(mutex_);
+  ORRERY_ASSERT(runs_.empty(), "runs are restored before the first read");
+  for (const DeletedRun& run : runs) runs_.emplace(run.begin, Run{.end = run.end, .newest = run.newest});
 }
 
 size_t DeletedRuns::size() const {

@@ -6,6 +6,7 @@
 
 #include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
+#include "orrery/storage/engine/bulk_walks.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
@@ -20,11 +21,30 @@ class DeletedWalk {
 
   Status Walk(std::string_view from, std::string_view upper) {
     reached_ = from;
-    // Locks first: an intent that comes after this look shows as a version, or as a write that has ended meanwhile.
-    const auto locks = reader_.NewIterator(ColumnFamily::kLock, {reached_, std::string(upper)});
+    ASSIGN_OR_RETURN(const std::string to, FirstLocked(from, upper));
+    RETURN_IF_ERROR(WalkUnlocked(to));
+    if (found_.empty()) return OkStatus();
+    // An intent that was written meanwhile may look like a committed deletion. If it is gone again, its write has ended
+    // and has cut the announced interval.
+    ASSIGN_OR_RETURN(const std::string locked, FirstLocked(from, found_.back().end));
+    if (locked == found_.back().end) return OkStatus();
+    found_.clear();
+    reached_ = from;
+    return OkStatus();
+  }
+  std::string& reached() { return reached_; }
+  const std::vector<DeletedRun>& found() const { return found_; }
+
+ private:
+  // The prefix of the first key with a lock, or `upper`.
+  StatusOr<std::string> FirstLocked(std::string_view from, std::string_view upper) const {
+    const auto locks = reader_.NewIterator(ColumnFamily::kLock, {std::string(from), std::string(upper)});
     locks->SeekToFirst();
     RETURN_IF_ERROR(locks->status());
-    const std::string to(locks->Valid() ? locks->key().substr(0, KeyPrefixBytes(locks->key())) : upper);
+    return std::string(locks->Valid() ? locks->key().substr(0, KeyPrefixBytes(locks->key())) : upper);
+  }
+
+  Status WalkUnlocked(const std::string& to) {
     while (reached_ < to) {
       const std::optional<DeletedRun> known = runs_.Next(reached_, to, ts_);
       if (!known || reached_ < known->begin) {
@@ -35,18 +55,16 @@ class DeletedWalk {
     }
     return OkStatus();
   }
-  std::string& reached() { return reached_; }
-  const std::vector<DeletedRun>& found() const { return found_; }
 
- private:
   // False: it ends at a key that is not deleted, or was just now.
   StatusOr<bool> WalkTo(const std::string& to, bool run_follows) {
-    const auto it = reader_.NewIterator(ColumnFamily::kMvcc, {reached_, to});
+    auto it = reader_.NewIterator(ColumnFamily::kMvcc, {reached_, to});
     std::string last;  // deleted key: what its versions share
     Timestamp newest;
     std::string_view prefix;
     Timestamp ts;
     bool all = true;
+    size_t count = 0;
     for (it->SeekToFirst(); it->Valid();) {
       if (!SplitVersionKey(it->key(), prefix, ts)) return DataLossError("malformed version key");
       VersionValue version;
@@ -55,7 +73,12 @@ class DeletedWalk {
       if (!all) break;
       newest.Forward(ts);
       last.assign(prefix);
-      PassOlder(*it, last);
+      if (++count != Knob("mvcc.bulk_walk_keys_min")) {
+        PassOlder(*it, last);
+        continue;
+      }
+      it = BulkIteratorOf(reader_, {internal::BehindVersions(last), to, /*once=*/true});
+      it->SeekToFirst();
     }
     RETURN_IF_ERROR(it->status());
     std::string reached = all ? to : std::string(prefix);

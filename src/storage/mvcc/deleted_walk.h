@@ -21,7 +21,7 @@ StatusOr<std::string> WalkDeleted(const Reader& reader, DeletedRuns& runs, std::
                                   std::string_view upper, Timestamp ts);
 
 // Under the knob engine.trusts_caches, asserts that a reader at `ts` misses no row of `bounds` by skipping `run`.
-// Preconditions: as a plain read of `bounds`, which has no lock.
+// Preconditions: as a plain read of `bounds`.
 void CheckDeletedRun(const Reader& reader, const DeletedRun& run, const IteratorOptions& bounds, Timestamp ts);
 
 }  // namespace orrery::storage

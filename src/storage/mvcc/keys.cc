@@ -7,6 +7,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
+#include "orrery/storage/engine/deleted_runs.h"
 #include "storage/mvcc/internal.h"
 
 namespace orrery::storage {
@@ -20,7 +21,7 @@ constexpr char kExclusiveByte = '\x02';
 constexpr char kSharedByte = '\x03';
 
 constexpr size_t kChecksumBytes = 4;
-constexpr uint8_t kTombstoneFlag = 1;
+static_assert(kChecksumBytes == kVersionFlagsOffset);  // the engine reads kTombstoneFlag
 constexpr uint8_t kWriterFlag = 2;
 constexpr uint8_t kOriginFlag = 4;
 constexpr uint8_t kDeparturesFlag = 8;

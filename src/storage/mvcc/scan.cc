@@ -1,4 +1,4 @@
-// Scans over many keys: rows, locks, and the refresh check.
+// Scans over many keys: rows and locks.
 #include <algorithm>
 
 #include "orrery/base/assert.h"
@@ -89,6 +89,7 @@ class Scanner final : private NewestEntries::Visitor {
       const auto deleted = newest_->deleted_runs().Next(at, bounds_.upper, ts_);
       if (deleted && deleted->begin <= at) {
         CheckDeletedRun(reader_, *deleted, {bounds_.lower, bounds_.upper}, ts_);
+        RETURN_IF_ERROR(CloseGapBefore(*deleted));
         at = GoBehind(*deleted);
         continue;
       }
@@ -153,7 +154,15 @@ class Scanner final : private NewestEntries::Visitor {
     return OkStatus();
   }
 
+  // The blocks of a large deletion leave runs with empty gaps between them. Recording a gap merges its neighbours.
+  Status CloseGapBefore(const DeletedRun& run) {
+    const bool is_gap = has_passed_run_ && deleted_count_ == 0 && !deleted_from_.empty() && deleted_from_ < run.begin;
+    if (!is_gap) return OkStatus();
+    return WalkDeleted(reader_, newest_->deleted_runs(), deleted_from_, std::min(run.end, bounds_.upper), ts_).status();
+  }
+
   std::string GoBehind(const DeletedRun& run) {
+    has_passed_run_ = true;
     if (deleted_count_ == 0) deleted_from_ = run.end;
     return run.end;
   }
@@ -315,6 +324,7 @@ class Scanner final : private NewestEntries::Visitor {
       has_looked_ahead_ = true;
     }
     if (!deleted_ahead_ || prefix < deleted_ahead_->begin) return false;
+    CheckDeletedRun(reader_, *deleted_ahead_, {bounds_.lower, bounds_.upper}, ts_);
     versions_->Seek(GoBehind(*deleted_ahead_));
     return true;
   }
@@ -574,6 +584,7 @@ class Scanner final : private NewestEntries::Visitor {
   std::string deleted_from_;  // where the present row of deleted keys begins, with nothing between them
   int deleted_count_ = 0;     // of them, those that were walked over here; those of known stretches are not
   bool notes_deleted_ = true;
+  bool has_passed_run_ = false;
   std::optional<DeletedRun> deleted_ahead_;  // where the span has locks: the next known one
   bool has_looked_ahead_ = false;
   bool learns_ = false;
@@ -612,78 +623,6 @@ StatusOr<std::vector<LockConflict>> MvccScanLocks(const Reader& reader, std::str
   }
   RETURN_IF_ERROR(it->status());
   return locks;
-}
-
-namespace {
-
-// T12 for one key: no version in (from, to] but the transaction's own provisional one.
-Status RefreshKey(Iterator& versions, std::string_view prefix, Timestamp from, Timestamp to,
-                  std::optional<Timestamp> own) {
-  std::string target(prefix);
-  std::string_view found;
-  Timestamp ts;
-  for (int steps = 0; versions.Valid(); ++steps) {
-    if (!SplitVersionKey(versions.key(), found, ts)) return DataLossError("malformed version key");
-    if (found != prefix) break;
-    if (ts > from && ts <= to && !(own && ts == *own)) {
-      std::string user_key;
-      AppendUserKey(user_key, prefix);
-      return RefreshFailedStatus(user_key, ts, std::nullopt);
-    }
-    if (steps < Knob<int>("mvcc.scan_steps_max")) {
-      versions.Next();
-      continue;
-    }
-    target.resize(prefix.size());
-    if (ts > to) {
-      AppendVersionSuffix(target, to);
-    } else {
-      AppendAfterVersions(target);
-    }
-    versions.Seek(target);
-    steps = 0;
-  }
-  return versions.status();
-}
-
-}  // namespace
-
-Status MvccRefresh(const Reader& reader, std::string_view start, std::string_view end, Timestamp from,
-                   Timestamp to, const TxnMeta* txn) {
-  const EngineBounds bounds = BoundsOf(start, end);
-  const auto locks = reader.NewIterator(ColumnFamily::kLock, {bounds.lower, bounds.upper});
-  std::vector<std::pair<std::string, Timestamp>> own;  // prefixes with an own intent, in order
-  std::string user_key;
-  std::string txn_id;
-  LockStrength strength;
-  for (locks->SeekToFirst(); locks->Valid(); locks->Next()) {
-    LockRecord record;
-    if (!DecodeLockKey(locks->key(), user_key, strength, txn_id)) return DataLossError("malformed lock key");
-    if (strength != LockStrength::kIntent) continue;
-    RETURN_IF_ERROR(DecodeLockRecord(locks->key(), locks->value(), record));
-    if (internal::IsOwn(txn, record)) {
-      own.emplace_back(locks->key().substr(0, locks->key().size() - 1), record.txn.write_ts);
-    } else if (record.txn.write_ts <= to) {
-      return RefreshFailedStatus(user_key, record.txn.write_ts,
-                                 internal::ConflictOf(user_key, record, strength));
-    }
-  }
-  RETURN_IF_ERROR(locks->status());
-
-  const auto versions = reader.NewIterator(ColumnFamily::kMvcc, {bounds.lower, bounds.upper});
-  auto next_own = own.begin();
-  std::string_view prefix;
-  Timestamp ts;
-  versions->SeekToFirst();
-  while (versions->Valid()) {
-    if (!SplitVersionKey(versions->key(), prefix, ts)) return DataLossError("malformed version key");
-    const std::string current(prefix);
-    while (next_own != own.end() && next_own->first < current) ++next_own;
-    const bool has_own = next_own != own.end() && next_own->first == current;
-    RETURN_IF_ERROR(RefreshKey(*versions, current, from, to,
-                               has_own ? std::optional<Timestamp>(next_own->second) : std::nullopt));
-  }
-  return versions->status();
 }
 
 }  // namespace orrery::storage

@@ -1,8 +1,10 @@
 #include "orrery/storage/mvcc/write_many.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "orrery/base/knobs.h"
 #include "orrery/storage/engine/bulk_walks.h"
@@ -59,6 +61,16 @@ class VersionWalk {
     return *versions_;
   }
 
+  // Steps over the versions of the current key, unless it has many.
+  void Leave(std::string_view prefix) {
+    for (size_t left = Knob("mvcc.write_steps_max"); left > 0; --left) {
+      if (!versions_->Valid() || !versions_->key().starts_with(prefix)) return;
+      versions_->Next();
+    }
+  }
+  // Whether MoveTo would pass no entry.
+  bool IsAt(std::string_view prefix) const { return !versions_->Valid() || versions_->key() >= prefix; }
+
  private:
   enum class Mode : uint8_t { kProbing, kBulk, kSparse };
   static constexpr size_t kBulkStepsPerKey = 32;  // cost about as much as a seek
@@ -80,11 +92,37 @@ class VersionWalk {
   size_t bulk_steps_left_ = Knob("mvcc.dense_keys_min") * kBulkStepsPerKey;
 };
 
+// Finds the runs among ascending writes: deleted keys with no other key between them.
+class RunFinder {
+ public:
+  RunFinder(const TxnMeta& txn, std::vector<PendingRun>& found) : txn_(txn), found_(found) {}
+
+  // `key` must stay valid until the run ends.
+  void AddDeletion(std::string_view key) {
+    if (count_++ == 0) first_ = key;
+    last_ = key;
+  }
+  void EndRun() {
+    if (std::exchange(count_, 0) < Knob("mvcc.deleted_run_min")) return;
+    DeletedRun run{KeyPrefix(first_), internal::BehindVersions(KeyPrefix(last_)), txn_.write_ts};
+    found_.push_back({std::move(run), txn_.id, txn_.epoch, txn_.sequence});
+  }
+
+ private:
+  const TxnMeta& txn_;
+  std::vector<PendingRun>& found_;
+  std::string_view first_;
+  std::string_view last_;
+  size_t count_ = 0;
+};
+
 class ManyWriter {
  public:
+  // `runs` may be null.
   ManyWriter(OverlayBatch& batch, const EngineBounds& bounds, size_t key_count, Timestamp write_ts,
-             const MvccWriteOptions& options)
-      : write_ts_(write_ts),
+             const MvccWriteOptions& options, RunFinder* runs = nullptr)
+      : runs_(runs),
+        write_ts_(write_ts),
         leaves_intents_(options.txn != nullptr && options.mode != WriteMode::kOnePhase),
         stats_(options.stats),
         writer_(batch, write_ts_, options),
@@ -103,6 +141,7 @@ class ManyWriter {
       if (!has_locks_ahead_) RETURN_IF_ERROR(locks_->status());
       if (has_locks_ahead_ && locks_->key().starts_with(prefix)) return false;
     }
+    if (runs_ != nullptr && (write.value || !versions_.IsAt(prefix))) runs_->EndRun();
     NewestVersion before;
     ASSIGN_OR_RETURN(const Timestamp newest, ReadNewest(prefix, before));
     if (before.exists && (newest > write.read_ts || newest >= write_ts_)) return false;
@@ -112,9 +151,16 @@ class ManyWriter {
     stats_.AddVersion(version_bytes);
     stats_.NewestChanged(write.key.size(), before, {true, !write.value, version_bytes});
     if (leaves_intents_) stats_.AddLock(LockStrength::kIntent, writer_.PutIntent(write.strength));
+    if (runs_ != nullptr && !write.value) {
+      runs_->AddDeletion(write.key);
+      versions_.Leave(prefix);
+    }
     return true;
   }
-  void Finish() { stats_.Commit(); }
+  void Finish() {
+    stats_.Commit();
+    if (runs_ != nullptr) runs_->EndRun();
+  }
   bool has_met_versions() const { return has_met_versions_; }
 
  private:
@@ -135,6 +181,7 @@ class ManyWriter {
     return ts;
   }
 
+  RunFinder* const runs_;
   const Timestamp write_ts_;
   const bool leaves_intents_;
   StatsDelta stats_;
@@ -161,11 +208,13 @@ StatusOr<EngineBounds> BoundsOfAscending(const KvBlock& rows) {
 }  // namespace
 
 StatusOr<size_t> MvccWriteMany(OverlayBatch& batch, std::span<const MvccManyWrite> writes,
-                               const MvccWriteOptions& options) {
+                               const MvccWriteOptions& options, std::vector<PendingRun>* deleted) {
   if (writes.empty()) return size_t{0};
   if (options.txn->id.size() != kTxnIdBytes) return InvalidArgumentError("a transaction id has 16 bytes");
   const EngineBounds bounds{BoundsOf(writes.front().key, "").lower, BoundsOf(writes.back().key, "").upper};
-  ManyWriter writer(batch, bounds, writes.size(), options.txn->write_ts, options);
+  std::optional<RunFinder> runs;
+  if (deleted != nullptr) runs.emplace(*options.txn, *deleted);
+  ManyWriter writer(batch, bounds, writes.size(), options.txn->write_ts, options, runs ? &*runs : nullptr);
   size_t done = 0;
   for (; done < writes.size(); ++done) {
     ASSIGN_OR_RETURN(const bool written, writer.Write(writes[done], /*inserts=*/false));

@@ -5,7 +5,9 @@
 
 #include "orrery/storage/engine/cached_engine.h"
 #include "orrery/storage/engine/mem_engine.h"
+#include "orrery/storage/engine/saved_runs.h"
 #include "orrery/storage/mvcc.h"
+#include "orrery/storage/mvcc/write_many.h"
 #include "support/repetitions.h"
 #include "unit/storage_mvcc/some_txn.h"
 
@@ -95,6 +97,29 @@ class DeletedRunsTest : public ::testing::Test {
     (void)First(ms);
     return base_.steps - before;
   }
+  // Deletes the keys from `first` up to `end` as one block, as a leaseholder does.
+  void DeleteBlock(const TxnMeta& txn, int first, int end, int spared = -1) {
+    std::vector<std::string> keys;
+    for (int i = first; i < end; ++i) {
+      if (i != spared) keys.push_back(K(i));
+    }
+    std::vector<MvccManyWrite> writes;
+    for (const std::string& key : keys) writes.push_back({key, std::nullopt, txn.write_ts});
+    OverlayBatch batch(engine_);
+    std::vector<PendingRun> deleted;
+    ASSERT_EQ(MvccWriteMany(batch, writes, {.txn = &txn}, &deleted).value(), writes.size());
+    ASSERT_TRUE(engine_.Write(batch.TakeBatch(), SyncMode::kNoSync).ok());
+    for (PendingRun& run : deleted) engine_.deleted_runs().AddPending(std::move(run));
+  }
+  void Commit(const TxnMeta& txn, int64_t ms) {
+    engine_.deleted_runs().EndTransaction(txn.id, {ms * kMs, 0}, [](const PendingRun&) { return true; });
+  }
+  void Resolve(const TxnMeta& txn, int64_t ms) {
+    OverlayBatch batch(engine_);
+    const LockUpdate update{"k", "l", txn.id, txn.epoch, TxnStatus::kCommitted, {ms * kMs, 0}, {}};
+    ASSERT_TRUE(MvccResolveLocks(batch, update, 0, nullptr).ok());
+    ASSERT_TRUE(engine_.Write(batch.TakeBatch(), SyncMode::kNoSync).ok());
+  }
 };
 
 TEST_F(DeletedRunsTest, AQueuesHeadIsWalkedOverOnce) {
@@ -156,6 +181,58 @@ TEST_F(DeletedRunsTest, WhatIsLockedIsNotPassed) {
   ASSERT_TRUE(MvccResolveLocks(resolved, aborted, 0, nullptr).ok());
   ASSERT_TRUE(engine_.Write(resolved.TakeBatch(), SyncMode::kNoSync).ok());
   for (int64_t ms : {400, 500, 600}) EXPECT_EQ(First(ms), K(150) + " ");
+}
+
+TEST_F(DeletedRunsTest, ACommittedBlockIsNeverWalkedOver) {
+  for (int i = 0; i < 3002; ++i) Put(i, 100);
+  const TxnMeta txn = SomeTxn('t', 200 * kMs);
+  for (int first = 0; first < 3000; first += 100) DeleteBlock(txn, first, first + 100);
+  const std::string next = K(3000) + " " + K(3001) + " ";
+  EXPECT_NE(First(400), next) << "the transaction may still roll back";
+  Commit(txn, 300);
+  EXPECT_LT(StepsOf(400), 100u);
+  EXPECT_EQ(First(400), next);
+  EXPECT_TRUE(MvccRefresh(engine_, "k", "l", {400 * kMs, 0}, {500 * kMs, 0}, nullptr).ok());
+  EXPECT_FALSE(MvccRefresh(engine_, "k", "l", {150 * kMs, 0}, {500 * kMs, 0}, nullptr).ok());
+  Resolve(txn, 300);  // moves every tombstone
+  EXPECT_EQ(First(250), K(0) + " " + K(1) + " ");
+  EXPECT_LT(StepsOf(400), 300u);
+  EXPECT_LT(StepsOf(400), 20u) << "the runs of the blocks have merged";
+  Put(1234, 450);
+  EXPECT_FALSE(MvccRefresh(engine_, "k", "l", {400 * kMs, 0}, {500 * kMs, 0}, nullptr).ok());
+}
+
+TEST_F(DeletedRunsTest, ABlockHidesNoRowBetweenItsKeys) {
+  for (int i = 0; i < 400; ++i) {
+    if (i != 300) Put(i, 100);
+  }
+  const TxnMeta txn = SomeTxn('t', 200 * kMs);
+  DeleteBlock(txn, 0, 200, /*spared=*/100);
+  DeleteBlock(txn, 200, 400, /*spared=*/300);
+  Put(300, 250);
+  Commit(txn, 200);
+  Resolve(txn, 200);
+  EXPECT_EQ(First(400, 3), K(100) + " " + K(300) + " ");
+}
+
+TEST_F(DeletedRunsTest, SavedRunsCountOnlyIfNothingWasWrittenSince) {
+  for (int i = 0; i < 202; ++i) Put(i, 100);
+  for (int i = 0; i < 200; ++i) Delete(i, 200);
+  EXPECT_GT(StepsOf(300), 200u);
+  for (const bool is_written : {false, true}) {
+    ASSERT_TRUE(SaveDeletedRuns(engine_).ok());
+    if (is_written) {  // as by a release that knows nothing of the record
+      OverlayBatch batch(base_);
+      ASSERT_TRUE(MvccPut(batch, K(7), {400 * kMs, 0}, "again", {}).ok());
+      ASSERT_TRUE(base_.Write(batch.TakeBatch(), SyncMode::kSync).ok());
+    }
+    CachedEngine restarted(base_, 1 << 20);
+    ASSERT_TRUE(RestoreDeletedRuns(restarted).ok());
+    EXPECT_EQ(restarted.deleted_runs().size(), is_written ? 0u : 1u);
+    CachedEngine crashed(base_, 1 << 20);
+    ASSERT_TRUE(RestoreDeletedRuns(crashed).ok());
+    EXPECT_EQ(crashed.deleted_runs().size(), 0u);
+  }
 }
 
 std::string AllPages(const Reader& reader, std::string start, Timestamp ts, const MvccScanOptions& options) {

@@ -19,6 +19,7 @@
 #include "orrery/kv/concurrency/lock_table.h"
 #include "orrery/kv/concurrency/timestamp_cache.h"
 #include "orrery/kv/txn/record.h"
+#include "orrery/storage/engine/deleted_runs.h"
 #include "orrery/storage/engine/sorted_reader.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/scan_series.h"
@@ -39,6 +40,7 @@ struct ResolvedSpan {
   TxnMeta txn;  // write_ts: where its locks are now
   TxnStatus status;
   Span span;
+  std::vector<SequenceRange> ignored = {};     // of a committed transaction
   std::vector<SequenceRange> given_back = {};  // T30: only what was locked under these numbers goes
 };
 struct MarkToLeave {
@@ -53,6 +55,7 @@ struct LocalEffects {
   std::vector<AcquiredLock> acquired;
   std::vector<ResolvedSpan> resolved;
   std::vector<MarkToLeave> marks;
+  std::vector<storage::PendingRun> deleted;
   std::optional<TxnRecord> record;   // changed: waiters are told
   std::vector<TxnRecord> recovered;  // the same of staged ones, of which a batch may end many
 };

@@ -131,6 +131,7 @@ Status EvaluateBatch(Evaluation& e, const BatchRequest& batch, size_t& failed_in
     e.responses.push_back(std::move(*response));
     if (counts && i + 1 < batch.requests.size()) ++e.txn->sequence;
   }
+  if (batch.requests.size() > 1) e.local.deleted.clear();  // another request may have written into them
   return OkStatus();
 }
 

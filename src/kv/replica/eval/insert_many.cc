@@ -80,7 +80,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ChangeManyRequest& request) {
   const bool tracks_locks = TracksLocks(e, request.span);
   size_t singles = 1;
   for (std::span<const storage::MvccManyWrite> rest = writes; !rest.empty();) {
-    ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, rest, e.WriteOptions()));
+    ASSIGN_OR_RETURN(const size_t done, storage::MvccWriteMany(e.overlay, rest, e.WriteOptions(), &e.local.deleted));
     for (const storage::MvccManyWrite& write : rest.first(tracks_locks ? done : 0))
       e.local.acquired.push_back({std::string(write.key), write.strength, LockDurability::kReplicated});
     singles = std::min(done < Knob("eval.block_run_min") ? 2 * singles : 1, rest.size() - done);

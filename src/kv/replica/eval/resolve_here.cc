@@ -21,7 +21,7 @@ StatusOr<LocksLeft> ResolveHere(Evaluation& e, const TxnMeta& txn, TxnStatus sta
       left = true;
       done.end = result.resume->first;
     }
-    e.local.resolved.push_back({txn, status, std::move(done)});
+    e.local.resolved.push_back({txn, status, std::move(done), ignored});
   }
   return left ? LocksLeft::kSome : LocksLeft::kNone;
 }

@@ -43,7 +43,8 @@ StatusOr<Response> Evaluate(Evaluation& e, const ResolveIntentRequest& request) 
     response.resume = Span{result.resume->first, result.resume->second};
     done.end = result.resume->first;
   }
-  ResolvedSpan& resolved = e.local.resolved.emplace_back(ResolvedSpan{request.txn, request.status, std::move(done)});
+  ResolvedSpan& resolved =
+      e.local.resolved.emplace_back(ResolvedSpan{request.txn, request.status, std::move(done), request.ignored});
   if (request.status == TxnStatus::kPending && request.txn.write_ts.IsZero()) resolved.given_back = request.ignored;
   return Response(std::move(response));
 }

@@ -6,6 +6,7 @@
 
 #include "kv/replica/recent_commits.h"
 #include "orrery/base/assert.h"
+#include "orrery/storage/engine/newest_entries.h"
 
 namespace orrery::kv {
 namespace {
@@ -38,6 +39,11 @@ std::optional<RaftIndex> TruncationTarget(const RaftGroup& group, const ReplicaL
   const uint64_t first = log.FirstIndex().value();
   if (large ? target < first : target <= first + retained) return std::nullopt;
   return RaftIndex(target);
+}
+
+storage::DeletedRuns* DeletedRunsOf(const storage::Engine& engine) {
+  const auto* const cached = dynamic_cast<const storage::NewestEntries*>(&engine);
+  return cached != nullptr ? &cached->deleted_runs() : nullptr;
 }
 
 }  // namespace
@@ -174,9 +180,32 @@ void ProposalQueue::OnStoreFailure(const Status& status, CycleOutput& out) {
   FinishCompleted(out);
 }
 
+// A block's latch has excluded other writes only if its lease still lasts. Under a later one, this cycle may already
+// have applied a write into its runs.
+void ProposalQueue::UpdateDeletedRuns(Proposal& proposal) {
+  eval::LocalEffects& effects = proposal.local;
+  if (effects.deleted.empty() && effects.resolved.empty()) return;
+  storage::DeletedRuns* const runs = DeletedRunsOf(host_.engine());
+  if (runs == nullptr) return;
+  if (proposal.command.lease_sequence != group_.lease().sequence) effects.deleted.clear();
+  for (storage::PendingRun& run : effects.deleted) runs->AddPending(std::move(run));
+  for (const eval::ResolvedSpan& resolved : effects.resolved) {
+    if (resolved.status == TxnStatus::kPending) continue;
+    // T47: a late copy of a block stands above the commit.
+    const auto is_committed = [&](const storage::PendingRun& pending) {
+      const bool is_void = storage::IsIgnored(pending.sequence, resolved.ignored) &&
+                           !Planted(host_, PlantedBug::kSkipsVoidDeletions);
+      return resolved.status == TxnStatus::kCommitted && pending.epoch == resolved.txn.epoch && !is_void &&
+             pending.run.newest <= resolved.txn.write_ts;
+    };
+    runs->EndTransaction(resolved.txn.id, resolved.txn.write_ts, is_committed);
+  }
+}
+
 void ProposalQueue::ReleaseCompleted(const StateLock& lock, ToWake& to_wake) {
   for (const auto& [proposal, status] : completed_) {
     if (status.ok()) {
+      UpdateDeletedRuns(*proposal);
       sequencer_.ApplyLocalEffects(lock, proposal->local, proposal->txn, proposal->request.get(), to_wake);
     } else if (proposal->request) {
       Woken woken;

@@ -76,6 +76,7 @@ class ProposalQueue {
  private:
   Status AppendToLog(Proposal& proposal);
   void ReleaseLatches(const StateLock& lock, Proposal& proposal);
+  void UpdateDeletedRuns(Proposal& proposal);
 
   ReplicaHost& host_;
   RaftGroup& group_;
