@@ -116,9 +116,12 @@ class ReplicaHost {
   // `locks`: what it held of the right half (B44).
   virtual void OnSplitApplied(const SplitTrigger& split, Timestamp read_promise, AfterSplit then, LockHandover locks,
                               CycleOutput& out) = 0;
-  // Stages the initial state of a split's right half, or its removal if it is known to be gone here.
+  // B21: whether this store's replica of a split's right half has been removed before the split is applied.
+  enum class RightHalf { kKept, kRemoved };
+  virtual StatusOr<RightHalf> FindRightHalf(const RangeDescriptor& right) const = 0;
+  // Stages the initial state of the right half, or the deletion of its data.
   virtual void StageRightHalf(const Command& command, const Lease& left_lease, const AppliedStateRecord& left_state,
-                              storage::WriteBatch& effects) = 0;
+                              RightHalf half, storage::WriteBatch& effects) = 0;
   virtual std::shared_ptr<Replica> Find(RangeId range) const = 0;  // null: the store has no replica of it
   // Inside a cycle: retires the right range of a merge, and stages the removal of its records in out.effects.
   virtual void OnMergeApplied(const std::shared_ptr<Replica>& right, CycleOutput& out) = 0;

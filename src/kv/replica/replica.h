@@ -117,7 +117,7 @@ class Replica final : public DrivenRange, public std::enable_shared_from_this<Re
   StatusOr<bool> ApplyEntry(const raft::Entry& entry, CycleOutput& out);  // false: not yet, nor later ones
   StatusOr<bool> ApplyCommand(Command& command, const raft::Entry& entry, Proposal* own, CycleOutput& out);
   void ApplyLease(const Lease& lease, CycleOutput& out);
-  void ApplySplit(const Command& command, CycleOutput& out);
+  void ApplySplit(const Command& command, ReplicaHost::RightHalf half, CycleOutput& out);
   void ApplyChangeReplicas(const ChangeReplicasTrigger& change, CycleOutput& out);
   void ApplyAudit(const AuditCommand& audit, CycleOutput& out);
   bool FreezeAdmits(const Command& command) const;

@@ -97,6 +97,8 @@ StatusOr<bool> Replica::ApplyCommand(Command& command, const raft::Entry& entry,
   StatusOr<storage::WriteBatch> effects =
       own && own->effects ? *std::exchange(own->effects, std::nullopt) : TakeEffects(command);
   RETURN_IF_ERROR(effects.status());
+  ASSIGN_OR_RETURN(const ReplicaHost::RightHalf right_half,
+                   command.split ? host_.FindRightHalf(command.split->right) : ReplicaHost::RightHalf::kRemoved);
   host_.clock().Forward(command.write_ts);  // before the sink: who hears of a change reads at or above it
   if (auto* sink = host_.changes()) {
     sink->OnApplied({range_, entry.index, command.lease_sequence, command.closed_ts, *effects});
@@ -119,7 +121,7 @@ StatusOr<bool> Replica::ApplyCommand(Command& command, const raft::Entry& entry,
     attended.attendance = command.attendance;
     group_.SetLease(attended, out.effects);
   }
-  if (command.split) ApplySplit(command, out);
+  if (command.split) ApplySplit(command, right_half, out);
   if (command.lock_handover) range_lease_.Inherit({command.lease_sequence, std::move(*command.lock_handover)});
   if (command.change_replicas) ApplyChangeReplicas(*command.change_replicas, out);
   if (command.merge) ApplyMerge(command, entry.index, out);
@@ -165,10 +167,10 @@ void Replica::ApplyLease(const Lease& lease, CycleOutput& out) {
 }
 
 // A4, R3. The right half's state goes into the same batch; its replica is made when that is written.
-void Replica::ApplySplit(const Command& command, CycleOutput& out) {
+void Replica::ApplySplit(const Command& command, ReplicaHost::RightHalf half, CycleOutput& out) {
   ORRERY_ASSERT(out.is_exclusive, "a split changes the replica of its right half");
   const SplitTrigger& split = *command.split;
-  host_.StageRightHalf(command, group_.lease(), group_.applied(), out.effects);
+  host_.StageRightHalf(command, group_.lease(), group_.applied(), half, out.effects);
   const bool ours = group_.leads() && group_.lease().holder.replica == id_;
   LockHandover right_locks;
   group_.SetDescriptor(split.left, out.effects);
@@ -182,6 +184,7 @@ void Replica::ApplySplit(const Command& command, CycleOutput& out) {
     sequencer_.Wake(lock, woken);
   }
   host_.counters().splits.fetch_add(1, std::memory_order_relaxed);
+  if (half == ReplicaHost::RightHalf::kRemoved) return;
   // Of the right half: later leaseholders of this range serve none of it.
   host_.OnSplitApplied(split, command.right_read_bound,
                        ours ? ReplicaHost::AfterSplit::kCampaign : ReplicaHost::AfterSplit::kWait, std::move(right_locks), out);

@@ -363,8 +363,6 @@ StoreMetrics StoreImpl::GetMetrics() const {
 
 namespace {
 
-bool IsYes(const StatusOr<bool>& answer) { return answer.ok() && *answer; }
-
 // The leader has found `before` without data, and wants to send a snapshot. Its probe of the initial entry, which every
 // leader of the range has, now succeeds, and the answer makes it send the log.
 void RepeatProbe(const Replica& before, Replica& replica) {
@@ -385,14 +383,17 @@ void RepeatProbe(const Replica& before, Replica& replica) {
 
 }  // namespace
 
+StatusOr<ReplicaHost::RightHalf> StoreImpl::FindRightHalf(const RangeDescriptor& right) const {
+  const ReplicaDescriptor* self = right.FindNode(options_.node);
+  ASSIGN_OR_RETURN(const bool is_removed, self != nullptr ? IsBuried(right.range, self->replica) : true);
+  return is_removed ? RightHalf::kRemoved : RightHalf::kKept;
+}
+
 void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, const AppliedStateRecord& left_state,
-                               storage::WriteBatch& effects) {
+                               RightHalf half, storage::WriteBatch& effects) {
   const RangeDescriptor& right = command.split->right;
   const ReplicaDescriptor* self = right.FindNode(options_.node);
-  if (!self || IsYes(IsBuried(right.range, self->replica))) {
-    StageClearData(effects, right);  // B21: gone from here already
-    return;
-  }
+  if (half == RightHalf::kRemoved) return StageClearData(effects, right);
   InitialRange initial{.descriptor = right,
                        .self = self->replica,
                        .lease = left_lease,
@@ -413,7 +414,6 @@ void StoreImpl::StageRightHalf(const Command& command, const Lease& left_lease, 
 void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise, AfterSplit then, LockHandover locks,
                                CycleOutput& out) {
   const ReplicaDescriptor* self = split.right.FindNode(options_.node);
-  if (!self || IsYes(IsBuried(split.right.range, self->replica))) return;
   const ReplicaPtr left = Find(split.left.range);
   const ReplicaHealth health = left ? left->fitness().own() : ReplicaHealth::kSound;  // damage may lie in either half
   out.after.push_back([this, right = split.right, id = self->replica, read_promise, then, health, left, &out,

@@ -86,8 +86,9 @@ class StoreImpl final : public Store, public PartHost {
   void OnQuietChanged(Replica& replica, Quiet quiet) override;
   void OnSplitApplied(const SplitTrigger& split, Timestamp read_promise, AfterSplit then, LockHandover locks,
                       CycleOutput& out) override;
+  StatusOr<RightHalf> FindRightHalf(const RangeDescriptor& right) const override;
   void StageRightHalf(const Command& command, const Lease& left_lease, const AppliedStateRecord& left_state,
-                      storage::WriteBatch& effects) override;
+                      RightHalf half, storage::WriteBatch& effects) override;
   void OnDescriptorChanged(const RangeDescriptor& descriptor) override;
   void OnUnknownCommand(const Status& status) override {
     if (deps_.on_unknown_command) deps_.on_unknown_command(status);

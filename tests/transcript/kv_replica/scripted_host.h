@@ -47,7 +47,9 @@ class ScriptedHost : public Host, public runtime::Clock {
   void OnSplitApplied(const SplitTrigger&, Timestamp, ReplicaHost::AfterSplit, LockHandover, CycleOutput&) override {
     Unexpected();
   }
-  void StageRightHalf(const Command&, const Lease&, const AppliedStateRecord&, storage::WriteBatch&) override {
+  StatusOr<ReplicaHost::RightHalf> FindRightHalf(const RangeDescriptor&) const override { Unexpected(); }
+  void StageRightHalf(const Command&, const Lease&, const AppliedStateRecord&, ReplicaHost::RightHalf,
+                      storage::WriteBatch&) override {
     Unexpected();
   }
   std::shared_ptr<Replica> Find(RangeId) const override { Unexpected(); }

@@ -63,6 +63,26 @@ TEST(Damage, AnUnreadableLeaseholderIsNotSeenAndIsReplaced) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// B21: the store cannot tell whether its replica of the right half was removed, so it must not create one.
+TEST(Damage, ASplitStopsAtAnUnreadableTombstone) {
+  Cluster cluster(ThreeNodes());
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(Prepare(context, cluster));
+    const NodeId victim = cluster.LeaseholderOf(kKey) == NodeId(3) ? NodeId(2) : NodeId(3);
+    const size_t ranges = cluster.store(victim)->ListRanges().size();
+    storage::WriteBatch corrupt;
+    for (uint64_t range = ranges + 1; range < 100; ++range)
+      corrupt.Put(storage::ColumnFamily::kState, local_keys::Tombstone(RangeId(range)), "corrupt");
+    RETURN_IF_ERROR(cluster.engine(victim).Write(corrupt, storage::SyncMode::kSync));
+    CLUSTER_CHECK(!cluster.Send(context, {{}, {AdminSplitRequest{kKey}}}).error);
+    CLUSTER_CHECK(
+        cluster.Eventually(context, 5s, [&] { return cluster.store(victim)->GetMetrics().damaged_count > 0; }));
+    CLUSTER_CHECK(cluster.store(victim)->ListRanges().size() <= ranges);
+    return cluster.Put(context, kKey, "2");
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // Its log is sound: without its vote the range would stand still while another node is down.
 TEST(Damage, AnUnreadableReplicaStillVotes) {
   Cluster cluster(ThreeNodes());
