@@ -38,8 +38,10 @@ inline constexpr Row kTable[] = {
     {"client.tasks_of_batch_max", 64, 2, 1024},
     {"client.joined_lock_keys_min", 1024, 2, kNever},
     {"client.reported_spans_max", 64, 2, 1024},
-    {"client.buffered_new_keys_max", 32, 0, 512},
+    {"client.buffered_new_keys_max", 512, 0, 4096},
     {"client.buffered_batch_keys_max", 512, 4, 4096},
+    // A transaction with more rows sends them as intents.
+    {"client.buffered_keys_max", 1024, 16, 4096},
     // More writes are sent as intents before the commit.
     {"client.staged_writes_max", 256, 2, 4096},
     {"client.caches_lent_rows", 1, 0, 1},

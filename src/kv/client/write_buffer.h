@@ -30,12 +30,7 @@ namespace orrery::kv {
 
 class WriteBuffer {
  public:
-  struct Limits {
-    size_t keys_max = 256;  // entries of indexes not counted: as many rows wait, whatever indexes they have
-    size_t bytes_max = size_t{256} << 10;
-  };
-  explicit WriteBuffer(Limits limits) : limits_(limits) {}
-  WriteBuffer() : WriteBuffer(Limits{}) {}
+  WriteBuffer();
 
   void Clear();
 
@@ -112,6 +107,10 @@ class WriteBuffer {
 
  private:
   static constexpr size_t kConfirmedMax = 1024;  // they are searched one by one
+  struct Limits {
+    size_t keys_max = 0;  // index entries are not counted, so as many rows wait whatever indexes they have
+    size_t bytes_max = 0;
+  };
   struct Value {
     uint32_t sequence;
     std::optional<std::string> bytes;

@@ -223,6 +223,9 @@ std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& b
   KeyWalk walk;
   for (const Request& request : batch.requests) {
     if (!WritesRows(request) && !std::holds_alternative<ResolveIntentRequest>(request)) continue;
+    // A key that was read under a lock is in the version cache, where none of its older versions is in the way.
+    const auto* buffered = std::get_if<ConditionalPutRequest>(&request);
+    if (buffered != nullptr && !buffered->locked_at.IsZero()) continue;
     const KeySpan keys = KeySpanOf(request, batch.header);
     const KvBlock* block = BlockOf(request);
     if (keys.is_point() || block) walk.Visit(keys.start);
@@ -230,7 +233,7 @@ std::unique_ptr<storage::SortedReader> ReaderInKeyOrder(const storage::Reader& b
     walk.Visit(keys.end);
     walk.count += block->count();
   }
-  if (end) {
+  if (end && batch.requests.size() == 1) {  // otherwise these are the keys of its writes
     for (const Span& span : end->lock_spans) {
       if (span.is_point()) walk.Visit(span.start);
     }
