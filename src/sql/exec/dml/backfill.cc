@@ -6,6 +6,7 @@
 #include "orrery/kv/client/block_writer.h"
 #include "orrery/kv/client/range_checks.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/exec/table_jobs.h"
 #include "sql/exec/dml/pending_pairs.h"
 #include "sql/exec/operator.h"
@@ -77,6 +78,10 @@ class Backfill {
   // A request holds a latch on its whole span, for which writers wait.
   static constexpr uint64_t kRequestBytes = uint64_t{256} << 10;
   static constexpr size_t kRequestPairs = 4096;
+  // Stores ingest such a block, which takes half the time. That is slow if writers have put keys of its span into the
+  // memtable, so it is sent only to a span that is still empty.
+  static constexpr uint64_t kIngestedBytes = uint64_t{2} << 20;
+  static constexpr size_t kIngestedPairs = 65'536;
   static constexpr Duration kLockPatience = 200ms;
 
   uint64_t HashOf(std::string_view key, std::string_view value) const {
@@ -136,11 +141,37 @@ class Backfill {
     return OkStatus();
   }
 
+  StatusOr<bool> IsEmpty(kv::Span span) const {
+    kv::Batch read;
+    read.Scan(std::move(span));
+    read.max_keys = 1;
+    read.wait = kv::WaitPolicy::kError;
+    const Status status = env_.exec.database.Read(context_, read);
+    if (kv::GetError<kv::LockConflictError>(status) != nullptr || IsRetryable(status)) return false;
+    RETURN_IF_ERROR(status);
+    return std::get<kv::ScanResponse>(read.responses[0]).rows.empty();
+  }
+
+  // The block at `next`, which it advances. Any size is correct, because the leaseholder checks each key (T38).
+  StatusOr<KvBlock> CutBlock(kv::BlockWriter& pairs, size_t& next, size_t count_max) {
+    if (may_ingest_ && count_max == kRequestPairs) {
+      size_t end = next;
+      KvBlock block = pairs.BlockAt(end, {kIngestedPairs, kIngestedBytes});
+      ASSIGN_OR_RETURN(may_ingest_, IsEmpty(kv::SpanOfBlock(block)));
+      if (may_ingest_) {
+        next = end;
+        return block;
+      }
+    }
+    return pairs.BlockAt(next, {count_max, kRequestBytes});
+  }
+
   // Clients win every conflict. The block then shrinks, so that it gets through between their transactions.
-  Status Write(kv::BlockWriter& pairs) const {
+  Status Write(kv::BlockWriter& pairs) {
+    may_ingest_ = SeededLimit(env_.exec.workspace, SeededChoice::kWriteBlocks, kIngestedPairs) == kIngestedPairs;
     for (size_t written = 0, count_max = kRequestPairs; written < pairs.count();) {
       size_t next = written;
-      KvBlock block = pairs.BlockAt(next, {count_max, kRequestBytes});
+      ASSIGN_OR_RETURN(KvBlock block, CutBlock(pairs, next, count_max));
       const size_t count = block.count();
       kv::Batch write;
       write.lock_timeout = kLockPatience;
@@ -154,7 +185,7 @@ class Backfill {
       if (!IsRetryable(status) && kv::GetError<kv::LockConflictError>(status) == nullptr) RETURN_IF_ERROR(status);
       RETURN_IF_ERROR(txn->Rollback(context_));
       if (status.ok()) written = next;
-      count_max = status.ok() ? std::min(2 * count_max, kRequestPairs) : (count + 1) / 2;
+      count_max = status.ok() ? std::min(2 * count_max, kRequestPairs) : (std::min(count, kRequestPairs) + 1) / 2;
       RETURN_IF_ERROR(env_.pace());
     }
     return OkStatus();
@@ -168,6 +199,7 @@ class Backfill {
   const RowReader reader_;
   ExprEnv expr_;
   bool has_unique_ = false;
+  bool may_ingest_ = false;
 };
 
 }  // namespace
