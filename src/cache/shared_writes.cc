@@ -16,6 +16,8 @@ constexpr size_t kBytesMax = size_t{16} << 10;  // of a request that others may 
 constexpr size_t kWritesOfKeyMax = 64;
 // These limit how long the writes of other keys can delay a client.
 constexpr Duration kLeaderWaitMax = 10ms;  // then a second transaction runs concurrently
+// Large transactions nearly always share a key. A concurrent one would time out, and all its writes would run separately.
+constexpr Duration kLeaderWaitPerWrite = 200us;
 constexpr Duration kLockWaitMax = 20ms;
 constexpr Duration kWorkTimeMax = 250ms;  // without the commit
 constexpr Duration kPauseAfterTimeout = 2s;
@@ -81,6 +83,7 @@ void SharedWrites::PassOnLocked(const std::string& name, const Ticket& ticket) {
   if (queue.waiting.empty()) return queues_.erase(found);
   Ticket& next = *queue.waiting.front();
   queue.leader = &next;
+  queue.due = MonoTime::Infinite();
   next.turn = Ticket::Turn::kLeads;
   next.wakes.NotifyOne();
   queue.waiting.erase(queue.waiting.begin());
@@ -110,12 +113,15 @@ Status SharedWrites::Await(const runtime::Context& context, const std::string& n
       PassOnLocked(name, *ticket);
       return stopped;
     }
-    if (ticket->turn == kWaits && found->second.waiting.front() == ticket) PassOnLocked(name, *found->second.leader);
+    if (ticket->turn == kWaits && found->second.waiting.front() == ticket &&
+        context.runtime().clock().MonoNow() >= found->second.due)
+      PassOnLocked(name, *found->second.leader);
   }
   return OkStatus();
 }
 
-std::vector<SharedWrites::TicketPtr> SharedWrites::TakeGroup(const std::string& name, const TicketPtr& leader) {
+std::vector<SharedWrites::TicketPtr> SharedWrites::TakeGroup(const std::string& name, const TicketPtr& leader,
+                                                             MonoTime now) {
   const size_t writes_max = leader->is_brief ? Knob("redis.shared_writes_max") : kWritesOfKeyMax;
   std::vector<TicketPtr> group = {leader};
   const runtime::MutexLock lock(mutex_);
@@ -123,18 +129,20 @@ std::vector<SharedWrites::TicketPtr> SharedWrites::TakeGroup(const std::string& 
   if (found == queues_.end()) return group;  // another ticket has taken over, and has finished
   std::vector<TicketPtr>& waiting = found->second.waiting;
   auto end = waiting.begin();
-  for (size_t count = leader->writes.size(); end != waiting.end() && count < writes_max; ++end) {
+  size_t count = leader->writes.size();
+  for (; end != waiting.end() && count < writes_max; ++end) {
     count += (*end)->writes.size();
     (*end)->turn = Ticket::Turn::kTaken;
     group.push_back(std::move(*end));
   }
   waiting.erase(waiting.begin(), end);
+  found->second.due = now + kLeaderWaitMax + kLeaderWaitPerWrite * int64_t(count);
   return group;
 }
 
 void SharedWrites::Lead(const runtime::Context& context, Connection& connection, const std::string& name,
                         const TicketPtr& leader) {
-  const std::vector<TicketPtr> group = TakeGroup(name, leader);
+  const std::vector<TicketPtr> group = TakeGroup(name, leader, context.runtime().clock().MonoNow());
   if (group.size() == 1 && leader->writes.size() == 1) return;
   RequestKeys keys;
   for (const TicketPtr& ticket : group) {

@@ -52,12 +52,13 @@ class SharedWrites {
   using TicketPtr = std::shared_ptr<Ticket>;
   struct Queue {
     const Ticket* leader = nullptr;
+    MonoTime due;  // from then on a brief ticket need not wait for the leader; infinite until that has taken its group
     std::vector<TicketPtr> waiting;
   };
 
   // Returns when the ticket leads, or when a leader has dealt with it.
   Status Await(const runtime::Context& context, const std::string& name, const TicketPtr& ticket);
-  std::vector<TicketPtr> TakeGroup(const std::string& name, const TicketPtr& leader);
+  std::vector<TicketPtr> TakeGroup(const std::string& name, const TicketPtr& leader, MonoTime now);
   // Executes the writes of the waiting tickets with the leader's. A single write is left to its client.
   void Lead(const runtime::Context& context, Connection& connection, const std::string& name, const TicketPtr& leader);
   // If the ticket still leads, the one that has waited longest takes its place.
