@@ -14,6 +14,7 @@ from argparse import ArgumentParser
 from typing import Any, NamedTuple
 
 from driver import pairs, suites
+from harness import wire
 from harness.run import check
 
 TABLE = ("CREATE TABLE t (id int PRIMARY KEY, k int NOT NULL, v int NOT NULL, note text)",
@@ -33,6 +34,9 @@ DOCUMENTS = ("UPDATE t SET note = (SELECT string_agg(md5(g::text), '') FROM gene
 UNIQUE = ("CREATE UNIQUE INDEX ON t (note)",)
 QUEUE = ("INSERT INTO t SELECT m + g, g, 0, 'job' FROM generate_series(1, 200) g, (SELECT max(id) AS m FROM t) last; "
          "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY id LIMIT 200 FOR UPDATE SKIP LOCKED)")
+# The worker takes its snapshot, and then waits for the advisory lock while a twentieth of the jobs are done.
+LATE_WORKER = ("SELECT id FROM t WHERE v = 0 AND (SELECT pg_advisory_xact_lock(1)) IS NOT NULL ORDER BY id LIMIT 200 "
+               "FOR UPDATE SKIP LOCKED")
 INDEXES = "CREATE INDEX ON t (v); CREATE UNIQUE INDEX ON t (note); CREATE INDEX ON t (k, id)"
 
 
@@ -41,6 +45,7 @@ class Case(NamedTuple):
     setup: tuple[str, ...] = ()
     vacuums: bool = False
     repeats: int = 1
+    meanwhile: str = ""  # another session runs it while the statement waits for advisory lock 1
     result: str = "SELECT count(*), sum(k), sum(v), sum(length(note)) FROM t"
 
 
@@ -55,6 +60,8 @@ CASES = {
     "DELETE with RETURNING": Case("DELETE FROM t WHERE id > 10 RETURNING id", UNIQUE, True),
     "INSERT of deleted keys": Case(TABLE[1], (*UNIQUE, "DELETE FROM t")),
     "queue of 200 jobs at a time": Case(QUEUE, repeats=100),
+    "queue worker that has fallen behind": Case(LATE_WORKER, ("CREATE INDEX ON t (v, id)",),
+                                                meanwhile="UPDATE t SET v = 1 WHERE id <= {rows} / 20"),
     "ADD FOREIGN KEY": Case(CHILD[-1], CHILD[:-1], result="SELECT count(*) FROM c"),
     "ALTER COLUMN TYPE": Case("ALTER TABLE t ALTER v TYPE numeric"),
     "three indexes": Case(INDEXES),
@@ -81,13 +88,30 @@ def add_options(parser: ArgumentParser) -> None:
     parser.set_defaults(pairs=0, noise=False)
 
 
-def measure(session: Any, case: Case, rows: int, vacuums: bool, sink: str = "") -> tuple[float, suites.Rows]:
+def time_behind(side: Any, worker: Any, statement: str, meanwhile: str) -> float:
+    """Returns the milliseconds from the release of the advisory lock until the worker has its result."""
+    with side.session() as other:
+        other.query("SELECT pg_advisory_lock(1)")
+        worker.send(wire.message(b"Q", statement.encode() + b"\0"))
+        side.run.wait_until(lambda: other.rows("SELECT 1 FROM pg_locks WHERE NOT granted"), 30, "the worker waits")
+        other.query(meanwhile)
+        begin = time.monotonic()
+        other.query("SELECT pg_advisory_unlock(1)")
+        worker.results()
+        return 1000 * (time.monotonic() - begin)
+
+
+def measure(side: Any, session: Any, case: Case, vacuums: bool, sink: str = "") -> tuple[float, suites.Rows]:
     """Returns the milliseconds that the statement took, and a summary of the data afterwards."""
+    rows = side.run.options.rows
     for statement in ("DROP TABLE IF EXISTS t, c CASCADE", *TABLE, *case.setup, "VACUUM ANALYZE t", case.result):
         session.query(statement.format(rows=rows))
     feed = session.value(f"SELECT orrery.create_change_feed('{{t}}', '{sink}', false)") if sink else None
     times = []
     for _ in range(case.repeats):
+        if case.meanwhile:
+            times.append(time_behind(side, session, case.statement, case.meanwhile.format(rows=rows)))
+            continue
         begin = time.monotonic()
         session.query(case.statement.format(rows=rows))
         if vacuums:
@@ -109,8 +133,8 @@ def bench(run: Any) -> Any:
             for title, case in CASES.items():
                 if not re.search(run.options.only, title):
                     continue
-                runs = [(measure(ours, case, run.options.rows, False, new_sink(run)),
-                         measure(theirs, case, run.options.rows, case.vacuums)) for _ in range(run.options.runs)]
+                runs = [(measure(sides[0], ours, case, False, new_sink(run)),
+                         measure(sides[1], theirs, case, case.vacuums)) for _ in range(run.options.runs)]
                 check(all(a[1] == b[1] for a, b in runs), f"{title}: the servers have different rows afterwards")
                 here, peer = (statistics.median(pair[side][0] for pair in runs) for side in (0, 1))
                 results.append({"query": title, "ours ms": here, "postgresql ms": peer, "ratio": peer / here})
