@@ -235,11 +235,14 @@ Status LoadWorkload::EraseInBlocks(const runtime::Context& context, Rng& rng, kv
   return status;
 }
 
-// Commits a transaction whose deletions were all rolled back, so later scans must still find the rows.
+// Commits a transaction whose deletions of rows were all rolled back, so later scans must still find the rows.
 void LoadWorkload::EraseAndRollBack(ClientEnv& env, kv::Txn& txn, const SeenReads& rows) {
   const runtime::Context context = env.context.WithTimeout(15s);
   const auto use = env.rng.Percent(50) ? kv::SavepointUse::kClient : kv::SavepointUse::kStatement;
   const auto erase = [&]() -> Status {
+    kv::Batch kept;  // without a write that stays, the commit would only release the locks
+    kept.Delete(rows.keys[0].first + "-");
+    RETURN_IF_ERROR(txn.Run(context, kept));
     const uint32_t before = txn.CreateSavepoint(use);
     RETURN_IF_ERROR(EraseInBlocks(context, env.rng, txn, rows));
     RETURN_IF_ERROR(txn.RollbackTo(context, before, use));

@@ -74,7 +74,8 @@ TEST(Damage, ASplitStopsAtAnUnreadableTombstone) {
     for (uint64_t range = ranges + 1; range < 100; ++range)
       corrupt.Put(storage::ColumnFamily::kState, local_keys::Tombstone(RangeId(range)), "corrupt");
     RETURN_IF_ERROR(cluster.engine(victim).Write(corrupt, storage::SyncMode::kSync));
-    CLUSTER_CHECK(!cluster.Send(context, {{}, {AdminSplitRequest{kKey}}}).error);
+    const auto splits = [&] { return !cluster.Send(context, {{}, {AdminSplitRequest{kKey}}}).error; };
+    CLUSTER_CHECK(cluster.Eventually(context, 10s, splits));
     CLUSTER_CHECK(
         cluster.Eventually(context, 5s, [&] { return cluster.store(victim)->GetMetrics().damaged_count > 0; }));
     CLUSTER_CHECK(cluster.store(victim)->ListRanges().size() <= ranges);

@@ -92,7 +92,7 @@ def time_behind(side: Any, worker: Any, statement: str, meanwhile: str) -> float
     """Returns the milliseconds from the release of the advisory lock until the worker has its result."""
     with side.session() as other:
         other.query("SELECT pg_advisory_lock(1)")
-        worker.send(wire.message(b"Q", statement.encode() + b"\0"))
+        worker.send(wire.message("Q", statement.encode() + b"\0"))
         side.run.wait_until(lambda: other.rows("SELECT 1 FROM pg_locks WHERE NOT granted"), 30, "the worker waits")
         other.query(meanwhile)
         begin = time.monotonic()
