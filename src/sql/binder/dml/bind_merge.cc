@@ -200,6 +200,14 @@ class Merging {
     return OkStatus();
   }
 
+  // As in UPDATE and DELETE, the policies for SELECT hide rows only from a statement that reads the target's columns.
+  Status GuardTarget(Relation& target, const BoundMerge& out) const {
+    if (context_.required().Reads(context_.required().target()))
+      return policies_.Guard(target, out.table, out.old_row, PolicyBinder::Use::kRead);
+    if (target.kind == Relation::Kind::kFilter) target.condition = MakeConstant({oid::kBool}, Datum::Bool(true));
+    return OkStatus();
+  }
+
  private:
   StatusOr<BoundMergeAction> Action(const ParsedMergeAction& action, const Table& table, const Scope& from) const {
     BoundMergeAction out{.match = BoundMergeAction::Match(action.match), .kind = BoundMergeAction::Kind(action.kind)};
@@ -323,7 +331,7 @@ StatusOr<BoundNode> DmlBinder::Merge(const MergeStatement& merge) {
   RETURN_IF_ERROR(target_.NeedOfViews(TargetResolver::ViewConditions::kAll));
   RETURN_IF_ERROR(target_.ForOwnerOfTarget([&]() -> Status {
     RETURN_IF_ERROR(merging.AddPolicies(out));
-    return policies_.Guard(*visible, table, out.old_row, PolicyBinder::Use::kRead);
+    return merging.GuardTarget(*visible, out);
   }));
   RETURN_IF_ERROR(merging.AddViewChecks(out));
   out.on = on;
