@@ -7,9 +7,11 @@ programs of 17 and 18 are used. The test is skipped if they are not installed.""
 import argparse
 import os
 import pathlib
+import subprocess
 import sys
 
 from harness.backup_node import BackupNode
+from harness.pgbench import BIN
 from harness.replicated import await_true, start_postgres
 from harness.run import ROOT, Run, check, main
 from harness.wire import NotConnected, Session
@@ -126,12 +128,19 @@ def switch_obstacles(port: int) -> None:
         session.query(change)
 
 
-def restricted_membership(port: int) -> None:
+def restricted_membership(run: Run, port: int) -> None:
     query = "SELECT count(*) FROM pg_auth_members WHERE member = 'limited'::regrole"
     admin = Session(port, timeout=60)
     admin.query("CREATE ROLE limited; GRANT pg_monitor TO limited WITH SET FALSE")
     expect(admin, query, "1")
     expect(Session(port, database="old", timeout=60), query, "0")  # or pg_dumpall would write a plain GRANT
+    read = subprocess.run([f"{BIN}/psql", "-Xc", query, url(port, "old")], capture_output=True, text=True, check=True)
+    check("WARNING" in read.stderr and '"limited"' in read.stderr, f"no warning of the omission: {read.stderr}")
+    words = [f"{BIN}/pg_dumpall", "--roles-only", "--database=old", "-d", url(port)]
+    dumped = subprocess.run(words, capture_output=True, text=True, check=False)
+    check(dumped.returncode != 0 and '"limited"' in dumped.stderr, f"pg_dumpall omits a membership: {dumped.stderr}")
+    admin.query("GRANT pg_monitor TO limited WITH SET TRUE")
+    check("GRANT pg_monitor TO limited" in run.command(words), "pg_dumpall omits a plain membership")
 
 
 def statistics(run: Run, port: int) -> None:
@@ -257,7 +266,7 @@ def test(run: Run) -> None:
             logic_files(run, port)
             switch(port)
             switch_obstacles(port)
-            restricted_membership(port)
+            restricted_membership(run, port)
             copied_index(port)
             statistics(run, port)
             login_trigger(port)

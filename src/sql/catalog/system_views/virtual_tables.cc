@@ -9,6 +9,7 @@
 
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/finding_table.h"
+#include "orrery/sql/catalog/shown_memberships.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
@@ -197,6 +198,7 @@ class ComputedTable final : public FindingTable {
         (maker_.relation.ends_with("pg_class") || maker_.relation.ends_with("_tables"))) {
       ASSIGN_OR_RETURN(view.summaries, source.statistics->List(context));
     }
+    RETURN_IF_ERROR(CheckIsComplete(view));
     RETURN_IF_ERROR(SetClusterLists(source, view));
     SetScans(context, source, view);
     view.statistics = source.statistics;
@@ -211,6 +213,15 @@ class ComputedTable final : public FindingTable {
     maker_.make(view, rows);
     RETURN_IF_ERROR(status);
     return rows;
+  }
+
+  // Other clients get a warning from their session. That of pg_dumpall would not change its exit status.
+  Status CheckIsComplete(const CatalogView& view) const {
+    if (maker_.relation != "pg_catalog.pg_auth_members" || view.wants_later_columns) return OkStatus();
+    const bool is_dump = std::ranges::any_of(view.settings, [](const SettingRow& setting) {
+      return setting.name == "application_name" && setting.value == "pg_dumpall";
+    });
+    return is_dump ? CheckMembershipsAreShown(*view.access) : OkStatus();
   }
 
   Status SetClusterLists(const VirtualContext& source, CatalogView& view) const {

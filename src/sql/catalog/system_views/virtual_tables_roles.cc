@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/shown_memberships.h"
 #include "orrery/sql/types/array.h"
 #include "sql/catalog/system_views/virtual_tables.h"
 #include "sql/catalog/writers/comments.h"
@@ -166,5 +167,18 @@ constexpr RowMaker kRoleMakers[] = {
 }  // namespace
 
 std::span<const RowMaker> RoleRowMakers() { return kRoleMakers; }
+
+Status CheckMembershipsAreShown(const Access& access) {
+  for (const RoleDescriptor& member : access.roles()) {
+    for (const Membership& membership : member.member_of) {
+      if (!membership.no_set && member.InheritsBy(membership) != member.no_inherit) continue;
+      return Status(Code::kUnimplemented, "0A000",
+                    "pg_auth_members of PostgreSQL 15 cannot show the option INHERIT or SET of a membership of \"" +
+                        member.name + "\"")
+          .WithHint("Run pg_dumpall of version 17 or later with --database, and name a database of PostgreSQL 17.");
+    }
+  }
+  return OkStatus();
+}
 
 }  // namespace orrery::sql

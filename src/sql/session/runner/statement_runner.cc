@@ -15,6 +15,7 @@
 #include "orrery/sql/catalog/extension_files.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/shown_memberships.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/exec/executor.h"
@@ -226,7 +227,13 @@ std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::ve
   const auto shows_settings = [](const TableUse& use) {
     return use.table && (use.table->name() == "pg_settings" || use.table->name() == "advice");
   };
-  if (std::ranges::any_of(uses, shows_settings)) context->settings = SettingRows(state_.settings);
+  const auto shows_memberships = [](const TableUse& use) {
+    return use.table && use.table->virtual_table && use.table->name() == "pg_auth_members";
+  };
+  const bool may_omit = state_.eval.format.dialect == Dialect::k15 && std::ranges::any_of(uses, shows_memberships);
+  const Status omitted = may_omit && roles_.known() ? CheckMembershipsAreShown(*roles_.known()) : OkStatus();
+  if (!omitted.ok()) state_.NoteWarning("01000", omitted.message());
+  if (!omitted.ok() || std::ranges::any_of(uses, shows_settings)) context->settings = SettingRows(state_.settings);
   for (const auto& [name, portal] : portal_set_.portals()) {
     if (portal.compiled->parsed == nullptr) continue;
     context->cursors.push_back({.name = name,
