@@ -59,6 +59,14 @@ void DropInheritedIdentity(ColumnDescriptor& column) {
   column.default_sql.reset();
 }
 
+// A column has either a default or an identity. PostgreSQL retains a default that the parent's identity hides.
+Status IdentityHidesDefault(const ColumnDescriptor& column, const TableDescriptor& partition, const Table* former) {
+  const std::string name = "column \"" + column.name + "\" of relation \"" + partition.name + "\"";
+  if (former != nullptr) return {Code::kFailedPrecondition, "55000", name + " already has a default value"};
+  return UnsupportedError("a default in a partition for an identity column of its parent")
+      .WithHint("Drop the default of " + name + " first.");
+}
+
 // In PostgreSQL 17, partitions share the identity of their parent. A link that was made under 15 stays as it is.
 Status InheritIdentities(Dialect dialect, const Table& parent, const Table* former, TableDescriptor& partition) {
   for (ColumnDescriptor& column : partition.columns) {
@@ -74,6 +82,7 @@ Status InheritIdentities(Dialect dialect, const Table& parent, const Table* form
     const int earlier = former != nullptr ? former->OrdinalOfId(from.id) : -1;
     const bool is_new = from.is_identity() && (earlier < 0 || !former->columns()[size_t(earlier)].is_identity());
     if (!column.inherits_identity && (!is_new || dialect == Dialect::k15)) continue;
+    if (!column.inherits_identity && column.default_sql) return IdentityHidesDefault(column, partition, former);
     column.inherits_identity = true;
     column.generated = from.generated;
     column.default_sql = from.default_sql;
