@@ -102,6 +102,8 @@ def planted_objects(admin: Session) -> None:
 
 def restored_files(run: Run, node: BackupNode) -> None:
     place = f"file://{run.folder}/backups"
+    node.sql("CREATE DATABASE noted")
+    Session(node.cluster.base_port, database="noted", timeout=60).query("CREATE EXTENSION notes CASCADE")
     node.dbctl("backup", "create", place)
     with BackupNode(run, "restored") as restored:
         restored.dbctl("restore", "--from", place)
@@ -109,6 +111,13 @@ def restored_files(run: Run, node: BackupNode) -> None:
         session = Session(restored.cluster.base_port, database="fresh", timeout=60)
         session.query("CREATE EXTENSION notes CASCADE")
         expect(session, MEMBERS, VERSION_2)
+    with BackupNode(run, "single") as single:
+        single.dbctl("restore", "--from", place, "--database", "noted")
+        single.sql("CREATE DATABASE fresh")
+        session = Session(single.cluster.base_port, database="fresh", timeout=60)
+        session.query("CREATE EXTENSION notes CASCADE")
+        expect(session, MEMBERS, VERSION_2)
+        expect(session, "SELECT count(*) FROM pg_available_extensions WHERE name = 'eager'", "0")  # it was not used
 
 
 def partman(node: BackupNode, admin: Session) -> None:

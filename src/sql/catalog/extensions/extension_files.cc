@@ -13,7 +13,7 @@
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/catalog/extensions/bundled_extensions.h"
-#include "sql/catalog/records.h"
+#include "sql/catalog/extensions/extension_keys.h"
 
 namespace orrery::sql {
 namespace {
@@ -31,11 +31,6 @@ struct PackageRecord {
     v(3, scripts);
   }
 };
-
-std::string PackageKey(std::string_view name) { return AllExtensionFiles().start.append("p").append(name); }
-std::string ScriptKey(const std::string& name, const std::string& script) {
-  return AllExtensionFiles().start + "s" + name + "--" + script;
-}
 
 Status BadControlFile(const std::string& name, const std::string& problem) {
   return {Code::kInvalidArgument, "42601", problem + " in file \"" + name + ".control\""};

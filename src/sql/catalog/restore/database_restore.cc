@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/catalog/copy/database_copy.h"
+#include "sql/catalog/extensions/extension_keys.h"
 #include "sql/catalog/restore/cluster_restore.h"
 #include "sql/catalog/writers/access_writer.h"
 
@@ -61,7 +62,35 @@ Status DatabaseRestore::MakeDatabase() {
   copy.rights().SettleGrants(made.grants);
   ASSIGN_OR_RETURN(made.id, copy.AllocateIds());
   RETURN_IF_ERROR(copy.WriteSchemas());
+  RETURN_IF_ERROR(CopyExtensionFiles(*source, *access));
   return copy.Register(made, [&](std::vector<RoleDescriptor>& roles) { CopyRoleSettings(*source, made.id, roles); });
+}
+
+Status DatabaseRestore::CopyExtensionFiles(const DatabaseDescriptor& source, const Access& present) {
+  const auto& files = backup_.extension_files;
+  for (const ExtensionDescriptor& extension : backup_.access->descriptor().extensions) {
+    const std::string package = PackageKey(extension.name), scripts = ScriptKey(extension.name, "");
+    const auto backed_up = std::ranges::find_if(files, [&](const auto& file) { return file.first == package; });
+    if (extension.database != source.id || backed_up == files.end()) continue;
+    kv::Batch read;
+    read.Get(package, kv::LockStrength::kExclusive);
+    RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
+    const auto& stored = std::get<kv::GetResponse>(read.responses[0]).value;
+    if (stored && *stored == backed_up->second) continue;
+    // A script runs as a superuser, and in any database.
+    if (stored || !present.IsSuperuser(ddl_.scope.role())) {
+      result_.notices.push_back("files of extension " + extension.name +
+                                (stored ? ": the cluster has others" : ": only a superuser can restore them"));
+      continue;
+    }
+    for (const auto& [key, value] : files) {
+      if (key != package && !key.starts_with(scripts)) continue;
+      kv::Batch write;  // a script may have megabytes
+      write.Put(key, value);
+      RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, write));
+    }
+  }
+  return OkStatus();
 }
 
 void DatabaseRestore::CopyRoleSettings(const DatabaseDescriptor& source, DescriptorId to,

@@ -27,6 +27,8 @@ class DatabaseRestore {
   StatusOr<const DatabaseDescriptor*> FindSource() const;
   // Applies the settings that roles had in the source to database `to`.
   void CopyRoleSettings(const DatabaseDescriptor& source, DescriptorId to, std::vector<RoleDescriptor>& roles);
+  // Stores the files of the database's extensions, unless the cluster has files of the same extension.
+  Status CopyExtensionFiles(const DatabaseDescriptor& source, const Access& present);
 
   const DdlContext ddl_;
   const BackedUpCatalog& backup_;
