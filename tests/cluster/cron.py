@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """pg_cron on three nodes: a schedule runs as its role, once for each due time, also after its node is killed."""
 
+import subprocess
+
 from harness import servers
+from harness.pgbench import BIN
 from harness.run import Run, check, main
 from harness.wire import Session
 from harness.zones import expect, outcome
@@ -35,6 +38,17 @@ def own_jobs(run: Run, cluster: servers.Cluster) -> None:
     expect(admin, "SELECT count(*) FROM cron.job", "2")
 
 
+def other_servers(cluster: servers.Cluster) -> None:
+    admin = cluster.session(1)
+    expect(admin, "UPDATE cron.job SET nodename = 'elsewhere'", "0A000")
+    expect(admin, "UPDATE cron.job SET nodeport = 5433", "0A000")
+    loaded = "INSERT INTO cron.job (schedule, command, nodeport, jobname) VALUES ('0 0 1 1 *', '', 5432, 'loaded')"
+    words = [f"{BIN}/psql", "-Xh", "127.0.0.1", "-p", str(cluster.nodes[1].port), "-U", "postgres", "-c", loaded]
+    said = subprocess.run(words, capture_output=True, text=True, check=True).stderr
+    check("not at port 5432" in said, f"a loaded job has no warning: {said}")
+    admin.query("UPDATE cron.job SET active = false WHERE jobname = 'loaded'; SELECT cron.unschedule('loaded')")
+
+
 def kill_scheduler(run: Run, cluster: servers.Cluster) -> None:
     owner = int(cluster.session(1).value("SELECT node FROM orrery.jobs WHERE kind = 'cron' AND state = 'running'"))
     victim = next(n for n in cluster.nodes if int(cluster.session(n).value("SELECT pg_backend_pid() >> 20")) == owner)
@@ -52,6 +66,7 @@ def test(run: Run) -> None:
     cluster.session(1).query(SETUP)
     cluster.session(1).query("CREATE DATABASE copied TEMPLATE postgres")  # its jobs must not run as well
     own_jobs(run, cluster)
+    other_servers(cluster)
     for _ in range(2):
         kill_scheduler(run, cluster)
     session = cluster.session(1)

@@ -90,6 +90,14 @@ BEGIN
   IF TG_OP <> 'DELETE' AND NEW.nodename NOT IN ('localhost', '') THEN
     RAISE feature_not_supported USING MESSAGE = 'a job for another host (nodename) is not supported';
   END IF;
+  IF TG_OP <> 'DELETE' AND NEW.nodeport NOT IN (0, coalesce(inet_server_port(), 0))
+     AND NEW.nodeport IS DISTINCT FROM OLD.nodeport THEN
+    IF TG_OP = 'UPDATE' THEN
+      RAISE feature_not_supported USING MESSAGE = 'a job for another server (nodeport) is not supported';
+    END IF;
+    -- In a dump, every job has the port of the server that was dumped.
+    RAISE WARNING 'job % will run in this cluster, and not at port %', NEW.jobid, NEW.nodeport;
+  END IF;
   IF TG_OP = 'UPDATE' AND (OLD.jobid, OLD.schedule, OLD.active) = (NEW.jobid, NEW.schedule, NEW.active) THEN
     RETURN NULL;
   END IF;
