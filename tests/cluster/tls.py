@@ -5,6 +5,7 @@ are refused, and the log says why; certificates are renewed while pgbench runs."
 import json
 import os
 import signal
+import socket
 import ssl
 import subprocess
 import urllib.error
@@ -138,6 +139,19 @@ def psql_value(run, cluster, statement, **environment):
     return run.command([*words, "-c", statement, "postgres"], env={k: str(v) for k, v in environment.items()}).strip()
 
 
+def direct_tls(cluster, certificates):
+    for protocols, is_served in (["postgresql"], True), ([], False), (["http/1.1"], False):
+        context = ssl.create_default_context(cafile=certificates.path("ca") / "ca.crt")
+        context.set_alpn_protocols(protocols)
+        with socket.create_connection(("127.0.0.1", cluster.nodes[1].port), 60) as raw:
+            try:
+                found = context.wrap_socket(raw, server_hostname="localhost").selected_alpn_protocol()
+            except ssl.SSLError as error:
+                found = str(error)
+        wanted = "postgresql" if is_served else "no application protocol"
+        check(wanted in str(found), f"direct TLS with the protocols {protocols}: {found}")
+
+
 def serves_clients(run, cluster, certificates):
     authority, admin = certificates.path("ca") / "ca.crt", certificates.path("admin")
     foreign = run.folder / "foreign"
@@ -233,6 +247,7 @@ def test(run):
     turn_to_tls(run, cluster, certificates)
     refuses(run, cluster, certificates)
     serves_clients(run, cluster, certificates)
+    direct_tls(cluster, certificates)
     renews(run, cluster, certificates)
     joins_by_token(run, cluster, certificates)
 

@@ -45,6 +45,7 @@ class MessageReader {
   StatusOr<std::optional<std::string_view>> NextAnswer(std::string_view expected);
   // Whether the client begins with a TLS handshake instead of a start-up packet.
   bool BeginsWithTls() const { return buffered_bytes() > 0 && buffer_[position_] == '\x16'; }
+  std::string_view PeekRest() const { return std::string_view(buffer_).substr(position_); }
   // All that is not taken yet, for somebody else to read.
   std::string TakeRest();
   // Type of the message after the current one if its header has arrived whole, else 0.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/runtime/client_hello.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/session/front_end.h"
 #include "orrery/sql/session/replication_service.h"
@@ -114,6 +115,7 @@ class Connection::Impl {
   bool CanStartTls(const runtime::Context& context) const;
   void HandleStartup(const runtime::Context& context, std::string_view body);
   void BeginTls();
+  void BeginDirectTls();
   Status ReadParameters(StartupPacket packet);
   void GoOn(const runtime::Context& context, const StatusOr<Login::Step>& step);
   void EndLogin(const Status& status);
@@ -167,7 +169,7 @@ bool Connection::Impl::CanStartTls(const runtime::Context& context) const {
 
 bool Connection::Impl::ReadStartup(const runtime::Context& context) {
   if (!has_spoken_ && reader_.BeginsWithTls() && CanStartTls(context)) {
-    phase_ = Phase::kTls;
+    BeginDirectTls();
     return false;
   }
   const auto packet = reader_.NextStartup();
@@ -195,6 +197,19 @@ void Connection::Impl::BeginTls() {
   }
   output_ += 'S';
   phase_ = Phase::kTls;
+}
+
+// Without an SSLRequest, only ALPN shows that the client has not been misdirected from another protocol, such as HTTPS.
+void Connection::Impl::BeginDirectTls() {
+  constexpr std::string_view kNoApplicationProtocol{"\x15\x03\x03\x00\x02\x02\x78", 7};  // an alert (RFC 7301)
+  const std::string_view received = reader_.PeekRest();
+  if (received.size() < std::max(runtime::kTlsHeaderBytes, runtime::HelloBytes(received))) return;
+  if (runtime::OffersProtocol(received, "postgresql")) {
+    phase_ = Phase::kTls;
+    return;
+  }
+  output_ += kNoApplicationProtocol;
+  OnTls(ProtocolViolation("a direct connection requires the ALPN protocol \"postgresql\""));
 }
 
 void Connection::Impl::HandleStartup(const runtime::Context& context, std::string_view body) {

@@ -1,5 +1,5 @@
 // What a TLS client offers is read from its first message, whatever that is.
-#include "runtime/threads/tls/client_hello.h"
+#include "orrery/runtime/client_hello.h"
 
 #include <gtest/gtest.h>
 

@@ -62,6 +62,15 @@ std::string Request(int32_t code) {
   return out;
 }
 
+std::string HelloOffering(const std::string& protocol) {
+  const auto counted = [](size_t width, const std::string& bytes) {
+    return std::string(width - 1, '\0') + char(bytes.size()) + bytes;
+  };
+  const std::string extension = std::string("\0\x10", 2) + counted(2, counted(2, counted(1, protocol)));
+  const std::string fields = std::string(2 + 32 + 1 + 2 + 1, '\0');  // version, random bytes and three empty lists
+  return "\x16\x03\x01" + counted(2, "\x01" + counted(3, fields + counted(2, extension)));
+}
+
 class LoginTest : public testing::Test {
  protected:
   LoginTest() {
@@ -164,6 +173,12 @@ TEST_F(LoginTest, NobodyComesInWithoutARule) {
             "28000 no pg_hba.conf entry for host \"[local]\", user \"bob\", database \"books\", no encryption");
 }
 
+TEST_F(LoginTest, DirectTlsRequiresItsProtocol) {
+  auto connection = Connect();
+  EXPECT_TRUE(Send(*connection, HelloOffering("http/1.1")).starts_with("\x15"));  // an alert
+  EXPECT_TRUE(connection->finished());
+}
+
 TEST_F(LoginTest, TlsFirst) {
   auto connection = Connect();
   EXPECT_EQ(Send(*connection, Request(kGssEncRequestCode)), "N");
@@ -176,9 +191,13 @@ TEST_F(LoginTest, TlsFirst) {
   EXPECT_TRUE(IsIn(Send(*connection, Startup("postgres", "ann"))));
 
   auto direct = Connect();
-  EXPECT_EQ(Send(*direct, "\x16\x03\x01 hello"), "");
+  const std::string hello = HelloOffering("postgresql");
+  for (const char byte : hello) {
+    ASSERT_FALSE(direct->wants_tls());
+    EXPECT_EQ(Send(*direct, std::string(1, byte)), "");
+  }
   ASSERT_TRUE(direct->wants_tls());
-  EXPECT_EQ(direct->TakeReceived(), "\x16\x03\x01 hello");
+  EXPECT_EQ(direct->TakeReceived(), hello);
   direct->OnTls(runtime::TlsPeer{.common_name = "ann", .subject = "/CN=ann"});
   EXPECT_EQ(ErrorIn(Send(*direct, Startup("postgres", "postgres"))),
             "28000 certificate authentication failed for user \"postgres\"");

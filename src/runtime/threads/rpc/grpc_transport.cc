@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/runtime/client_hello.h"
 #include "orrery/runtime/method.h"
 #include "runtime/cancel_scope.h"
 #include "runtime/status_wire.h"
@@ -25,7 +26,6 @@
 #include "runtime/threads/rpc/rpc_reactor.h"
 #include "runtime/threads/rpc/rpc_server.h"
 #include "runtime/threads/socket_network.h"
-#include "runtime/threads/tls/client_hello.h"
 
 namespace orrery::runtime {
 namespace {

@@ -8,8 +8,8 @@
 #include <chrono>
 #include <string>
 
+#include "orrery/runtime/client_hello.h"
 #include "runtime/threads/socket_stream.h"
-#include "runtime/threads/tls/client_hello.h"
 
 namespace orrery::runtime {
 namespace {

@@ -1,4 +1,4 @@
-#include "runtime/threads/tls/client_hello.h"
+#include "orrery/runtime/client_hello.h"
 
 #include <algorithm>
 #include <cstdint>

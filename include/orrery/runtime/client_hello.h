@@ -1,5 +1,5 @@
-// What a TLS client wants to speak, before anybody answers it: gRPC's connections are told from those of nodes by that.
-// Pure functions.
+// Reads the protocols that a TLS client offers, before the handshake. They distinguish gRPC's connections from those of
+// nodes, and PostgreSQL's clients from others. Pure functions.
 #pragma once
 
 #include <cstddef>
