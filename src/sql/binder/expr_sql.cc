@@ -5,10 +5,10 @@
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/call_syntax.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/name_byte.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/special_form.h"
-#include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/expr/constant_evaluation.h"
 #include "sql/binder/expr/keyword_calls.h"
@@ -30,7 +30,7 @@ std::string QuoteLiteral(std::string_view text) {
 std::string ConstantSql(const Expr& expr) {
   const Oid type = expr.type.oid;
   if (expr.value.is_null()) return "NULL::" + FormatType(expr.type);
-  const std::string text = FormatText(type, expr.value, FormatContext());
+  const std::string text = ConstantText(type, expr.value);
   if (type == oid::kBool) return expr.value.as_bool() ? "true" : "false";
   const bool digits = text.find_first_not_of("0123456789.") == std::string::npos;
   if (type == oid::kInt4 && digits) return text;

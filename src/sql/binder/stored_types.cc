@@ -5,6 +5,7 @@
 #include "orrery/sql/types/administrative_functions.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/extensions.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/special_form.h"
@@ -33,7 +34,7 @@ std::string ValueText(Oid type, const Datum& value) {
   const auto is_numbered = [](Oid of) { return of == oid::kRegtype || FindEnum(of) != nullptr; };
   if (is_numbered(type)) return std::to_string(value.as_int());
   const Oid element = ElementTypeOf(type);
-  if (element == oid::kInvalid || !is_numbered(element)) return FormatText(type, value, FormatContext());
+  if (element == oid::kInvalid || !is_numbered(element)) return ConstantText(type, value);
   Array array = Array::Unpack(value);
   array.element = oid::kInt8;
   return FormatText(ArrayTypeOf(oid::kInt8), array.Pack(), FormatContext());

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/user_types.h"
@@ -34,7 +35,7 @@ const UserType* CompositeOf(Oid type) {
 
 Datum TextById(Oid type, const Datum& value) {
   if (value.is_null()) return {};
-  if (type < kFirstUserOid) return Datum::Bytes(FormatText(type, value, FormatContext()));
+  if (type < kFirstUserOid) return Datum::Bytes(ConstantText(type, value));
   if (FindEnum(type) != nullptr) return Datum::Bytes(std::to_string(value.as_int()));
   Array texts;
   if (const UserType* const composite = CompositeOf(type)) {
@@ -49,7 +50,7 @@ Datum TextById(Oid type, const Datum& value) {
     texts.element = oid::kText;
     for (Datum& item : texts.elements) item = TextById(element, item);
   } else {
-    return Datum::Bytes(FormatText(type, value, FormatContext()));
+    return Datum::Bytes(ConstantText(type, value));
   }
   return Datum::Bytes(FormatText(ArrayTypeOf(oid::kText), texts.Pack(), FormatContext()));
 }

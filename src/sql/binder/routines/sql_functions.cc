@@ -15,9 +15,9 @@
 #include "orrery/sql/catalog/stored_statements.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/overloads.h"
 #include "orrery/sql/types/system_columns.h"
-#include "orrery/sql/types/text_io.h"
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/routines/stored_body.h"
 #include "sql/binder/statement_binder.h"
@@ -132,7 +132,7 @@ void RewriteConstant(size_t position, const BodyPiece& piece, const FormatContex
   const auto quoted = [](const std::string& text) { return "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'"; };
   const std::string written = quoted(piece.written);
   if (position < body.size() && body.compare(position, written.size(), written) == 0)
-    body.replace(position, written.size(), quoted(FormatText(piece.type, piece.value, format)));
+    body.replace(position, written.size(), quoted(ConstantText(piece.type, piece.value, format)));
 }
 
 // For a body that has no stored form, and for nodes of older releases: rewrites the text so that it means the same

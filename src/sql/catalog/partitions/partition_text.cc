@@ -7,8 +7,8 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/stored_objects.h"
-#include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
 namespace {
@@ -20,7 +20,7 @@ std::string BoundLiteral(Oid type, const PartitionValue& stored) {
   const Datum value = DatumOf(type, stored);
   if (value.is_null()) return "NULL";
   if (type == oid::kBool) return value.as_bool() ? "true" : "false";
-  const std::string text = FormatText(type, value, FormatContext());
+  const std::string text = ConstantText(type, value);
   const bool is_number = type == oid::kInt4 || (type == oid::kNumeric && text.find('.') != std::string::npos);
   return is_number && text[0] != '-' ? text : "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'";
 }

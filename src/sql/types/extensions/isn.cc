@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "orrery/sql/types/array.h"
+#include "orrery/sql/types/constant_text.h"
 #include "orrery/sql/types/extensions.h"
+#include "orrery/sql/types/text_io.h"
 
 namespace orrery::sql {
 namespace {
@@ -134,6 +137,19 @@ const TypeForms* FindIsnForms(Oid type) {
                                         IsnFormsOf<4>(), IsnFormsOf<5>(), IsnFormsOf<6>(), IsnFormsOf<7>()};
   const size_t position = (type - IsnTypeOid(0)) / 2;
   return position < kForms.size() && type == IsnTypeOid(position) ? &kForms[position] : nullptr;
+}
+
+std::string ConstantText(Oid type, const Datum& value, const FormatContext& context) {
+  constexpr Oid kLong = IsnTypeOid(3), kShort = IsnTypeOid(6);
+  static_assert(kIsnTypes[3].name == "issn13" && kIsnTypes[6].name == "issn");
+  const auto has_issue = [](const Datum& issn) { return !issn.is_null() && EanDigits(issn).substr(10, 2) != "00"; };
+  const Oid base = BaseTypeOf(type), element = ElementTypeOf(base);
+  if (base == kShort && has_issue(value)) return FormatText(kLong, value, context);
+  if (element == oid::kInvalid || BaseTypeOf(element) != kShort) return FormatText(type, value, context);
+  Array array = Array::Unpack(value);
+  if (std::ranges::none_of(array.elements, has_issue)) return FormatText(type, value, context);
+  array.element = kLong;
+  return FormatText(ArrayTypeOf(kLong), array.Pack(), context);
 }
 
 bool IsWeakIsnInput(const FormatContext& context) {
