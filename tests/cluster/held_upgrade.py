@@ -87,6 +87,7 @@ def test(run):
     with cluster.session(3) as session:
         for statement in OF_NEWER_VERSIONS:
             expect(session, statement, "55000")
+        expect(session, "CREATE TABLE endless AS SELECT interval '1 day' * 'infinity'::float8", "22008")
         run.wait_until(lambda: may_restart(run, cluster, 2), 60, "all nodes are live", 0.2)
         suite.dbctl(run, 0, "upgrade", "finalize", "--host", cluster.rpc(2))
         run.wait_until(lambda: min(versions(cluster)) > OLD_VERSION, 60, "the cluster version rises", 0.2)

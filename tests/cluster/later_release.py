@@ -46,6 +46,7 @@ OBSTACLES = {
          "CREATE TYPE c AS (a text COLLATE unicode)", "CREATE INDEX ON t (a COLLATE pg_c_utf8)",
          "CREATE COLLATION c (provider = builtin, locale = 'C')", "CREATE INDEX ON t ((n^30))",
          "CREATE INDEX ON t ((a::int))", "CREATE INDEX ON t (int8(a))", "CREATE INDEX ON t (n) WHERE a::numeric > 0",
+         "CREATE INDEX ON t ((n::float8 * interval '1 day'))",
          "CREATE INDEX ON t (JSON_VALUE(a::jsonb, '$' RETURNING int))",
          "CREATE TABLE p (a int, b int GENERATED ALWAYS AS (a) STORED) PARTITION BY LIST (a); "
          "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT",

@@ -165,15 +165,11 @@ class SwitchObstacles {
     std::vector<IndexPart> parts = descriptor.partition_key;
     for (const IndexDescriptor& index : descriptor.indexes) {
       parts.insert(parts.end(), index.parts.begin(), index.parts.end());
+      CheckInfiniteIntervals(name, descriptor, index.predicate_sql);
       CheckStoredResult(name, index.predicate_sql);
     }
-    const bool has_times = std::ranges::any_of(descriptor.columns, [](const ColumnDescriptor& column) {
-      return BaseTypeOf(column.type) == oid::kTimestamp || BaseTypeOf(column.type) == oid::kTimestamptz;
-    });
     for (const IndexPart& part : parts) {
-      // Under 15, infinite timestamps have no difference.
-      if (to_ == Dialect::k15 && has_times && absl::StrContains(part.expression_sql, " - "))
-        Note(name, "the operator -");
+      CheckInfiniteIntervals(name, descriptor, part.expression_sql);
       CheckCollation(name, part.collation);
       CheckStoredResult(name, part.expression_sql);
     }
@@ -219,6 +215,18 @@ class SwitchObstacles {
   void CheckCollation(const std::string& object, Oid collation) {
     const auto later = std::ranges::find(LaterCollations(), collation, &Collation::oid);
     if (to_ == Dialect::k15 && later != LaterCollations().end()) Note(object, "collation " + later->name);
+  }
+  // Under 15, infinite timestamps have no difference, and an interval cannot be multiplied by infinity.
+  void CheckInfiniteIntervals(const std::string& object, const TableDescriptor& table, const std::string& sql) {
+    const auto has = [&](Oid type) {
+      return std::ranges::any_of(table.columns, [&](const auto& column) { return BaseTypeOf(column.type) == type; });
+    };
+    if (to_ != Dialect::k15) return;
+    if ((has(oid::kTimestamp) || has(oid::kTimestamptz)) && absl::StrContains(sql, " - "))
+      Note(object, "the operator -");
+    const bool has_factor = has(oid::kFloat4) || has(oid::kFloat8) || has(oid::kNumeric);
+    if (has_factor && (has(oid::kInterval) || absl::StrContains(sql, "interval")) && absl::StrContains(sql, " * "))
+      Note(object, "the operator *");
   }
   // If the result of a key's expression changed, its stored entries would no longer be found.
   void CheckStoredResult(const std::string& object, const std::string& expression) {

@@ -150,6 +150,14 @@ StatusOr<Interval> ScaleInterval(const Interval& i, double factor) {
 
 namespace {
 
+// Under 15, as in PostgreSQL 15, no operator computes an infinite interval from finite ones. A database of 17 requires
+// the cluster version that such a value needs.
+Status MultiplyInterval(const EvalContext& context, const Interval& interval, double factor, Datum* out) {
+  if (context.format.dialect == Dialect::k15 && std::isinf(factor) && InfinityOf(interval) == 0)
+    return IntervalOutOfRange();
+  return SetInterval(ScaleInterval(interval, factor), out);
+}
+
 Status SubtractTimestamps(EvalContext& context, Args a, Datum* out) {
   const int64_t x = a[0].as_int();
   const int64_t y = a[1].as_int();
@@ -289,11 +297,11 @@ void AddIntervalArithmetic(EvaluatorTable& table) {
   table.Add("interval_um", [](EvalContext&, Args a, Datum* out) -> Status {
     return SetInterval(NegateInterval(a[0].as_interval()), out);
   });
-  table.Add("interval_mul", [](EvalContext&, Args a, Datum* out) -> Status {
-    return SetInterval(ScaleInterval(a[0].as_interval(), a[1].as_float()), out);
+  table.Add("interval_mul", [](EvalContext& c, Args a, Datum* out) -> Status {
+    return MultiplyInterval(c, a[0].as_interval(), a[1].as_float(), out);
   });
-  table.Add("mul_d_interval", [](EvalContext&, Args a, Datum* out) -> Status {
-    return SetInterval(ScaleInterval(a[1].as_interval(), a[0].as_float()), out);
+  table.Add("mul_d_interval", [](EvalContext& c, Args a, Datum* out) -> Status {
+    return MultiplyInterval(c, a[1].as_interval(), a[0].as_float(), out);
   });
   table.Add("interval_div", [](EvalContext&, Args a, Datum* out) -> Status {
     return SetInterval(DivideInterval(a[0].as_interval(), a[1].as_float()), out);
