@@ -259,7 +259,9 @@ Status ChangeJob::ShareBackfill() {
 
 Status ChangeJob::ProcessRows(const TablePtr& table, ChangeCheckpoint& next) {
   SessionState& state = parts_.state;
-  const RestrictedOperation as_owner(state, parts_.transaction, *parts_.roles.known(), OwnerOf(table->descriptor));
+  using enum RestrictedOperation::Path;
+  const RestrictedOperation as_owner(state, parts_.transaction, *parts_.roles.known(), OwnerOf(table->descriptor),
+                                     table->target ? kGuarded : kMaintenance);
   ASSIGN_OR_RETURN(const BoundStatement bound,
                    parts_.compiler.NewBinder(BindAs::kServer).BindJob(state.context, {.from = table, .to = table}));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = parts_.catalog.Functions()}));

@@ -18,8 +18,8 @@ namespace orrery::sql {
 class RestrictedOperation {
  public:
   // kGuarded: unless the caller may act as the owner, it cannot choose what the names in the owner's code mean.
-  // kSafe: no caller can.
-  enum class Path : uint8_t { kGuarded, kUnchanged, kSafe };
+  // kMaintenance: the same, but under PostgreSQL 17 no caller can.
+  enum class Path : uint8_t { kGuarded, kUnchanged, kMaintenance };
 
   // Precondition: the session is in a transaction.
   RestrictedOperation(SessionState& state, SessionTransaction& transaction, const Access& access, RoleId owner,
@@ -28,8 +28,8 @@ class RestrictedOperation {
     const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
     const RoleId caller = state.settings.hot().acting_role;
     frame_.emplace(state.frames, FrameOptions{.role = &identity});
-    if (path == Path::kSafe ||
-        (path == Path::kGuarded && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
+    if ((path == Path::kMaintenance && state.eval.format.dialect == Dialect::k17) ||
+        (path != Path::kUnchanged && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
       IgnoreError(state.settings.EnterClause("search_path", "pg_catalog, pg_temp"), "a search path is never refused");
   }
   ~RestrictedOperation() {

@@ -382,9 +382,8 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     steps.made = result.made;
     if (has_query && steps.made && steps.made->descriptor.kind == RelationKind::kMaterializedView) {  // its rows follow
       ASSIGN_OR_RETURN(const Access* const known, roles_.Find());
-      using enum RestrictedOperation::Path;
       as_owner.emplace(state_, transaction_, *known, OwnerOf(steps.made->descriptor),
-                       state_.eval.format.dialect == Dialect::k17 ? kSafe : kGuarded);
+                       RestrictedOperation::Path::kMaintenance);
     }
   }
 }
@@ -548,8 +547,11 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   RETURN_IF_ERROR(names_.Refresh());  // CREATE DATABASE has copied the routines that indexes call
   // The expressions of indexes run as the owner. Only a rewrite that evaluates none computes its columns as the caller.
   std::optional<RestrictedOperation> as_owner;
-  if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, EvaluatesExpressions))
-    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor));
+  if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, EvaluatesExpressions)) {
+    using enum RestrictedOperation::Path;
+    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor),
+                     job.computed.empty() ? kMaintenance : kGuarded);
+  }
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
@@ -592,8 +594,10 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   MemoryAccount memory = state_.NewStatementMemory();
   ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
   std::optional<RestrictedOperation> as_owner;
-  if (validation.error.sqlstate() == "23P01")  // an exclusion constraint has the expressions of an index
-    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(bound.uses.at(0).table->descriptor));
+  if (validation.error.sqlstate() == "23P01") {  // an exclusion constraint has the expressions of an index
+    as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(bound.uses.at(0).table->descriptor),
+                     RestrictedOperation::Path::kMaintenance);
+  }
   Execution execution(CompilePlan(std::move(plan)), env);
   FaultSink rows;
   RETURN_IF_ERROR(execution.Run(state_.context, 1, rows));
