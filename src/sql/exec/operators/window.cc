@@ -9,6 +9,7 @@
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/compare.h"
+#include "orrery/sql/types/extension_types.h"
 #include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
@@ -251,7 +252,10 @@ class WindowOperator final : public RowOperator {
   static bool AnyOrder(const WindowCall& call) {
     constexpr std::string_view kNames[] = {"count",    "sum",     "avg",   "min",     "max",
                                            "bool_and", "bool_or", "every", "bit_and", "bit_or"};
-    const auto exact = [](const ExprPtr& e) { return e->type.oid != oid::kFloat4 && e->type.oid != oid::kFloat8; };
+    const auto exact = [](const ExprPtr& e) {
+      const Oid type = e->type.oid;
+      return type != oid::kFloat4 && type != oid::kFloat8 && type != kVector && type != kHalfVector;
+    };
     return std::find(std::begin(kNames), std::end(kNames), call.function->name) != std::end(kNames) &&
            std::all_of(call.args.begin(), call.args.end(), exact);
   }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <new>
 
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/numeric.h"
 #include "sql/types/aggregates/aggregate_states.h"
 #include "sql/types/aggregates/regression_state.h"
@@ -13,6 +14,7 @@
 #include "sql/types/datetime/datetime.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
+#include "sql/types/extensions/vector_aggregate.h"
 #include "sql/types/forms/form_evaluators.h"
 #include "sql/types/text/collated_functions.h"
 
@@ -143,6 +145,8 @@ const Aggregate* MakeAggregate(std::string_view name, std::span<const Oid> argum
   }
   if (arguments.empty()) return nullptr;
   const Oid type = arguments[0];
+  if ((type == kVector || type == kHalfVector) && (name == "sum" || name == "avg"))
+    return Own(keep, VectorAggregate{.type = type, .is_average = name == "avg"});
   if (name == "sum") return MakeSum(type, keep);
   if (name == "avg") return MakeAverage(type, keep);
   if (name == "min") return Own(keep, ExtremeState{.type = type, .wants = -1});

@@ -13,6 +13,7 @@
 #include "sql/types/bit_string.h"
 #include "sql/types/errors.h"
 #include "sql/types/extensions/extension_contents.h"
+#include "sql/types/extensions/vector_aggregate.h"
 #include "sql/types/scalar_io.h"
 #include "sql/types/type_forms.h"
 
@@ -105,6 +106,10 @@ constexpr FunctionRow kHalfVectorFunctions[] = {
     {15638, "halfvec_to_vector", "halfvec_to_vector", "15600", kVector, 'f', 'i', true, false, 0, 26},
     {15639, "hamming_distance", "hamming_distance", "1560 1560", 701, 'f', 'i', true, false, 0, 26},
     {15640, "jaccard_distance", "jaccard_distance", "1560 1560", 701, 'f', 'i', true, false, 0, 26},
+    {15641, "sum", "aggregate_dummy", "14800", kVector, 'a', 'i', false, false, 0, 26},
+    {15642, "avg", "aggregate_dummy", "14800", kVector, 'a', 'i', false, false, 0, 26},
+    {15643, "sum", "aggregate_dummy", "15600", kHalfVector, 'a', 'i', false, false, 0, 26},
+    {15644, "avg", "aggregate_dummy", "15600", kHalfVector, 'a', 'i', false, false, 0, 26},
 };
 constexpr OperatorRow kHalfVectorOperators[] = {
     {15660, "<->", kHalfVector, kHalfVector, 701, 15610, 15660, 0, false, false},
@@ -498,7 +503,57 @@ void RegisterHalfVectorFunctions(EvaluatorTable& table) {
   table.Add("jaccard_distance", &MeasureBits<VectorMetric::kJaccard>);
 }
 
+std::vector<double> SumsOf(const VectorAggregate& state) {
+  std::vector<double> sums(state.sums.size() / sizeof(double));
+  if (!sums.empty()) std::memcpy(sums.data(), state.sums.data(), sums.size() * sizeof(double));
+  return sums;
+}
+
+StatusOr<Datum> RoundedVector(Oid type, const std::vector<double>& values) {
+  StatusOr<Datum> vector = PackVector({values.begin(), values.end()});
+  if (vector.ok() && type == kHalfVector) vector = NarrowedVector(*vector);
+  if (vector.ok()) return vector;
+  return Status(Code::kOutOfRange, "22003", "value out of range: overflow");
+}
+
+std::vector<double> DoublesOf(Oid type, const Datum& value) {
+  const std::vector<float> floats = FloatsOf(AsVector(type, value));
+  return {floats.begin(), floats.end()};
+}
+
+Status AddToAggregate(std::vector<double> terms, int64_t count, VectorAggregate& state) {
+  const std::vector<double> sums = SumsOf(state);
+  if (state.count > 0 && sums.size() != terms.size()) {
+    const std::string own = std::to_string(sums.size()), other = std::to_string(terms.size());
+    if (state.is_average) return BadVector("expected " + own + " dimensions, not " + other);
+    return BadVector("different " + std::string(TypeName(state.type)) + " dimensions " + own + " and " + other);
+  }
+  if (state.count > 0) std::ranges::transform(terms, sums, terms.begin(), std::plus<>());
+  if (!state.is_average) {
+    ASSIGN_OR_RETURN(const Datum rounded, RoundedVector(state.type, terms));
+    terms = DoublesOf(state.type, rounded);
+  }
+  state.sums.assign(reinterpret_cast<const char*>(terms.data()), terms.size() * sizeof(double));
+  state.count += count;
+  return OkStatus();
+}
+
 }  // namespace
+
+Status VectorAggregate::Add(std::span<const Datum> row) { return AddToAggregate(DoublesOf(type, row[0]), 1, *this); }
+
+Status VectorAggregate::Merge(const VectorAggregate& other) {
+  return other.count == 0 ? OkStatus() : AddToAggregate(SumsOf(other), other.count, *this);
+}
+
+Status VectorAggregate::Result(Datum* out) const {
+  *out = Datum();
+  if (count == 0) return OkStatus();
+  std::vector<double> values = SumsOf(*this);
+  for (double& value : values) value /= is_average ? double(count) : 1;
+  ASSIGN_OR_RETURN(*out, RoundedVector(type, values));
+  return OkStatus();
+}
 
 Datum AsVector(Oid type, const Datum& value) {
   if (type != oid::kBit) return type == kHalfVector ? WidenedVector(value) : value;
