@@ -53,6 +53,9 @@ OBSTACLES = {
          "CREATE TABLE p (a int GENERATED ALWAYS AS IDENTITY) PARTITION BY LIST (a); "
          "CREATE TABLE c PARTITION OF p DEFAULT"),
     17: ("CREATE INDEX ON t (quote_ident(a))",
+         "CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT max(DatIcuLocale) FROM pg_database'",
+         "CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT a FROM t AS system_user'",
+         "CREATE FUNCTION f() RETURNS void LANGUAGE plpgsql AS 'BEGIN PERFORM a FROM t AS system_user; END'",
          "CREATE TABLE p (a int) PARTITION BY LIST (a); CREATE TABLE c (a int GENERATED ALWAYS AS IDENTITY); "
          "ALTER TABLE p ATTACH PARTITION c DEFAULT",
          "CREATE FUNCTION g(numeric) RETURNS numeric IMMUTABLE RETURN $1^30; CREATE FUNCTION f(numeric) "

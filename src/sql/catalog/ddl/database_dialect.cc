@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/routine_body.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/row_types.h"
@@ -139,10 +140,15 @@ class SwitchObstacles {
   SwitchObstacles(const CatalogImpl& catalog, const Access& access, Dialect to)
       : access_(access), changed_(catalog, to), to_(to) {}
 
-  // The body of a routine is stored as it was written, and may well choose its catalog columns by the version.
+  // The body of a routine is stored as it was written. In PL/pgSQL, it may choose its catalog columns by the version.
   void Check(const RoutineDescriptor& routine) {
     const std::string name = RoutineText(access_, {"public"}).Described(routine);
     Note(name, FindChangedMeaning(routine.body));
+    if (const StatusOr<PlProgram> parsed = ParseRoutineBody(routine, to_);
+        !parsed.ok() && ParseRoutineBody(routine, to_ == Dialect::k17 ? Dialect::k15 : Dialect::k17).ok())
+      Note(name, "syntax that would fail: " + std::string(parsed.status().message()));
+    if (routine.language == RoutineLanguage::kSql && routine.statements.empty())
+      Note(name, changed_.FindIn(absl::AsciiStrToLower(routine.body)));
     for (const std::string& sql : routine.statements) Note(name, changed_.FindIn(sql));
     for (const std::string& word : hidden_)
       if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"'))
