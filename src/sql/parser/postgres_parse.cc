@@ -8,6 +8,7 @@
 #include "orrery/sql/parser/parsed_names.h"
 #include "sql/parser/database_flags.h"
 #include "sql/parser/explained_ddl.h"
+#include "sql/parser/later_clauses.h"
 #include "sql/parser/later_keywords.h"
 #include "sql/parser/postgres_raw_tree.h"
 #include "sql/parser/postgres_tree.h"
@@ -117,7 +118,7 @@ StatusOr<std::vector<ParsedStatement>> ParseStatements(std::string_view query, c
     if (!later.empty()) tried.emplace(without_explain, dialect, later);
   }
   const RawTree& raw = *tried;
-  if (!raw.ok()) return raw.status();
+  if (!raw.ok()) return NameLaterClause(text, raw.status());
   std::vector<ParsedStatement> out;
   for (int i = 0; i < list_length(raw.statements()); ++i) {
     const auto* statement = static_cast<const ::RawStmt*>(list_nth(raw.statements(), i));
