@@ -25,7 +25,7 @@ set(dbctl_sources dr/assess.cc dr/commands.cc dr/plan.cc dbctl_doctor.cc verify/
   schema_check/dbctl_check_schema.cc schema_check/dump_reader.cc
   migrate/cutover.cc migrate/migration.cc migrate/migration_setup.cc migrate/cluster_standby.cc
   migrate/migration_checks.cc migrate/migration_outcome.cc migrate/large_objects.cc migrate/standby.cc
-  migrate/migration_sides.cc migrate/promotion.cc migrate/write_pause.cc
+  migrate/migration_sides.cc migrate/promotion.cc migrate/write_pause.cc migrate/later_definitions.cc
   operation/operation.cc operation/node_membership.cc extension/dbctl_extension.cc
   dbctl_events.cc dbctl_import.cc dbctl_job.cc api_client.cc table_printer.cc dbctl_settings.cc dbctl_sql.cc
   dbctl_user.cc dbctl_s3.cc dbctl_examples.cc dbctl_faults.cc dbctl_workload.cc dbctl_ranges.cc)

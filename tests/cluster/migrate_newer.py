@@ -71,11 +71,37 @@ def definitions(run, ports):
     expect(target, "INSERT INTO child VALUES (1)", "23502")
 
 
+def constraints(run, ports):
+    source, target = databases(ports, "lax")
+    source.query("""
+        CREATE EXTENSION btree_gist;
+        CREATE TABLE lax (a int PRIMARY KEY CHECK (a > 0) NOT ENFORCED, b int REFERENCES lax NOT ENFORCED,
+                          "c d" text DEFAULT ' NOT NULL NO INHERIT' CONSTRAINT named NOT NULL NO INHERIT COLLATE "C")
+            WITH (fillfactor = 90, autovacuum_vacuum_max_threshold = 5);
+        CREATE TABLE child (PRIMARY KEY (a), NOT NULL b NO INHERIT) INHERITS (lax);
+        COMMENT ON CONSTRAINT named ON lax IS 'x'; INSERT INTO lax VALUES (-1, 7);
+        CREATE TABLE stays (room int, nights int4range, note text, PRIMARY KEY (room, nights WITHOUT OVERLAPS));
+        INSERT INTO stays VALUES (1, '[1,5)')""")
+    done = migrate(run, ports, "lax")
+    check(done.returncode == 0, done.stdout + done.stderr)
+    warnings = " ".join(json.loads(done.stdout)["warnings"])
+    for text in "lax_a_check", "lax_b_fkey", 'lax."c d"', "child.b", "VACUUM", "comment", "public.stays":
+        check(text in warnings, f"no warning about {text}: {warnings}")
+    source.query("UPDATE stays SET note = 'late'")
+    await_true(run, target, "SELECT note = 'late' FROM stays")
+    expect(target, 'SELECT a || "c d" FROM lax', "-1 NOT NULL NO INHERIT")
+    for values, outcome in (("lax VALUES (2, 7, NULL)", "23514"), ("child VALUES (2, 7, NULL)", None),
+                            ("child VALUES (3)", "23514"), ("stays VALUES (1, '[4,6)')", "23P01"),
+                            ("stays VALUES (1, 'empty')", "23514"), ("stays VALUES (1, '[5,6)')", None)):
+        expect(target, f"INSERT INTO {values}", outcome)
+
+
 def refused_definitions(run, ports):
-    source, _ = databases(ports, "lax")
-    source.query("CREATE TABLE unchecked (a int PRIMARY KEY CHECK (a > 0) NOT ENFORCED)")
-    done = migrate(run, ports, "lax", "--check")
-    check(done.returncode == 1 and "public.unchecked" in done.stderr, done.stdout + done.stderr)
+    source, _ = databases(ports, "periods")
+    source.query("""CREATE TABLE visits (id int PRIMARY KEY, room int4range, nights int4range,
+        UNIQUE (room, nights WITHOUT OVERLAPS), FOREIGN KEY (room, PERIOD nights) REFERENCES visits (room, PERIOD nights))""")
+    done = migrate(run, ports, "periods", "--check")
+    check(done.returncode == 1 and "PERIOD in a foreign key" in done.stderr, done.stdout + done.stderr)
 
 
 def published_generated_columns(run, ports):
@@ -98,7 +124,7 @@ def test(run):
     del os.environ["ORRERY_POSTGRES_BIN"]  # dbserver refuses a variable that is not one of its settings
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
-        for case in roles, definitions, refused_definitions, published_generated_columns:
+        for case in roles, definitions, constraints, refused_definitions, published_generated_columns:
             case(run, ports)
         postgres.down()
 

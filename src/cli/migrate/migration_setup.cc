@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/configuration.h"
 #include "cli/faults/interruptible.h"
+#include "cli/migrate/later_definitions.h"
 #include "cli/migrate/migration.h"
 #include "cli/schema_check/dump_reader.h"
 #include "orrery/base/quoting.h"
@@ -27,7 +28,7 @@ constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
 
-constexpr int kPostgres16 = 160000;
+constexpr int kPostgres16 = 160000, kPostgres18 = 180000;
 constexpr char kPublished[] = " AND c.relkind = 'r' AND c.relpersistence = 'p'";
 
 struct DumpCommand {
@@ -178,70 +179,6 @@ Status FollowSourceVersion(Migration& migration) {
   return OkStatus();
 }
 
-// PostgreSQL 18 dumps NOT NULL of an inherited column as a table constraint, in a separate line.
-std::string WithoutNotNullConstraints(const std::string& statement) {
-  const size_t open = statement.find(" (\n"), close = statement.rfind("\n)\nINHERITS (");
-  const bool is_table = statement.starts_with("CREATE TABLE ") || statement.starts_with("CREATE UNLOGGED TABLE ");
-  if (!is_table || close == std::string::npos || open >= close) return statement;
-  const size_t table = statement.find("TABLE ");
-  std::istringstream lines(statement.substr(open + 3, close - open - 3));
-  std::string kept, added;
-  for (std::string line; std::getline(lines, line);) {
-    constexpr std::string_view kNamed = "    CONSTRAINT ", kNotNull = " NOT NULL ";
-    const size_t at = line.starts_with(kNamed) ? line.find(' ', kNamed.size()) : 3;
-    if (line.find(kNotNull) != at || at == std::string::npos || std::ranges::count(kept, '\'') % 2 != 0) {
-      kept += "\n" + line;
-      continue;
-    }
-    if (line.ends_with(',')) line.pop_back();
-    absl::StrAppend(&added, "; ALTER ", statement.substr(table, open - table), " ALTER ",
-                    line.substr(at + kNotNull.size()), " SET NOT NULL");
-  }
-  if (kept.ends_with(',')) kept.pop_back();
-  return statement.substr(0, open + 2) + kept + statement.substr(close) + added;
-}
-
-// Replaces what is inside of quotes, and of parentheses below the list of columns, with dots.
-std::string OutlineOfStatement(std::string text) {
-  char quote = 0;
-  int depth = 0;
-  for (char& c : text) {
-    if (c == quote) quote = 0;
-    else if (quote == 0 && (c == '\'' || c == '"')) quote = c;
-    if (quote == 0 && c == ')') --depth;
-    const bool is_hidden = quote != 0 || depth > 1;
-    if (quote == 0 && c == '(') ++depth;
-    if (is_hidden) c = '.';
-  }
-  return text;
-}
-
-// A stored column has the same values as a virtual one of PostgreSQL 18.
-std::string WithStoredColumns(std::string statement) {
-  constexpr std::string_view kGenerated = " GENERATED ALWAYS AS (", kStored = " STORED";
-  if (!statement.starts_with("CREATE TABLE ") && !statement.starts_with("CREATE UNLOGGED TABLE ")) return statement;
-  const std::string outline = OutlineOfStatement(statement);
-  for (size_t at = outline.size(); (at = outline.rfind(kGenerated, at - 1)) != std::string::npos;) {
-    const size_t end = outline.find(')', at) + 1;
-    if (end == 0 || outline.compare(end, kStored.size(), kStored) == 0) continue;
-    statement.insert(end, kStored);
-    ReportStep("A virtual column will be stored: " + statement.substr(0, outline.find(" (")));
-  }
-  return statement;
-}
-
-// PostgreSQL 18 adds a NOT NULL constraint that is not valid in a separate statement. A check has the same effect.
-std::string WithCheckForNotNull(const std::string& statement) {
-  constexpr std::string_view kAdd = "\n    ADD CONSTRAINT ", kNotNull = " NOT NULL ";
-  const std::string outline = OutlineOfStatement(statement);
-  const size_t add = outline.find(kAdd), at = outline.find(kNotNull);
-  if (!outline.starts_with("ALTER TABLE ") || add == std::string::npos || at == std::string::npos) return statement;
-  const size_t column = at + kNotNull.size(), end = outline.find(' ', column);
-  if (at != outline.find(' ', add + kAdd.size()) || end == std::string::npos) return statement;
-  return absl::StrCat(statement.substr(0, at), " CHECK (", statement.substr(column, end - column),
-                      " IS DISTINCT FROM NULL)", statement.substr(end));
-}
-
 bool IsPartOfFence(const std::string& statement) {
   return statement.starts_with("CREATE TRIGGER dbctl_fence ") ||
          statement.starts_with("CREATE EVENT TRIGGER dbctl_fence") ||
@@ -301,15 +238,21 @@ Status CreateRoles(Migration& migration) {
   return CopyMemberships(migration, is_new);
 }
 
-Status RunDefinitions(MigrationSide& target, const std::string& dump) {
+Status RunDefinitions(Migration& migration, const std::string& dump) {
   std::istringstream in(dump);
   DumpReader reader(in);
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
     if (IsPartOfFence(statement->text)) continue;
-    const std::string text = WithoutNotNullConstraints(WithStoredColumns(WithCheckForNotNull(statement->text)));
-    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(target, text));
+    const bool is_later = migration.source.version() >= kPostgres18;
+    const AdaptedDefinition adapted = is_later ? AdaptDefinition(statement->text) : AdaptedDefinition{statement->text};
+    for (const auto& [change, object] : adapted.changes) WarnAbout(migration, change, object);
+    ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, adapted.text));
     if (refusal.empty()) continue;
+    if (is_later && statement->text.starts_with("COMMENT ON CONSTRAINT ")) {  // NOT NULL has no name, for example
+      WarnAbout(migration, "a comment was omitted", refusal);
+      continue;
+    }
     ReportStep(absl::StrCat(refusal, "\n", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
   }
@@ -413,7 +356,7 @@ Status CreateSchema(Migration& migration) {
     if (options.only_checks) ReportStep("Trying the roles and the schema");
     ASSIGN_OR_RETURN(const std::string dump, DumpSchema(options));
     RETURN_IF_ERROR(CreateRoles(migration));
-    RETURN_IF_ERROR(RunDefinitions(target, dump));
+    RETURN_IF_ERROR(RunDefinitions(migration, dump));
     RETURN_IF_ERROR(CopyDatabaseProperties(migration));
   }
   RETURN_IF_ERROR(CompareDefinitions(migration));
