@@ -12,7 +12,7 @@ import compare
 from compare import Answer
 from forbidden_tables import plan_explains
 from grammar.schema import Table, setup
-from known import Entry, Known
+from known import EARLY_17, Entry, Known
 from pair import CLEAN, Pair, Statement
 from row_conditions import rows_explain
 from shrink import fewer, shrink
@@ -52,7 +52,12 @@ class Findings:
         self._small: set[str] = set()
 
     def find_known(self, texts: dict[str, str]) -> Optional[Entry]:
-        return self.known.find(texts, lambda condition: plan_explains(condition, texts, self.pair.ask))
+        def holds(condition: str) -> bool:
+            if condition == EARLY_17:
+                return 170000 <= int(self.pair.ask("SHOW server_version_num")[0][0]) <= 170010
+            return plan_explains(condition, texts, self.pair.ask)
+
+        return self.known.find(texts, holds)
 
     def _explanation(self, kind: str, statement: Statement, ours: Answer, theirs: Answer,
                      failed: Sequence[str] = ()) -> Optional[Entry]:
@@ -68,6 +73,10 @@ class Findings:
         return bool(entry)
 
     def add(self, kind: str, statement: Statement, ours: Answer, theirs: Answer, case: Case) -> None:
+        for entry in self.known.to_replay(_texts(kind, statement, ours, theirs)):
+            if self.agrees_when_rewritten(entry, statement, ours, case):
+                entry.met += 1
+                return
         look = compare.signature(kind, ours, theirs)
         self.looks[look] += 1
         if self.looks[look] > self.chosen.same * (10 if kind == "rows" else 1):
@@ -81,6 +90,17 @@ class Findings:
         if skeleton not in self._small:
             self._small.add(skeleton)
             self.show(kind, look, case, statement, ours, theirs)
+
+    def agrees_when_rewritten(self, entry: Entry, statement: Statement, ours: Answer, case: Case) -> bool:
+        pattern, replacement = entry.equivalent
+        block = case.block[: case.place(statement) + 1]
+        rewritten = tuple(one._replace(text=re.sub(pattern, replacement, one.text)) for one in block)
+        self.made_small += 1  # which changes the tables
+        self.make(case.tables)
+        statements = [*CLEAN, *replace(case, block=rewritten).script()]
+        pairs = self.pair.run(statements)
+        return rewritten != block and len(pairs) == len(statements) and not any(
+            compare.difference(statement.whole, ours, again, statement.ordered) for again in pairs[-1])
 
     # Making small
 

@@ -8,6 +8,10 @@ excuses a crash, a hang or an internal error.
 Where texts cannot distinguish a difference from a fault, `only if` names one of CONDITIONS, which the test checks by
 the rows, or by further statements on PostgreSQL.
 
+Where one of PostgreSQL's optimisations is at fault, `equivalent` is "PATTERN => REPLACEMENT", which prevents that
+optimisation without changing the meaning. Such an entry holds only if the case is replayed in that form, and both
+servers then return what OrreryDB has returned before.
+
 An entry that users can meet also has an example, which tools/write_differences.py copies to docs/guide/differences.md
 and examples.py runs. `guide` states the difference. `example` has statements separated by "; ", of which those that
 start with "[2] " run in a second session. `orrerydb` and `postgresql` are the results of the last statement.
@@ -28,8 +32,9 @@ NULL_CONSTANT = "the rows differ only by nulls in the first column"
 UNUSED_NUMBERS = "a statement on several rows has failed, and only the last value differs"
 FINAL_ROWS = "the final rows are those of a serial order of what has not failed"
 SEEN_VERSIONS = "each row is that of an earlier or a later start, and nothing else differs"
+EARLY_17 = "PostgreSQL is 17.10 or an earlier release of 17"
 CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, FINAL_ROWS, SEEN_VERSIONS, NOT_SCANNED, SUBQUERY_REMOVED,
-              NULL_CONSTANT, UNUSED_NUMBERS)
+              NULL_CONSTANT, UNUSED_NUMBERS, EARLY_17)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")
@@ -47,7 +52,10 @@ class Entry:
             raise ValueError(f"line {line}: the conditions are: {'; '.join(CONDITIONS)}")
         if values.get("kind") == "rivals" and not self._condition:
             raise ValueError(f"line {line}: without a condition, the entry would excuse the rest of the schedule too")
-        others = ("why", "only if", *_EXAMPLE_NAMES)
+        self.equivalent = values["equivalent"].split(" => ") if "equivalent" in values else []
+        if len(self.equivalent) not in (0, 2):
+            raise ValueError(f"line {line}: equivalent is PATTERN => REPLACEMENT")
+        others = ("why", "only if", "equivalent", *_EXAMPLE_NAMES)
         self._patterns = {name: re.compile(value, re.S) for name, value in values.items() if name not in others}
         if not self.why or not self._patterns or set(self._patterns) - set(_NAMES):
             raise ValueError(f"line {line}: an entry has why and some of {', '.join(_NAMES)}")
@@ -78,4 +86,8 @@ class Known:
 
     def find(self, texts: dict[str, str], holds: Callable[[str], bool] = lambda _: False) -> Optional[Entry]:
         """`texts` has all that an entry may ask for, and `holds` checks a condition."""
-        return next((entry for entry in self.entries if entry.matches(texts, holds)), None)
+        return next((entry for entry in self.entries if not entry.equivalent and entry.matches(texts, holds)), None)
+
+    def to_replay(self, texts: dict[str, str]) -> list[Entry]:
+        """The entries that hold if a replay in their equivalent form has no difference."""
+        return [entry for entry in self.entries if entry.equivalent and entry.matches(texts)]

@@ -1,3 +1,4 @@
+#!/usr/bin/python3
 """Compares every combination of a few features with PostgreSQL: rows, command tags and SQLSTATEs. --statements is the
 number of cells of each matrix that the first seed picks; 0 runs them all."""
 

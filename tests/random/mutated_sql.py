@@ -1,3 +1,4 @@
+#!/usr/bin/python3
 """Runs the SQL logic files with mutations of their statements, one file a seed. No statement may end a session or fail
 with XX000. Afterwards the node must restart, and every index must equal its table."""
 
