@@ -102,7 +102,8 @@ StatusOr<int64_t> TruncateTimestamp(std::string_view unit_name, int64_t t, Oid t
   ASSIGN_OR_RETURN(const TimeUnit unit, FindTruncationUnit(unit_name, type));
   CivilTime c = CivilFromTimestamp(t);
   if (!TruncateCivil(unit, c)) return UnitUnsupported(unit_name, type);
-  if (!TimestampFromCivil(c, t)) return TimestampOutOfRange();
+  // A local time is checked when it has become UTC.
+  if (!TimestampFromCivil(c, t) || (type == oid::kTimestamp && !IsTimestampInRange(t))) return TimestampOutOfRange();
   return t;
 }
 
@@ -422,7 +423,8 @@ StatusOr<std::shared_ptr<const TimeZone>> ZoneOfInterval(const EvalContext& cont
   if (i.months != 0 || i.days != 0) {
     std::string text;
     AppendInterval(i, context.format.interval_style, text);
-    return InvalidParameter("interval time zone \"" + text + "\" must not include months or days");
+    return InvalidParameter("interval time zone \"" + text + "\" must " +
+                            (InfinityOf(i) != 0 ? "be finite" : "not include months or days"));
   }
   return TimeZone::Fixed(int32_t(i.micros / kMicrosPerSecond), "");
 }

@@ -223,6 +223,7 @@ void AddDateArithmetic(EvaluatorTable& table) {
     return SetInt(DatePlusInterval(a[1], a[0]), out);
   });
   table.Add("date_mi_interval", [](EvalContext&, Args a, Datum* out) -> Status {
+    RETURN_IF_ERROR(TimestampFromDate(a[0].as_int()).status());  // this error comes first
     ASSIGN_OR_RETURN(const Interval negated, NegateInterval(a[1].as_interval()));
     return SetInt(DatePlusInterval(a[0], Datum::OfInterval(negated)), out);
   });

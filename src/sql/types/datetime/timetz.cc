@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "orrery/sql/types/infinite_interval.h"
 #include "sql/types/errors.h"
 #include "sql/types/evaluators.h"
 #include "sql/types/type_forms.h"
@@ -131,7 +132,8 @@ Status AtInterval(EvalContext& c, Args a, Datum* out) {
   if (zone.months != 0 || zone.days != 0) {
     std::string text;
     AppendInterval(zone, c.format.interval_style, text);
-    return InvalidParameter("interval time zone \"" + text + "\" must not include months or days");
+    return InvalidParameter("interval time zone \"" + text + "\" must " +
+                            (InfinityOf(zone) != 0 ? "be finite" : "not include months or days"));
   }
   return InOffset(a[1], int32_t(zone.micros / kMicrosPerSecond), out);
 }
