@@ -1,17 +1,23 @@
 #!/usr/bin/python3
 """The random tests' own parts: what they make follows from the seed, small is small, and a difference is seen."""
 
+import argparse
+import contextlib
+import io
 import pathlib
 import random
 import struct
 import unittest
 from typing import Optional, Sequence
+from unittest import mock
 
 from compare import Answer, difference
+from findings import Case, Findings
 from forbidden_tables import plan_explains
 from grammar.blocks import World, random_blocks
 from grammar.schema import random_tables
 from known import Entry, Known
+from pair import Pair, Statement
 from protocol_script import random_script
 from random_rivals import Judge, Step
 from row_conditions import rows_explain
@@ -60,6 +66,29 @@ class Compare(unittest.TestCase):
         self.assertTrue(entry.matches({"kind": "rows", "statement": "SELECT count(*)"}))
         self.assertFalse(entry.matches({"kind": "order of rows", "statement": "SELECT count(*)"}))
         self.assertFalse(entry.matches({"kind": "rows", "statement": "SELECT 1"}))
+
+
+class Conditions(unittest.TestCase):
+    chosen = argparse.Namespace(known=pathlib.Path(__file__).with_name("known_differences.txt"), same=1, shrink=0,
+                                findings=None)
+
+    def test_an_equivalent_form_must_give_our_result_on_both_servers(self) -> None:
+        statement = Statement("SELECT '(,)'::int4range @> a FROM t0")
+        ours, theirs = Answer(rows=(row("f"),)), Answer(rows=(row("t"),))
+        for replayed, is_finding in ((ours, ours), False), ((ours, theirs), True), ((theirs, theirs), True):
+            pair = mock.Mock(Pair, run=lambda statements, both=replayed: [both] * len(statements))
+            findings = Findings(pair, self.chosen)
+            self.assertFalse(findings.is_known("rows", statement, ours, theirs))
+            with contextlib.redirect_stderr(io.StringIO()):
+                findings.add("rows", statement, ours, theirs, Case(1, [], [], (statement,)))
+            self.assertEqual(bool(findings.looks), is_finding)
+
+    def test_only_a_release_without_the_check_of_hidden_rows_is_excused(self) -> None:
+        texts = {"kind": "sqlstate", "look": "", "statement": "INSERT INTO rp_view1 VALUES (1) ON CONFLICT DO UPDATE",
+                 "ours": "ERROR 55000: conflicting row is not visible through view", "theirs": "ERROR 44000"}
+        for version, is_known in ("150020", False), ("170010", True), ("170011", False):
+            pair = mock.Mock(Pair, ask=lambda _, shown=version: [[shown]])
+            self.assertEqual(bool(Findings(pair, self.chosen).find_known(texts)), is_known)
 
 
 class PlantedFaults(unittest.TestCase):
