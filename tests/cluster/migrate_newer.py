@@ -99,7 +99,8 @@ def constraints(run, ports):
 def refused_definitions(run, ports):
     source, _ = databases(ports, "periods")
     source.query("""CREATE TABLE visits (id int PRIMARY KEY, room int4range, nights int4range,
-        UNIQUE (room, nights WITHOUT OVERLAPS), FOREIGN KEY (room, PERIOD nights) REFERENCES visits (room, PERIOD nights))""")
+        UNIQUE (room, nights WITHOUT OVERLAPS),
+        FOREIGN KEY (room, PERIOD nights) REFERENCES visits (room, PERIOD nights))""")
     done = migrate(run, ports, "periods", "--check")
     check(done.returncode == 1 and "PERIOD in a foreign key" in done.stderr, done.stdout + done.stderr)
 
