@@ -150,7 +150,8 @@ Status DescriptorWriter::WriteNames(const TableDescriptor* before, const TableDe
   for (const auto& [name, record] : old_names) {
     if (FindName(new_names, name)) continue;
     gone.emplace_back(name, record);
-    read.Get(NamespaceKey(schema, name));
+    // The snapshot lacks the name of an index whose creation this statement has waited for.
+    read.Get(NamespaceKey(schema, name), kv::LockStrength::kExclusive);
   }
   if (!gone.empty()) RETURN_IF_ERROR(ddl_.scope.txn()->Run(ddl_.context, read));
   for (size_t i = 0; i < gone.size(); ++i) {
