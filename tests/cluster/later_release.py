@@ -7,9 +7,11 @@ programs of 17 and 18 are used. The test is skipped if they are not installed.""
 import argparse
 import os
 import pathlib
+import subprocess
 import sys
 
 from harness.backup_node import BackupNode
+from harness.pgbench import BIN
 from harness.replicated import await_true, start_postgres
 from harness.run import ROOT, Run, check, main
 from harness.wire import NotConnected, Session
@@ -44,12 +46,16 @@ OBSTACLES = {
          "CREATE TYPE c AS (a text COLLATE unicode)", "CREATE INDEX ON t (a COLLATE pg_c_utf8)",
          "CREATE COLLATION c (provider = builtin, locale = 'C')", "CREATE INDEX ON t ((n^30))",
          "CREATE INDEX ON t ((a::int))", "CREATE INDEX ON t (int8(a))", "CREATE INDEX ON t (n) WHERE a::numeric > 0",
+         "CREATE INDEX ON t ((n::float8 * interval '1 day'))",
          "CREATE INDEX ON t (JSON_VALUE(a::jsonb, '$' RETURNING int))",
          "CREATE TABLE p (a int, b int GENERATED ALWAYS AS (a) STORED) PARTITION BY LIST (a); "
          "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT",
          "CREATE TABLE p (a int GENERATED ALWAYS AS IDENTITY) PARTITION BY LIST (a); "
          "CREATE TABLE c PARTITION OF p DEFAULT"),
     17: ("CREATE INDEX ON t (quote_ident(a))",
+         "CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT max(DatIcuLocale) FROM pg_database'",
+         "CREATE FUNCTION f() RETURNS text LANGUAGE sql AS 'SELECT a FROM t AS system_user'",
+         "CREATE FUNCTION f() RETURNS void LANGUAGE plpgsql AS 'BEGIN PERFORM a FROM t AS system_user; END'",
          "CREATE TABLE p (a int) PARTITION BY LIST (a); CREATE TABLE c (a int GENERATED ALWAYS AS IDENTITY); "
          "ALTER TABLE p ATTACH PARTITION c DEFAULT",
          "CREATE FUNCTION g(numeric) RETURNS numeric IMMUTABLE RETURN $1^30; CREATE FUNCTION f(numeric) "
@@ -126,12 +132,19 @@ def switch_obstacles(port: int) -> None:
         session.query(change)
 
 
-def restricted_membership(port: int) -> None:
+def restricted_membership(run: Run, port: int) -> None:
     query = "SELECT count(*) FROM pg_auth_members WHERE member = 'limited'::regrole"
     admin = Session(port, timeout=60)
     admin.query("CREATE ROLE limited; GRANT pg_monitor TO limited WITH SET FALSE")
     expect(admin, query, "1")
     expect(Session(port, database="old", timeout=60), query, "0")  # or pg_dumpall would write a plain GRANT
+    read = subprocess.run([f"{BIN}/psql", "-Xc", query, url(port, "old")], capture_output=True, text=True, check=True)
+    check("WARNING" in read.stderr and '"limited"' in read.stderr, f"no warning of the omission: {read.stderr}")
+    words = [f"{BIN}/pg_dumpall", "--roles-only", "--database=old", "-d", url(port)]
+    dumped = subprocess.run(words, capture_output=True, text=True, check=False)
+    check(dumped.returncode != 0 and '"limited"' in dumped.stderr, f"pg_dumpall omits a membership: {dumped.stderr}")
+    admin.query("GRANT pg_monitor TO limited WITH SET TRUE")
+    check("GRANT pg_monitor TO limited" in run.command(words), "pg_dumpall omits a plain membership")
 
 
 def statistics(run: Run, port: int) -> None:
@@ -257,7 +270,7 @@ def test(run: Run) -> None:
             logic_files(run, port)
             switch(port)
             switch_obstacles(port)
-            restricted_membership(port)
+            restricted_membership(run, port)
             copied_index(port)
             statistics(run, port)
             login_trigger(port)
