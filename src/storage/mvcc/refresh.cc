@@ -58,8 +58,7 @@ Status RefreshInterval(const Reader& reader, const EngineBounds& bounds, Timesta
     if (internal::IsOwn(txn, record)) {
       own.emplace_back(locks->key().substr(0, locks->key().size() - 1), record.txn.write_ts);
     } else if (record.txn.write_ts <= to) {
-      return RefreshFailedStatus(user_key, record.txn.write_ts,
-                                 internal::ConflictOf(user_key, record, strength));
+      return RefreshFailedStatus(user_key, record.txn.write_ts, internal::ConflictOf(user_key, record, strength));
     }
   }
   RETURN_IF_ERROR(locks->status());
@@ -74,8 +73,8 @@ Status RefreshInterval(const Reader& reader, const EngineBounds& bounds, Timesta
     const std::string current(prefix);
     while (next_own != own.end() && next_own->first < current) ++next_own;
     const bool has_own = next_own != own.end() && next_own->first == current;
-    RETURN_IF_ERROR(RefreshKey(*versions, current, from, to,
-                               has_own ? std::optional<Timestamp>(next_own->second) : std::nullopt));
+    RETURN_IF_ERROR(
+        RefreshKey(*versions, current, from, to, has_own ? std::optional<Timestamp>(next_own->second) : std::nullopt));
   }
   return versions->status();
 }

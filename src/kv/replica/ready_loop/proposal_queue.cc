@@ -193,8 +193,8 @@ void ProposalQueue::UpdateDeletedRuns(Proposal& proposal) {
     if (resolved.status == TxnStatus::kPending) continue;
     // T47: a late copy of a block stands above the commit.
     const auto is_committed = [&](const storage::PendingRun& pending) {
-      const bool is_void = storage::IsIgnored(pending.sequence, resolved.ignored) &&
-                           !Planted(host_, PlantedBug::kSkipsVoidDeletions);
+      const bool is_void =
+          storage::IsIgnored(pending.sequence, resolved.ignored) && !Planted(host_, PlantedBug::kSkipsVoidDeletions);
       return resolved.status == TxnStatus::kCommitted && pending.epoch == resolved.txn.epoch && !is_void &&
              pending.run.newest <= resolved.txn.write_ts;
     };
