@@ -15,6 +15,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/password.h"
+#include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/database_dialect.h"
 #include "sql/catalog/ddl/owned_objects.h"
 #include "sql/catalog/ddl/role_changes.h"
@@ -246,6 +247,7 @@ Status RoleDdl::Run(const RoleStatementPtr& statement) {
     constexpr std::string_view kDenied = "permission denied to reassign objects";
     RETURN_IF_ERROR(CheckOwners(changes, from, kDenied, "reassign ownership of"));
     if (!changes.access()->Inherits(ddl_.scope.role(), to)) return {Code::kPermissionDenied, "42501", kDenied};
+    RETURN_IF_ERROR(RoleResolver(*changes.access(), ddl_.scope.role()).CheckMember(to));  // as ALTER ... OWNER TO
     RETURN_IF_ERROR(CheckMayGiveSchemas(*before, ddl_, from));
     RETURN_IF_ERROR(Reassign(from, to));
     for (const RoleId role : from) changes.GiveSchemas(role, to);
