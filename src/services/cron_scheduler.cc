@@ -24,6 +24,14 @@ namespace {
 constexpr char kCronJobs[] = "cron";  // also the name of the cluster record
 constexpr size_t kRunsMax = 32;       // at a time
 
+// A job that came with a copy or restore still names the original database, which it must not change unasked.
+constexpr char kStopCopiedJobs[] = R"(WITH stopped AS (
+    UPDATE cron.next_run SET due = NULL WHERE due IS NOT NULL AND planned_in <> current_database() RETURNING *)
+  INSERT INTO cron.job_run_details (jobid, database, username, command, status, return_message, end_time)
+  SELECT jobid, database, username, command, 'failed',
+    format('the job was scheduled in database "%s", and is stopped here until it is altered', planned_in), now()
+  FROM stopped JOIN cron.job USING (jobid))";
+
 struct CronRecord {
   uint64_t job = 0;
   template <class V>
@@ -157,6 +165,7 @@ class CronRuns {
           "UPDATE cron.job_run_details SET status = 'failed', return_message = 'server restarted', end_time = now() "
           "WHERE status IN ('starting', 'running') AND runid <> ALL (" +
           runs + "}')"));
+      RETURN_IF_ERROR(books.Run(kStopCopiedJobs));
     }
     // A job whose earlier run has not ended stays due. A row that its owner has locked must not delay the others.
     const std::string due = absl::StrCat(

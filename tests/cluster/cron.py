@@ -60,6 +60,20 @@ def kill_scheduler(run: Run, cluster: servers.Cluster) -> None:
     run.wait_until(lambda: cluster.readiness(victim)[0], 60, "the node is ready again")
 
 
+def copied_jobs(run: Run, cluster: servers.Cluster) -> None:
+    """When the copy alone has the extension, its jobs must not start to change the original."""
+    original = cluster.session(1)
+    original.query("DROP EXTENSION pg_cron")
+    copy = Session(cluster.nodes[1].port, database="copied", timeout=60)
+    await_rows(run, copy, "SELECT FROM cron.job_run_details WHERE return_message ~ 'stopped here' HAVING count(*) = 2")
+    last_run = copy.value("SELECT max(runid) FROM cron.job_run_details")
+    copy.query("TRUNCATE ticks; SELECT cron.alter_job(jobid, database => 'copied') FROM cron.job WHERE jobname IS NULL")
+    await_rows(run, copy, "SELECT FROM ticks WHERE name = 'second' HAVING count(*) > 2")
+    expect(copy, f"SELECT count(*) FROM cron.job_run_details WHERE database <> 'copied' AND runid > {last_run}", "0")
+    copy.query("DROP EXTENSION pg_cron")
+    copy.close()
+
+
 def test(run: Run) -> None:
     cluster = servers.Cluster(run, 3)
     cluster.up()
@@ -72,8 +86,7 @@ def test(run: Run) -> None:
     session = cluster.session(1)
     minutes = session.rows("SELECT date_trunc('minute', at), count(*) FROM ticks WHERE name = 'minute' GROUP BY 1")
     check(len(minutes) >= 2 and all(count == "1" for _, count in minutes), f"runs in each minute: {minutes}")
-    session.query("DROP DATABASE copied")
-    session.query("DROP EXTENSION pg_cron")
+    copied_jobs(run, cluster)
     await_rows(run, session, "SELECT FROM orrery.jobs WHERE kind = 'cron' HAVING bool_and(state <> 'running')")
     cluster.down()
 

@@ -72,7 +72,7 @@ CREATE TABLE cron.job_run_details (
   return_message text,
   start_time timestamptz,
   end_time timestamptz);
-CREATE TABLE cron.next_run (jobid bigint PRIMARY KEY, due timestamptz);
+CREATE TABLE cron.next_run (jobid bigint PRIMARY KEY, due timestamptz, planned_in name);
 ALTER TABLE cron.job ENABLE ROW LEVEL SECURITY;
 ALTER TABLE cron.job_run_details ENABLE ROW LEVEL SECURITY;
 CREATE POLICY cron_job_policy ON cron.job USING (username OPERATOR(pg_catalog.=) current_user);
@@ -98,13 +98,15 @@ BEGIN
     -- In a dump, every job has the port of the server that was dumped.
     RAISE WARNING 'job % will run in this cluster, and not at port %', NEW.jobid, NEW.nodeport;
   END IF;
-  IF TG_OP = 'UPDATE' AND (OLD.jobid, OLD.schedule, OLD.active) = (NEW.jobid, NEW.schedule, NEW.active) THEN
+  IF TG_OP = 'UPDATE' AND (OLD.jobid, OLD.schedule, OLD.active) = (NEW.jobid, NEW.schedule, NEW.active)
+     AND EXISTS (SELECT FROM cron.next_run WHERE jobid = OLD.jobid AND planned_in = current_database()) THEN
     RETURN NULL;
   END IF;
   IF TG_OP <> 'INSERT' THEN DELETE FROM cron.next_run WHERE jobid = OLD.jobid; END IF;
   IF TG_OP <> 'DELETE' THEN
-    INSERT INTO cron.next_run VALUES (NEW.jobid, orrery.next_cron_time(NEW.schedule, clock_timestamp()))
-      ON CONFLICT (jobid) DO UPDATE SET due = excluded.due;
+    INSERT INTO cron.next_run
+      VALUES (NEW.jobid, orrery.next_cron_time(NEW.schedule, clock_timestamp()), current_database())
+      ON CONFLICT (jobid) DO UPDATE SET due = excluded.due, planned_in = excluded.planned_in;
   END IF;
   RETURN NULL;
 END $$;
