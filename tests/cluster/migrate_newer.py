@@ -81,6 +81,8 @@ def constraints(run, ports):
         CREATE TABLE child (PRIMARY KEY (a), NOT NULL b NO INHERIT) INHERITS (lax);
         COMMENT ON CONSTRAINT named ON lax IS 'x'; INSERT INTO lax VALUES (-1, 7);
         CREATE TABLE stays (room int, nights int4range, note text, PRIMARY KEY (room, nights WITHOUT OVERLAPS));
+        CREATE TYPE pair AS (a int, b int); CREATE TABLE typed OF pair (PRIMARY KEY (a), b NOT NULL NO INHERIT);
+        CREATE MATERIALIZED VIEW tuned WITH (autovacuum_vacuum_max_threshold = 5) AS SELECT 1 AS one;
         INSERT INTO stays VALUES (1, '[1,5)')""")
     done = migrate(run, ports, "lax")
     check(done.returncode == 0, done.stdout + done.stderr)
@@ -92,7 +94,8 @@ def constraints(run, ports):
     expect(target, 'SELECT a || "c d" FROM lax', "-1 NOT NULL NO INHERIT")
     for values, outcome in (("lax VALUES (2, 7, NULL)", "23514"), ("child VALUES (2, 7, NULL)", None),
                             ("child VALUES (3)", "23514"), ("stays VALUES (1, '[4,6)')", "23P01"),
-                            ("stays VALUES (1, 'empty')", "23514"), ("stays VALUES (1, '[5,6)')", None)):
+                            ("stays VALUES (1, 'empty')", "23514"), ("stays VALUES (1, '[5,6)')", None),
+                            ("typed VALUES (1)", "23514")):
         expect(target, f"INSERT INTO {values}", outcome)
 
 
@@ -103,6 +106,17 @@ def refused_definitions(run, ports):
         FOREIGN KEY (room, PERIOD nights) REFERENCES visits (room, PERIOD nights))""")
     done = migrate(run, ports, "periods", "--check")
     check(done.returncode == 1 and "PERIOD in a foreign key" in done.stderr, done.stdout + done.stderr)
+
+
+def generated_identities(run, ports):
+    source, _ = databases(ports, "identities")
+    source.query("""CREATE TABLE keyless (a int, b int GENERATED ALWAYS AS (a * 2));
+        CREATE TABLE derived (a int, b int GENERATED ALWAYS AS (a * 2) STORED PRIMARY KEY);
+        CREATE TABLE harmless (a int PRIMARY KEY, b int GENERATED ALWAYS AS (a * 2) STORED)""")
+    done = migrate(run, ports, "identities", "--identity-full")
+    said = done.stdout + done.stderr
+    check(done.returncode == 1 and "keyless" in said and "derived" in said and "harmless" not in said, said)
+    source.query("DELETE FROM keyless; DELETE FROM derived")
 
 
 def published_generated_columns(run, ports):
@@ -125,7 +139,8 @@ def test(run):
     del os.environ["ORRERY_POSTGRES_BIN"]  # dbserver refuses a variable that is not one of its settings
     with BackupNode(run, "target") as node:
         ports = postgres.base_port, node.cluster.base_port
-        for case in roles, definitions, constraints, refused_definitions, published_generated_columns:
+        for case in (roles, definitions, constraints, refused_definitions, generated_identities,
+                     published_generated_columns):
             case(run, ports)
         postgres.down()
 

@@ -61,7 +61,7 @@ void AdaptNotNullInTable(AdaptedDefinition& out) {
   const std::string statement = out.text, outline = OutlineOfStatement(statement);
   const size_t open = outline.find(" (\n"), close = outline.find("\n)"), name = outline.find("TABLE ");
   if (close == kAbsent || open >= close) return;
-  const std::string table = statement.substr(name, open - name);
+  const std::string table = statement.substr(name, std::min(open, outline.find(" OF ")) - name);
   std::vector<std::string> kept;
   std::string added;
   for (std::string item : ItemsOfList(statement, open + 3, close, ",\n")) {
@@ -144,6 +144,7 @@ void AdaptAddedConstraint(AdaptedDefinition& out) {
 AdaptedDefinition AdaptDefinition(const std::string& statement) {
   AdaptedDefinition out{statement};
   if (statement.starts_with("ALTER TABLE ")) AdaptAddedConstraint(out);
+  if (statement.starts_with("CREATE MATERIALIZED VIEW ")) OmitLaterOptions(out);
   if (!statement.starts_with("CREATE TABLE ") && !statement.starts_with("CREATE UNLOGGED TABLE ")) return out;
   OmitLaterOptions(out);
   StoreVirtualColumns(out);

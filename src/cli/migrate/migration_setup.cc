@@ -28,6 +28,12 @@ constexpr char kWithoutIdentity[] =
     " AND c.relkind = 'r' AND c.relpersistence = 'p' AND c.relreplident <> 'f' "
     "AND pg_get_replica_identity_index(c.oid) IS NULL AND version() NOT LIKE '%OrreryDB%'";
 
+// A table without a key gets REPLICA IDENTITY FULL.
+constexpr char kWithGeneratedIdentity[] =
+    " AND EXISTS (SELECT FROM pg_attribute a WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND "
+    "coalesce((SELECT attnum = ANY (indkey) FROM pg_index WHERE indexrelid = pg_get_replica_identity_index(c.oid)), "
+    "true))";
+
 constexpr int kPostgres16 = 160000, kPostgres18 = 180000;
 constexpr char kPublished[] = " AND c.relkind = 'r' AND c.relpersistence = 'p'";
 
@@ -337,6 +343,12 @@ Status CheckSource(Migration& migration) {
     RETURN_IF_ERROR(refuse(names + kWithoutIdentity,
                            "publishing would make UPDATE and DELETE fail on tables without a key: ",
                            "Add primary keys, or use --identity-full."));
+  }
+  if (migration.source.version() >= kPostgres18) {
+    RETURN_IF_ERROR(refuse(names + kPublished + kWithGeneratedIdentity,
+                           "publishing would make UPDATE and DELETE fail on tables whose replica identity has a "
+                           "generated column: ",
+                           "Give them a key of other columns, and make it their replica identity."));
   }
   if (options.skips_unlogged) return OkStatus();
   const std::string uncarried = "logical replication does not carry: ";
