@@ -9,6 +9,7 @@
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/large_objects.h"
 #include "sql/catalog/deparse/definitions.h"
 
 namespace orrery::sql {
@@ -73,6 +74,15 @@ bool IsSecret(const Table& table) {
   return std::find(std::begin(kSecrets), std::end(kSecrets), table.name()) != std::end(kSecrets);
 }
 bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr && !table.is_sequence(); }
+
+// Returns the OID of the system catalog whose privileges apply, or 0. Stored relations stand in for two catalogs.
+Oid CatalogShownBy(const Table& table) {
+  constexpr Oid kLargeObjects = 2613, kLargeObjectMetadata = 2995;
+  if (IsSystemCatalog(table)) return Oid(table.id().value());
+  if (table.schema_name != kLargeObjectSchema) return 0;
+  if (table.name() == "pg_largeobject") return kLargeObjects;
+  return table.name() == "pg_largeobject_metadata" ? kLargeObjectMetadata : 0;
+}
 
 }  // namespace
 
@@ -157,9 +167,10 @@ std::vector<Grant> GrantsInForce(const Table& table) {
 }
 
 std::vector<Grant> GrantsInForce(const Access& access, const Table& table) {
-  if (!IsSystemCatalog(table)) return GrantsInForce(table);
-  const std::optional<Grants>& changed = GrantsOfBuiltIn(access, access.database_catalog()->database,
-                                                         BuiltInGrants::Kind::kCatalog, Oid(table.id().value()));
+  const Oid catalog = CatalogShownBy(table);
+  if (catalog == 0) return GrantsInForce(table);
+  const std::optional<Grants>& changed =
+      GrantsOfBuiltIn(access, access.database_catalog()->database, BuiltInGrants::Kind::kCatalog, catalog);
   return changed ? changed->list : GrantsInForce(table);
 }
 

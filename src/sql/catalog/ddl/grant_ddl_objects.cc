@@ -58,8 +58,8 @@ Status GrantDdl::ChangeCatalog(const Change& change, Privileges privileges, cons
   const Object object{ObjectKind::kTable, kRoleOid, KindName(table), table.name(), "", &table};
   RETURN_IF_ERROR(Apply(change, privileges, object, {}, grants));
   if (grants == before) return OkStatus();
-  constexpr uint64_t kAuthid = 1260, kShadow = 12005;  // they show passwords only to superusers
-  if (!change.revoke && (table.id().value() == kAuthid || table.id().value() == kShadow))
+  constexpr uint64_t kOfSuperusers[] = {1260, 2619, 12005};  // pg_authid, pg_statistic, pg_shadow hide from others
+  if (!change.revoke && std::ranges::count(kOfSuperusers, table.id().value()) > 0)
     return UnsupportedError("a privilege on " + table.name()).WithHint("Use a SECURITY DEFINER function.");
   if (!ddl_.scope.catalog().has_version_26()) return AwaitsUpgrade("a privilege on a system catalog");
   return StoreBuiltIn({ddl_.scope.database(), BuiltInGrants::Kind::kCatalog, Oid(table.id().value()),
