@@ -110,6 +110,19 @@ void DescribeEffects(const DdlObjects& before, const DdlObjects& after, EventTri
   }
 }
 
+// REINDEX changes no definition. It reports the indexes of the tables that it has rebuilt, or the one that it names.
+void DescribeRebuilt(const ParsedReindex& reindex, const DdlObjects& rebuilt, EventTriggerCall& ended) {
+  const auto is_named = [&](const auto& entry) { return entry.second.name == reindex.relation.name; };
+  const bool is_one = reindex.kind == ParsedReindex::Kind::kIndex && std::ranges::any_of(rebuilt, is_named);
+  for (const auto& entry : rebuilt) {
+    const auto& [oid, object] = entry;
+    if (object.type != "index" || (is_one && !is_named(entry))) continue;
+    ended.rows.push_back({Datum::Int(object.catalog), Datum::Int(oid), Datum::Int(0), Datum::Bytes(ended.tag),
+                          Datum::Bytes(object.type), TextOrNull(object.schema), Datum::Bytes(object.identity),
+                          Datum::Bool(false)});
+  }
+}
+
 }  // namespace
 
 Status DdlTriggers::Fire(const EventTriggerCall& call) {
@@ -131,7 +144,9 @@ Status DdlTriggers::Fire(const EventTriggerCall& call) {
 Status DdlTriggers::RunStatement(const CompiledStatement& statement, StatementHooks::Step change) {
   const std::string_view tag = statement.command;
   ASSIGN_OR_RETURN(const Access* const access, roles_.Find());
-  const bool is_exempt = !TraitsOf(statement.parsed->node).fires_event_triggers;
+  const auto* const reindex = std::get_if<ParsedReindex>(&statement.parsed->node);
+  const bool is_exempt = reindex != nullptr ? access->DialectOf(access->database_catalog()->database) == Dialect::k15
+                                            : !TraitsOf(statement.parsed->node).fires_event_triggers;
   if (is_exempt || std::ranges::count(RoutinesOf(*access), RoutineKind::kEventTrigger, &RoutineDescriptor::kind) == 0)
     return change();
   RETURN_IF_ERROR(Fire({"ddl_command_start", tag}));
@@ -153,7 +168,8 @@ Status DdlTriggers::RunStatement(const CompiledStatement& statement, StatementHo
   }
   EventTriggerCall dropped{"sql_drop", tag};
   EventTriggerCall ended{"ddl_command_end", tag};
-  DescribeEffects(before, after, dropped, ended);
+  if (reindex != nullptr) DescribeRebuilt(*reindex, after, ended);
+  else DescribeEffects(before, after, dropped, ended);
   if (!dropped.rows.empty()) RETURN_IF_ERROR(Fire(dropped));
   return Fire(ended);
 }
