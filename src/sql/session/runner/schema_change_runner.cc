@@ -549,8 +549,10 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   std::optional<RestrictedOperation> as_owner;
   if (job.computed.empty() || std::ranges::any_of(job.to->descriptor.indexes, EvaluatesExpressions)) {
     using enum RestrictedOperation::Path;
+    // A new primary key rebuilds the other indexes, which PostgreSQL leaves alone, so it keeps the search path.
+    const bool builds_index = command == "REINDEX" || job.from->descriptor.storage == job.to->descriptor.storage;
     as_owner.emplace(state_, transaction_, *roles_.known(), OwnerOf(job.to->descriptor),
-                     job.computed.empty() ? kMaintenance : kGuarded);
+                     job.computed.empty() && builds_index ? kMaintenance : kGuarded);
   }
   Binder binder = compiler_.NewBinder(BindAs::kServer);
   ASSIGN_OR_RETURN(const BoundStatement bound, binder.BindJob(state_.context, job));
