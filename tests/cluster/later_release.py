@@ -47,6 +47,9 @@ OBSTACLES = {
          "CREATE COLLATION c (provider = builtin, locale = 'C')", "CREATE INDEX ON t ((n^30))",
          "CREATE INDEX ON t ((a::int))", "CREATE INDEX ON t (int8(a))", "CREATE INDEX ON t (n) WHERE a::numeric > 0",
          "CREATE INDEX ON t ((n::float8 * interval '1 day'))",
+         "ALTER TABLE t ADD r tsrange; CREATE INDEX ON t ((upper(r) - lower(r)))",
+         "ALTER TABLE t ADD d date; CREATE INDEX ON t ((d::timestamp - '2000-01-01'))",
+         "ALTER TABLE t ADD d timestamp, ADD i interval GENERATED ALWAYS AS (d - '2000-01-01') STORED",
          "CREATE INDEX ON t (JSON_VALUE(a::jsonb, '$' RETURNING int))",
          "CREATE TABLE p (a int, b int GENERATED ALWAYS AS (a) STORED) PARTITION BY LIST (a); "
          "CREATE TABLE c PARTITION OF p (b GENERATED ALWAYS AS (-a) STORED) DEFAULT",

@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_body.h"
 #include "orrery/sql/catalog/routine_text.h"
@@ -19,8 +20,10 @@
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/parser/dialect.h"
+#include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/quoted_identifiers.h"
+#include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
@@ -163,11 +166,14 @@ class SwitchObstacles {
     for (const std::string* const sql : DefinitionsOf(descriptor)) Note(name, changed_.FindIn(*sql));
     for (const ColumnDescriptor& column : descriptor.columns) {
       CheckCollation(name, column.collation);
+      if (column.generated == Generated::kStored)
+        CheckInfiniteIntervals(name, descriptor, column.default_sql.value_or(""));
       Note(name, changed_.FindRowType(column.type));
       // A dump could not restore these: only 17 shares an identity, and only 15 attaches a table that has one.
       if (descriptor.is_partition && column.is_identity() && column.inherits_identity == (to_ == Dialect::k15))
         Note(name, column.inherits_identity ? "the identity of its parent" : "an identity of its own");
     }
+    for (const CheckDescriptor& check : descriptor.checks) CheckInfiniteIntervals(name, descriptor, check.sql);
     std::vector<IndexPart> parts = descriptor.partition_key;
     for (const IndexDescriptor& index : descriptor.indexes) {
       parts.insert(parts.end(), index.parts.begin(), index.parts.end());
@@ -224,15 +230,19 @@ class SwitchObstacles {
   }
   // Under 15, infinite timestamps have no difference, and an interval cannot be multiplied by infinity.
   void CheckInfiniteIntervals(const std::string& object, const TableDescriptor& table, const std::string& sql) {
-    const auto has = [&](Oid type) {
-      return std::ranges::any_of(table.columns, [&](const auto& column) { return BaseTypeOf(column.type) == type; });
+    const auto may_be_time = [&](const ColumnDescriptor& column) {
+      const Oid base = BaseTypeOf(column.type),
+                type = ElementTypeOf(base) == oid::kInvalid ? base : ElementTypeOf(base);
+      return (type == oid::kTimestamp || type == oid::kTimestamptz || type == oid::kInterval ||
+              IsRangeOrMultirange(type) || type >= kFirstUserOid) &&
+             UsesColumn(sql, column.name);
     };
-    if (to_ != Dialect::k15) return;
-    if ((has(oid::kTimestamp) || has(oid::kTimestamptz)) && absl::StrContains(sql, " - "))
-      Note(object, "the operator -");
-    const bool has_factor = has(oid::kFloat4) || has(oid::kFloat8) || has(oid::kNumeric);
-    if (has_factor && (has(oid::kInterval) || absl::StrContains(sql, "interval")) && absl::StrContains(sql, " * "))
-      Note(object, "the operator *");
+    if (to_ != Dialect::k15 || sql.empty()) return;
+    if (!absl::StrContains(sql, "timestamp") && !absl::StrContains(sql, "interval") &&
+        std::ranges::none_of(table.columns, may_be_time))
+      return;
+    if (absl::StrContains(sql, " - ")) Note(object, "the operator -");
+    if (absl::StrContains(sql, " * ")) Note(object, "the operator *");
   }
   // If the result of a key's expression changed, its stored entries would no longer be found.
   void CheckStoredResult(const std::string& object, const std::string& expression) {
