@@ -49,6 +49,23 @@ def late_worker(run, cluster, holder, waiter, finish, limit):
     waiter.query("COMMIT")
 
 
+def moved_jobs(run, holder, waiter):
+    """A worker passes jobs that were done under a new key, and of those that are still open locks only one."""
+    def overtake():
+        holder.query("UPDATE q SET id = id + 10000, done = id <= 3000 WHERE id <= 3200")
+        holder.query("SELECT pg_advisory_unlock(1)")
+
+    for first in (3001, 1):
+        fill(holder)
+        holder.query("SELECT pg_advisory_lock(1)")
+        waiter.query("BEGIN")
+        claim = f"SELECT id FROM q WHERE id >= {first} AND NOT done AND {DELAYED} ORDER BY id LIMIT 1"
+        taken = after_waiting(run, holder, waiter, claim + " FOR UPDATE SKIP LOCKED", overtake)
+        free = holder.rows("SELECT id FROM q WHERE id > 13000 FOR UPDATE SKIP LOCKED")
+        check(taken == [("13001",)] and len(free) == 199, f"a worker takes {taken}, and leaves {len(free)} of 200")
+        waiter.query("COMMIT")
+
+
 def returning_restarts(run, holder, waiter, change):
     fill(holder)
     holder.query("BEGIN; UPDATE q SET note = 'changed' WHERE id = 5900; UPDATE q SET done = true WHERE id = 5901")
@@ -65,6 +82,7 @@ def test(run):
         for finish in ("UPDATE q SET done = true", "DELETE FROM q"):
             for limit in (1, 3):
                 late_worker(run, cluster, holder, waiter, finish, limit)
+        moved_jobs(run, holder, waiter)
         for change in ("UPDATE q SET done = true", "DELETE FROM q"):
             returning_restarts(run, holder, waiter, change)
     cluster.down()

@@ -71,6 +71,7 @@ class LockRowsOperator final : public RowOperator {
     for (auto& keys : held_) keys.clear();
     locked_count_ = 0;
     outdated_ = 0;
+    passed_ = kOutdatedMax;
     read_ahead_ = kAskedForOne;
     locked_first_ = SeededLimit(state.env.workspace, SeededChoice::kLockedFirst, kLockedFirst);
     may_leave_locks_ = MayLeaveLocks(state) && node_.purpose == LockPurpose::kWrite && node_.targets.size() == 1 &&
@@ -223,7 +224,7 @@ class LockRowsOperator final : public RowOperator {
     kv::Batch& batch = versions[0];
     batch.wait = kv::WaitPolicy::kSkip;
     const size_t first = next_;
-    for (size_t row = first; row < std::min(in_.count(), first + wanted + 4 * outdated_); ++row) {
+    for (size_t row = first; row < std::min(in_.count(), first + wanted + 4 * passed_); ++row) {
       kv::GetRequest look{.lock = kv::LockStrength::kShared, .mode = kv::GetMode::kLockIfAbsent};
       RETURN_IF_ERROR(AppendKey(node_.targets[0], row, look.key));
       batch.requests.emplace_back(std::move(look));
@@ -240,6 +241,7 @@ class LockRowsOperator final : public RowOperator {
       if (get.newer.IsZero() || has_moved[i]) hopeful.AddRow();
       else if (get.value) RETURN_IF_ERROR(MakeAgain(state, seen, versions, hopeful));
     }
+    passed_ = next_ - first;  // rows that have moved are passed one at a time, so a long look would be wasted
     return OkStatus();
   }
 
@@ -374,9 +376,19 @@ class LockRowsOperator final : public RowOperator {
     const bool is_ordered =
         node_.purpose == LockPurpose::kHold && KvStrength(target.lock.strength) != kv::LockStrength::kKeyShared;
     RETURN_IF_ERROR(is_ordered ? LockInOrder(state, *target.table, batch) : state.RunKv(batch, target.table.get()));
+    if (batch.max_keys == 1) DropAfterFirstMoved(batch);
     ASSIGN_OR_RETURN(const bool has_moved, FollowMovedRows(*state.context, state.env, *target.table, batch));
     if (!has_moved || node_.purpose != LockPurpose::kWrite || state.own_writes_up_to != 0) return OkStatus();
     return state.HideOwnWrites();
+  }
+
+  // A row that has moved does not count against max_keys, but it may be the one that is wanted.
+  static void DropAfterFirstMoved(kv::Batch& batch) {
+    const auto moved = std::ranges::find_if(batch.responses, [](const auto& response) {
+      const auto* const get = std::get_if<kv::GetResponse>(&response);
+      return get != nullptr && get->left && !get->left->to.empty();
+    });
+    if (moved != batch.responses.end()) batch.responses.erase(moved + 1, batch.responses.end());
   }
 
   // T23: locks that are wanted for themselves are replicated. What is written under one is conditional (B44).
@@ -459,6 +471,7 @@ class LockRowsOperator final : public RowOperator {
   size_t locked_count_ = 0;
   size_t outdated_ = 0;  // rows that had gone or did not qualify any more, since all that were wanted were last found
   size_t outdated_max_ = kOutdatedMax;
+  size_t passed_ = kOutdatedMax;  // rows that the latest LookAhead has used
   std::vector<Datum> key_values_;
   absl::flat_hash_set<std::string> changed_;  // keys of rows given out to be written; looked up only
 };
