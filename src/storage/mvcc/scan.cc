@@ -4,6 +4,7 @@
 #include "orrery/base/assert.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
+#include "orrery/base/ordered_encoding.h"
 #include "orrery/storage/engine/bulk_walks.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/live_rows.h"
@@ -380,13 +381,28 @@ class Scanner final : private NewestEntries::Visitor {
     return forward() || view.own_ts ? VisitVersions(view) : VisitVersionsBackward(view);
   }
 
+  // Positions the iterator at the key's locks. False if it has none. A seek steps over all removed locks on its way, so
+  // it is not repeated until the scan has passed the lock that it found.
+  bool SeekLocks() {
+    if (forward()) {
+      if (locks_->Valid() && locks_->key() < prefix_) locks_->Seek(prefix_);
+      return true;
+    }
+    if (!lock_below_ || (*lock_below_ > prefix_ && !lock_below_->starts_with(prefix_))) {
+      locks_->SeekForPrev(ordered::PrefixEnd(prefix_));
+      lock_below_ = locks_->Valid() ? locks_->key() : "";
+    }
+    if (*lock_below_ < prefix_) return false;
+    locks_->Seek(prefix_);
+    return true;
+  }
+
   Status ViewLocks(KeyView& view) {
-    // Going forward, a seek after the last lock would only step over removed ones again.
-    if (!forward() || (locks_->Valid() && locks_->key() < prefix_)) locks_->Seek(prefix_);
+    has_intent_ = false;
+    if (!SeekLocks()) return locks_->status();
     LockStrength strength;
     std::string lock_user_key;
     std::string txn_id;
-    has_intent_ = false;
     while (locks_->Valid() && locks_->key().starts_with(prefix_)) {
       if (!DecodeLockKey(locks_->key(), lock_user_key, strength, txn_id)) {
         return DataLossError("malformed lock key");
@@ -569,6 +585,7 @@ class Scanner final : private NewestEntries::Visitor {
 
   std::unique_ptr<Iterator> versions_;
   std::unique_ptr<Iterator> locks_;
+  std::optional<std::string> lock_below_;  // going backward: the next lock's key, or empty
   bool has_locks_ = false;   // the span holds any lock
   bool has_intent_ = false;
   LockRecord intent_;        // of the current key; KeyView::own points into it

@@ -71,6 +71,9 @@ CASES = {
                   "WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.k, 0)"),
     "REFRESH CONCURRENTLY": Case("REFRESH MATERIALIZED VIEW CONCURRENTLY m", VIEW, result="SELECT sum(v) FROM m"),
     "backward scan over deleted rows": Case("SELECT id FROM t ORDER BY id DESC LIMIT 15", EMPTIED, repeats=9),
+    "backward scan over released locks": Case("BEGIN; SELECT FROM t WHERE id = 1 FOR UPDATE; "
+                                              "SELECT id FROM t WHERE id <= 5000 ORDER BY id DESC; COMMIT",
+                                              ("BEGIN; UPDATE t SET v = 2 WHERE id <= 5000; COMMIT",)),
     "queue over deleted rows": Case("DELETE FROM t WHERE id = (SELECT id FROM t WHERE id > 10 ORDER BY id LIMIT 1 "
                                     "FOR UPDATE SKIP LOCKED)", EMPTIED, repeats=9),
     "rows with many versions": Case("SELECT sum(k) FROM t WHERE id <= 20", VERSIONS, repeats=9),
