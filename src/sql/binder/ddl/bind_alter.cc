@@ -350,7 +350,8 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
   const auto column = std::find_if(table.columns.begin(), table.columns.end(),
                                    [&](const ColumnDescriptor& c) { return c.name == command.name; });
   // Entries of another class are others: an index keeps its own as long as that takes the type.
-  const auto class_again = [&](Oid type, IndexPart& part) -> Status {
+  const auto class_again = [&](const IndexDescriptor& index, Oid type, IndexPart& part) -> Status {
+    if (MetricOf(index) && BaseTypeOf(type) == TypeOfVectorClass(part.operator_class)) return OkStatus();
     return KeepsInvertedClass(type, part) ? OkStatus() : indexes_.ClassOfInverted({}, type, part);
   };
   for (IndexDescriptor index : table.indexes) {
@@ -362,8 +363,7 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
     }
     for (IndexPart& part : index.parts) {
       if (column != table.columns.end() && part.column_id == column->id && IsInvertedPart(part)) {
-        if (!MetricOf(index) || BaseTypeOf(command.type.oid) != TypeOfVectorClass(part.operator_class))
-          RETURN_IF_ERROR(class_again(command.type.oid, part));
+        RETURN_IF_ERROR(class_again(index, command.type.oid, part));
         changes = true;
       } else if (column != table.columns.end() && part.column_id == column->id && !IsIndexedType(column->type)) {
         return indexes_.IndexPartOf({.column = column->name}, "btree", table).status();
@@ -376,7 +376,7 @@ Status DdlBinder::ExpressionsOfType(const AlterState& state, AlterTypeCommand& c
       part.type = expr->type.oid;
       part.own_collation = expr->type.collation & ~kExplicitCollation;
       part.expression_sql = DefinitionBinder::StoredSql(expr);
-      if (IsInvertedPart(part)) RETURN_IF_ERROR(class_again(part.type, part));
+      if (IsInvertedPart(part)) RETURN_IF_ERROR(class_again(index, part.type, part));
       else if (!IsIndexedType(part.type))
         return UnsupportedError("an index on type " + std::string(TypeName(part.type)));
       changes = true;
