@@ -1,5 +1,6 @@
 #include "orrery/sql/optimizer/optimizer.h"
 
+#include "orrery/sql/optimizer/cached_part.h"
 #include "sql/optimizer/changes.h"
 #include "sql/optimizer/column_reads.h"
 #include "sql/optimizer/direct.h"
@@ -88,6 +89,11 @@ Status PlanMerge(const BoundMerge& merge, Builder& builder, PhysicalPlan& plan) 
 }  // namespace
 
 StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const OptimizerOptions& options) {
+  return OptimizeForCache(statement, options, nullptr);
+}
+
+StatusOr<PhysicalPlanPtr> OptimizeForCache(const BoundStatement& statement, const OptimizerOptions& options,
+                                           const CachedPart& cached_part) {
   auto plan = std::make_shared<PhysicalPlan>();
   plan->parameter_types = statement.parameter_types;
   plan->uses = statement.uses;
@@ -95,6 +101,7 @@ StatusOr<PhysicalPlanPtr> Optimize(const BoundStatement& statement, const Optimi
   plan->cacheable = statement.cacheable;
   plan->calls_volatile = statement.calls_volatile;
   Builder builder(options, *plan);
+  builder.planner().context().SetCachedPart(cached_part);
   if (const auto* query = std::get_if<BoundQuery>(&statement.node)) {
     RETURN_IF_ERROR(PlanQuery(*query, builder, *plan));
   } else if (const auto* insert = std::get_if<BoundInsert>(&statement.node)) {

@@ -21,6 +21,7 @@ enum class SeededChoice : uint8_t {
   kRereadCatalog,   // a migration reads all relations again for each catalog query
   kUnhashedArrays,  // = ANY searches the array of a subquery for each row
   kSingleActions,   // the foreign key actions of a small change run row by row, even if their order cannot matter
+  kColdColumns,     // the planner takes no column to be cached, and orders files
 };
 
 // True for about two seeds in three.

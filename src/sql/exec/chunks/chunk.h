@@ -15,6 +15,9 @@
 
 namespace orrery::sql::columnar {
 
+inline constexpr size_t kChunkRows = 8 * kBatchRows;
+inline constexpr size_t kChunkBytes = size_t{3} << 20U;
+
 struct ChunkChanges {
   KvBlock rows;  // a pair for each edit, in key order
   std::vector<RowEdit> edits;

@@ -12,9 +12,6 @@ namespace {
 
 using ImageState = kv::SpanImage::State;
 
-constexpr size_t kChunkRows = 8 * kBatchRows;
-constexpr size_t kChunkBytes = size_t{3} << 20;
-
 // What orrery.execution_seed forces.
 bool BuildsFilesImmediately(const ExecutionSettings& settings) { return settings.seed % 4 == 2; }
 bool ReopensFiles(const ExecutionSettings& settings) { return settings.seed % 8 == 2; }

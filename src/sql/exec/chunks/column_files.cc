@@ -89,6 +89,7 @@ void ColumnFiles::Maintain(const runtime::Context& context) {
       // After a failure, the next report orders the file again.
       const runtime::Context limited = context.WithTimeout(kFileBuildTimeout);
       const auto build = [&] {
+        if (order->fills_gaps) return FillGap(limited, *order);
         RETURN_IF_ERROR(CheckSource(limited, *order));
         return Build(limited, *order);
       };
@@ -160,7 +161,7 @@ void ColumnFiles::Order(FileOrder order) {
   const runtime::MutexLock lock(mutex_);
   if (orders_.size() >= kOrdersMax || node_.runtime.clock().MonoNow() < full_until_) return;
   FileOrder& place = orders_[order.span.start];
-  if (place.ts < order.ts) place = std::move(order);
+  if (std::pair(place.fills_gaps, place.ts) < std::pair(order.fills_gaps, order.ts)) place = std::move(order);
   changed_.NotifyAll();
 }
 
@@ -184,6 +185,36 @@ void ColumnFiles::YieldToQueries(const runtime::Context& context) {
     if (std::exchange(pieces_seen_, pieces) == pieces || !node_.runtime.scheduler().SleepFor(context, 60ms).ok())
       return;
   }
+}
+
+// Builds the first missing file and orders the rest again, so that queries and other orders get their turns.
+Status ColumnFiles::FillGap(const runtime::Context& context, FileOrder order) {
+  kv::Span gap = order.span;
+  while (gap.start < gap.end) {
+    const std::vector<ChunkPtr> next = cache_.List(gap.start, 1);
+    if (next.empty()) break;
+    const Chunk& chunk = *next[0];
+    const bool contains = chunk.span.start <= gap.start;
+    if (!contains || !chunk.file || (chunk.image && chunk.image->state() == kv::SpanImage::State::kObsolete)) {
+      gap.end = std::min(gap.end, contains ? chunk.span.end : chunk.span.start);
+      break;
+    }
+    gap.start = chunk.span.end;
+  }
+  if (gap.start >= gap.end || IsFull()) return OkStatus();
+  order.span.start = gap.start;
+  order.ts = node_.database.Now().Prev();
+  RETURN_IF_ERROR(CheckSource(context, order));
+  ASSIGN_OR_RETURN(const kv::RangeLocation location, node_.sender.Locate(context, gap.start));
+  const kv::RangeDescriptor& range = *location.descriptor;
+  gap.end = std::min(gap.end, range.end);
+  if (range.FindNode(node_.node) != nullptr) {
+    ASSIGN_OR_RETURN(const std::string contents, BuildOne(context, order, range, gap));
+    if (!contents.empty()) Distribute(context, range, contents);
+  }
+  order.span.start = gap.end;
+  if (order.span.start < order.span.end) Order(std::move(order));
+  return OkStatus();
 }
 
 // A census walks the whole range (B67), so one serves for all the files that a report orders.

@@ -26,6 +26,7 @@ struct FileOrder {
   std::vector<uint32_t> ordinals = {};  // in addition to the visible columns of built-in types
   kv::ImageSource::Limits limits = {};
   std::string replaced = {};  // the path of the span's present file; the order lapses if that changes
+  bool fills_gaps = false;    // it is for all parts of a long span that have no file, and no report has read them
 };
 
 class ColumnFiles {
@@ -53,6 +54,7 @@ class ColumnFiles {
   void Load(const runtime::Context& context);
   std::optional<FileOrder> NextOrder(const runtime::Context& context);
   void YieldToQueries(const runtime::Context& context);
+  Status FillGap(const runtime::Context& context, FileOrder order);
   Status CheckSource(const runtime::Context& context, const FileOrder& order);
   StatusOr<std::string> BuildOne(const runtime::Context& context, const FileOrder& order,
                                  const kv::RangeDescriptor& range, kv::Span& span);

@@ -4,6 +4,7 @@
 #include "orrery/sql/exec/query_engine.h"
 #include "sql/exec/chunks/column_cache.h"
 #include "sql/exec/chunks/column_files.h"
+#include "sql/exec/chunks/column_survey.h"
 #include "sql/exec/fragments/result_cache.h"
 #include "sql/exec/fragments/worker_pool.h"
 
@@ -17,6 +18,7 @@ struct QueryEngine::Parts {
   columnar::WorkerPool workers;
   const uint64_t hash_seed;  // random, so that rows cannot be crafted to have the stamp of others
   columnar::ColumnFiles files;
+  columnar::ColumnSurvey survey;
   observability::Counter& file_reads;
   observability::Counter& chunk_hits;
   observability::Counter& chunk_misses;

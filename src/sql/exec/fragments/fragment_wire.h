@@ -30,6 +30,18 @@ StatusOr<Outcome> CallFragment(const runtime::Context& context, const QueryEngin
 std::string EncodeBucket(const Bucket& bucket);
 StatusOr<BucketResult> DecodeBucketResult(std::string_view bytes);
 
+// A request that is neither a fragment nor a bucket is the only field of its message. Older releases refuse it.
+inline constexpr uint32_t kSurveyField = 5;
+template <uint32_t kField, class Request>
+struct OtherRequest {
+  Request request;
+  static bool Matches(std::string_view bytes) { return bytes.starts_with(char(kField << 3U | 2U)); }
+  template <class V>
+  void Visit(V& v) {
+    v(kField, request);
+  }
+};
+
 // A bucket, or else a fragment with its assignment.
 struct FragmentRequest {
   std::optional<Bucket> bucket;

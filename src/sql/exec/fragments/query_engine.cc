@@ -42,6 +42,7 @@ StatusOr<std::string> QueryEngine::ServeFragment(const runtime::Context& context
     RETURN_IF_ERROR(parts_->files.Adopt(context, request));
     return std::string();
   }
+  if (columnar::ColumnSurvey::IsRequest(request)) return columnar::ColumnSurvey::Serve(context, *this, request);
   ASSIGN_OR_RETURN(const columnar::FragmentRequest decoded, columnar::DecodeRequest(request, options_));
   const auto& [bucket, fragment, assignment] = decoded;
   if (bucket) {

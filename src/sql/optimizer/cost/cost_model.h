@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "orrery/sql/optimizer/cached_part.h"
+
 namespace orrery::sql::optimizer {
 
 struct Cost {
@@ -27,7 +29,7 @@ inline constexpr double kRestart = 1;     // a subplan
 inline constexpr double kCatalogRow = 2;
 
 // Reads and writes
-inline constexpr double kTableRow = 0.3;  // the next one in a scan
+inline constexpr double kTableRow = kUncachedRowCost;  // the next one in a scan
 inline constexpr double kIndexEntry = 0.22;
 inline constexpr double kGet = 1.8;    // a row by its key
 inline constexpr double kSeek = 3;     // the start of a span
@@ -38,11 +40,9 @@ inline constexpr double kVectorRow = 1;  // reading a vector and computing its d
 // Column batches
 inline constexpr double kColumnarRowsMin = 10'000;  // a smaller scan does not repay a fragment
 inline constexpr double kCachedValueBytes = 12;
-// A large input as so many rows at the prices above. The first rows get no discount: the column cache may be cold, and
-// a short statement should not depend on it.
+// A large input as so many rows at the prices above.
 inline double Columnar(double rows, double speedup) {
-  constexpr double kFullPriceRows = 30'000;
-  return std::min(rows, kFullPriceRows + (rows - kFullPriceRows) / speedup);
+  return std::min(rows, kUndiscountedRows + (rows - kUndiscountedRows) / speedup);
 }
 // The cost of reads by key that would cost `cached` with warm caches. A short statement probably reads hot rows, but a
 // report that reads thousands does not, and it reads a block of the store for each.

@@ -28,6 +28,16 @@ PlanningContext::PlanningContext(const OptimizerOptions& options, PhysicalPlan& 
       normalizer_(options, plan),
       random_(controls_.seed) {}
 
+double PlanningContext::CachedPartOf(const Relation& scan, uint32_t index) const {
+  const double bytes = TableRows(scan) * double(scan.columns.size() + 1) * cost::kCachedValueBytes;
+  if (bytes >= double(options_.column_cache_bytes)) return 0;
+  if (!cached_part_) return 1;
+  ScannedColumns columns{scan.table, index};
+  for (size_t i = 0; i < scan.columns.size(); ++i)
+    if (needed_.contains(scan.columns[i].id)) columns.ordinals.push_back(scan.ordinals[i]);
+  return cached_part_(columns);
+}
+
 Cost PlanningContext::Distorted(const Cost& cost) {
   if (controls_.seed == 0) return cost;
   constexpr double kFactorMax = 30;

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
+#include "orrery/sql/optimizer/cached_part.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "sql/optimizer/cost/cost_model.h"
 #include "sql/optimizer/cost/selectivity.h"
@@ -28,7 +30,9 @@ class PlanningContext {
 
   Selectivity SelectivityOver(const ColumnSet& columns) const { return {profiles_, values_, columns}; }
   double request_cost() const { return cost::kRequest + options_.remote_part * cost::kRoundTrip; }
-  uint64_t column_cache_bytes() const { return options_.column_cache_bytes; }
+  void SetCachedPart(CachedPart cached_part) { cached_part_ = std::move(cached_part); }
+  // The part of that index of the scan's table whose needed columns are cached or in files.
+  double CachedPartOf(const Relation& scan, uint32_t index) const;
   // Not for UPDATE, DELETE and MERGE, which would cache what they are about to change.
   bool allows_columnar() const {
     return controls_.columnar != PlannerControls::Columnar::kNever && (plan_.read_only || plan_.command == "INSERT");
@@ -38,6 +42,8 @@ class PlanningContext {
   }
   // What reads by key cost in addition where they compete with columnar scans, if all of them are needed.
   double MissCost(double cached) const { return allows_columnar() ? cost::Scattered(cached) - cached : 0; }
+  // Whether that also applies to a plan that may stop early. It does if the plan is to avoid tables that are cold.
+  bool expects_misses() const { return cached_part_ != nullptr; }
   double Penalty(PlanMethod method) const {
     return (controls_.disabled & MethodBit(method)) != 0 ? cost::kDisabled : 0;
   }
@@ -67,6 +73,7 @@ class PlanningContext {
   const OptimizerOptions& options_;
   PhysicalPlan& plan_;
   PlannerControls controls_;
+  CachedPart cached_part_;  // null: whatever fits is cached
   std::vector<Hint> hints_;
   const KnownValues values_;
   Normalizer normalizer_;

@@ -108,7 +108,7 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
   }
   const auto offer = [&](Access access, double returned) {
     if (nearest) access.cost = access.cost.PlusRun(access.passed * cost::kVectorRow);
-    if (access.fetches && !goal.wants_startup)
+    if (access.fetches && (!goal.wants_startup || context_.expects_misses()))
       access.cost = access.cost.PlusRun(context_.MissCost(access.passed * cost::kGet));
     Path path{.step = Path::Step::kScan,
               .relation = scan,
@@ -122,11 +122,11 @@ Candidates Planner::PlanScan(const RelationPtr& scan, const Conjuncts& conjuncts
       const std::vector keys(goal.order.begin(), goal.order.begin() + ptrdiff_t(goal.distinct_keys));
       if (const auto skipping = paths.SkippingDuplicates(access, keys)) offer(*skipping, skipping->entries);
     }
-    const double bytes = all * double(scan->columns.size() + 1) * cost::kCachedValueBytes;
-    const double part = context_.ColumnarRows(access.entries, cost::kScanSpeedup) / access.entries;
-    if (access.may_be_columnar() && part < 1 && bytes < double(context_.column_cache_bytes())) {
+    double saved = 1 - context_.ColumnarRows(access.entries, cost::kScanSpeedup) / access.entries;
+    saved = access.may_be_columnar() && saved > 0 ? saved * context_.CachedPartOf(*scan, access.match.index) : 0;
+    if (saved > 0) {
       Access cached = access;
-      cached.cost = Cost().PlusStartup(access.cost.At(part));
+      cached.cost = Cost().PlusStartup(access.cost.At(1 - saved));
       offer(std::move(cached), rows);
     }
     offer(std::move(access), rows);

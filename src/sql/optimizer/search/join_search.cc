@@ -357,7 +357,8 @@ class JoinSearch {
   }
 
   JoinChoice WithMisses(JoinChoice choice, double probe_cost) const {
-    if (!goal_.wants_startup) choice.cost = choice.cost.PlusRun(context_.MissCost(probe_cost));
+    if (!goal_.wants_startup || context_.expects_misses())
+      choice.cost = choice.cost.PlusRun(context_.MissCost(probe_cost));
     return choice;
   }
 

@@ -1,5 +1,5 @@
-// CustomPlans caches the plans of one statement whose best plan depends on its parameters. Values with similar
-// estimates share a plan, so the statement is not planned for each execution. Thread-safe.
+// CustomPlans caches the plans of one statement whose best plan depends on its parameters or on the column cache.
+// Values with similar estimates share a plan, so the statement is not planned for each execution. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@ namespace orrery::sql {
 
 class CustomPlans {
  public:
-  using Signature = std::vector<int>;  // the result of each probe of the generic plan
+  using Signature = std::vector<int>;  // the result of each probe of the generic plan; then what is not cached
 
   explicit CustomPlans(std::shared_ptr<const BoundStatement> statement) : statement_(std::move(statement)) {}
 

@@ -19,6 +19,7 @@
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/table_statistics.h"
 #include "orrery/sql/exec/query_engine.h"
+#include "orrery/sql/optimizer/cached_part.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "orrery/sql/parser/dialect.h"
 #include "orrery/sql/parser/fingerprint.h"
@@ -33,6 +34,7 @@
 #include "sql/session/online/online_change.h"
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/runner/cached_scans.h"
 #include "sql/session/runner/custom_plans.h"
 #include "sql/session/runner/plan_cache.h"
 #include "sql/session/runner/privilege_checker.h"
@@ -59,7 +61,41 @@ const BoundStatement* Plannable(const BoundStatement& bound) {
 }
 
 std::shared_ptr<CustomPlans> NewCustomPlans(const PhysicalPlan& generic, std::shared_ptr<const BoundStatement> bound) {
-  return generic.direct || generic.probes.empty() ? nullptr : std::make_shared<CustomPlans>(std::move(bound));
+  const bool varies = !generic.probes.empty() || generic.has_columnar_scans;
+  return generic.direct || !varies ? nullptr : std::make_shared<CustomPlans>(std::move(bound));
+}
+
+struct PlanRequest {
+  const BoundStatement& bound;
+  std::string_view text;
+  std::span<const Datum> parameters;
+  CachedPart cached_part = nullptr;
+};
+
+StatusOr<PhysicalPlanPtr> PlanInSession(SessionState& state, const CurrentTransaction& transaction,
+                                        const FunctionCatalog& functions, const PlanRequest& request) {
+  FormatContext format = state.eval.format;
+  format.session = nullptr;  // probes keep a copy, which other sessions use
+  format.transaction_time = state.WallNow();
+  const auto& count_nodes = state.shared.services.node_count;
+  const size_t nodes = count_nodes ? std::max<size_t>(1, count_nodes()) : 1;
+  const QueryEngine* const engine = state.workspace.engine;
+  PlannerControls controls = state.settings.hot().planner;
+  if (transaction.is_cut_off()) controls.columnar = PlannerControls::Columnar::kNever;  // fragments need leaseholders
+  const auto check = [&state] {
+    RETURN_IF_ERROR(CheckWork());
+    return state.context.Check();
+  };
+  return OptimizeForCache(request.bound,
+                          {.functions = functions,
+                           .controls = controls,
+                           .text = request.text,
+                           .parameters = request.parameters,
+                           .format = &format,
+                           .remote_part = 1 - 1 / double(nodes),
+                           .column_cache_bytes = engine != nullptr ? nodes * engine->column_bytes_max() : 0,
+                           .check = check},
+                          request.cached_part);
 }
 
 // One row without columns.
@@ -357,44 +393,48 @@ Status StatementCompiler::CheckStart(const CompiledStatement& compiled, std::spa
 
 StatusOr<PhysicalPlanPtr> StatementCompiler::Plan(const BoundStatement& bound, std::string_view text,
                                                   std::span<const Datum> parameters) {
-  FormatContext format = state_.eval.format;
-  format.session = nullptr;  // probes keep a copy, which other sessions use
-  format.transaction_time = state_.WallNow();
-  const auto& count_nodes = state_.shared.services.node_count;
-  const size_t nodes = count_nodes ? std::max<size_t>(1, count_nodes()) : 1;
-  const QueryEngine* const engine = state_.workspace.engine;
-  PlannerControls controls = state_.settings.hot().planner;
-  if (transaction_.is_cut_off()) controls.columnar = PlannerControls::Columnar::kNever;  // fragments need leaseholders
-  return Optimize(bound, {.functions = catalog_.Functions(),
-                          .controls = controls,
-                          .text = text,
-                          .parameters = parameters,
-                          .format = &format,
-                          .remote_part = 1 - 1 / double(nodes),
-                          .column_cache_bytes = engine != nullptr ? nodes * engine->column_bytes_max() : 0,
-                          .check = [this] {
-                            RETURN_IF_ERROR(CheckWork());
-                            return state_.context.Check();
-                          }});
+  return PlanInSession(state_, transaction_, catalog_.Functions(), {bound, text, parameters});
 }
 
 ExecutablePlanPtr StatementCompiler::PlanFor(const CompiledStatement& compiled, std::span<const Datum> parameters) {
+  if (!compiled.custom_plans) return compiled.plan;
   const Settings::Hot& settings = state_.settings.hot();
-  if (!compiled.custom_plans || settings.shared_plans == Settings::SharedPlans::kAlways) return compiled.plan;
-  CustomPlans::Signature signature;
-  for (const auto& probe : PlanOf(*compiled.plan).probes) signature.push_back(probe(parameters));
+  const PhysicalPlan& generic = PlanOf(*compiled.plan);
+  const bool is_custom = !generic.probes.empty() && settings.shared_plans != Settings::SharedPlans::kAlways;
   const bool is_shared =
       settings.shared_plans != Settings::SharedPlans::kNever && compiled.controls == settings.planner;
-  ExecutablePlanPtr plan = is_shared ? compiled.custom_plans->Find(signature) : nullptr;
-  const auto holds = [&](const PhysicalPlan::ParameterProbe& assumption) { return assumption(parameters) != 0; };
-  if (plan && std::ranges::all_of(PlanOf(*plan).assumptions, holds)) return plan;
-  auto custom = Plan(compiled.custom_plans->statement(), compiled.text, parameters);
-  // The caller has relied on properties of the generic plan. A cancellation shows again when that runs.
-  if (!custom.ok() || (*custom)->read_only != PlanOf(*compiled.plan).read_only) return compiled.plan;
-  const bool is_new = plan == nullptr;
-  plan = CompilePlan(std::move(*custom));
-  if (is_shared && is_new) compiled.custom_plans->Insert(std::move(signature), plan);
-  return plan;
+  PlanRequest request{compiled.custom_plans->statement(), compiled.text, parameters.first(0)};
+  CustomPlans::Signature signature;
+  const auto find_or_plan = [&] {
+    ExecutablePlanPtr plan = is_shared ? compiled.custom_plans->Find(signature) : nullptr;
+    const auto holds = [&](const PhysicalPlan::ParameterProbe& assumption) { return assumption(parameters) != 0; };
+    if (plan && std::ranges::all_of(PlanOf(*plan).assumptions, holds)) return plan;
+    auto custom = PlanInSession(state_, transaction_, catalog_.Functions(), request);
+    // The caller has relied on properties of the generic plan. A cancellation shows again when that runs.
+    if (!custom.ok() || (*custom)->read_only != generic.read_only) return compiled.plan;
+    const bool is_new = plan == nullptr;
+    plan = CompilePlan(std::move(*custom));
+    if (is_shared && is_new) compiled.custom_plans->Insert(signature, plan);
+    return plan;
+  };
+  ExecutablePlanPtr plan = compiled.plan;
+  if (is_custom) {
+    request.parameters = parameters;
+    for (const auto& probe : generic.probes) signature.push_back(probe(parameters));
+    plan = find_or_plan();
+  }
+  if (!PlanOf(*plan).has_columnar_scans || transaction_.is_cut_off()) return plan;
+  // That plan is the best if its scans are cached. Until they are, another one runs.
+  CachedScans scans(state_);
+  const std::vector<int> missing = scans.FindMissing(PlanOf(*plan));
+  if (missing.empty()) return plan;
+  signature.push_back(is_custom ? -1 : -2);  // no probe returns these
+  signature.insert(signature.end(), missing.begin(), missing.end());
+  request.cached_part = [&scans](const ScannedColumns& columns) { return scans.PartOf(columns); };
+  ExecutablePlanPtr other = find_or_plan();
+  if (!scans.IsCheaper(PlanOf(*other))) return plan;
+  if (compiled.is_plan()) scans.OrderFiles(PlanOf(*other));  // not for EXPLAIN and COPY
+  return other;
 }
 
 PlanKey StatementCompiler::KeyOf(std::string_view text, std::span<const Oid> declared) {
