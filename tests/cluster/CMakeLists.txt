@@ -49,6 +49,7 @@ if(TARGET dbserver AND TARGET dbctl)
     --only mediawiki --only hibernate --only prisma --only pg-boss-10 --only django-postgres)
   cluster_test(catalog_tools 300 applications --against 3 --only api-servers --only pgtap)
   cluster_test(vector_index 240 vector_index)
+  cluster_test(vector_formats 240 vector_formats)
   set_tests_properties(cluster_applications_large cluster_catalog_tools cluster_vector_index
     PROPERTIES LABELS "cluster;full")
   cluster_test(kill_one 420 kill_one --rounds 3)

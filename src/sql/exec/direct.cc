@@ -97,6 +97,7 @@ class DirectRun {
         result_(result),
         expr_{
             {.eval = env.eval, .parameters = env.parameters}, env.foreign_keys, env.key_moves, env.hooks, env.journal} {
+    expr_.centroids = CentroidSource(context, env.database, env.workspace);
   }
 
   Status Get(const PhysicalPointGet& node);

@@ -10,6 +10,7 @@
 #include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/types/eval_context.h"
 #include "sql/exec/row_batch.h"
+#include "sql/exec/vectors/centroid_source.h"
 
 namespace orrery::sql {
 
@@ -25,6 +26,7 @@ struct ExprEnv : ScalarEnv {
   RowHooks* hooks = nullptr;                  // ExecEnv's
   ChangeJournal* journal = nullptr;           // ExecEnv's
   const ChangedRows* changed_rows = nullptr;  // by other parts of the statement; null: there are none
+  CentroidSource centroids = {};              // for the entries of vector indexes
 };
 
 // Whether an error that was found ahead can wait until a row reaches its expression: it is not one of the transaction,

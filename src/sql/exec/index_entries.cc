@@ -8,6 +8,7 @@
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/key_search.h"
+#include "sql/exec/vectors/vector_keys.h"
 
 namespace orrery::sql {
 
@@ -157,8 +158,10 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
     parts = {KeyOfVectorList(kListOfNulls)};
   } else {
     const IndexedVector vector(*metric, VectorFor(index_.descriptor, *indexed));
-    parts = {KeyOfVectorList(VectorLists(index_.descriptor.centroids).ListOf(vector))};
-    code = vector.Code();
+    ASSIGN_OR_RETURN(const CentroidTree* const tree, env.centroids.Find(index_));
+    VectorEntry entry = EntryOfVector(index_.descriptor, tree, vector);
+    parts = {std::move(entry.list)};
+    code = std::move(entry.code);
   }
   AppendValue(row, value, code);
   std::string end;

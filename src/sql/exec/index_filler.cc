@@ -94,6 +94,7 @@ IndexFiller::IndexFiller(const runtime::Context& context, const TableWriter& wri
 IndexFiller::Maker::Maker(const IndexFiller& f, const EvalContext& e)
     : filler(f), eval(e), expr{{.eval = eval}}, row(f.table_.columns().size()) {
   eval.cache = &cache;
+  expr.centroids = CentroidSource(f.context_, f.env_.database, f.env_.workspace);
   for (const uint32_t index : filler.indexes_) runs.emplace_back(filler.table_.indexes[index].key_prefix);
 }
 

@@ -19,6 +19,7 @@ struct IndexRuns::State {
   State(const PhysicalInsert& plan, const EvalContext& context)
       : table(*plan.table), eval(context), expr{{.eval = eval}}, row(table.columns().size()) {
     eval.cache = &cache;
+    expr.centroids = CentroidSource([this](kv::Batch& batch) { return read_centroids(batch); });
     std::vector<bool> wanted(row.size());
     for (uint32_t i = 1; i < table.indexes.size(); ++i) {
       const auto exprs = std::ranges::find(plan.rules.indexes, i, &IndexExprs::index);
@@ -47,6 +48,7 @@ struct IndexRuns::State {
   EvalCache cache;
   EvalContext eval;
   ExprEnv expr;
+  CentroidSource::Read read_centroids;  // valid during AddPage
   std::vector<Datum> row;
   std::vector<IndexEntries> indexes;
   std::vector<EntryRun> runs;  // of each
@@ -64,6 +66,7 @@ StatusOr<kv::ScanResponse> IndexRuns::AddPage(const runtime::Context& context, k
                                               const kv::Span& span, uint64_t page_bytes) {
   constexpr int kReadsMax = 8;  // a clock's uncertainty asks for a later read
   State& state = *state_;
+  state.read_centroids = [&](kv::Batch& rows) { return CentroidSource::ReadLatest(context, database, rows); };
   kv::Batch batch;
   batch.Scan(span);
   batch.max_keys = kv::kCopiedPageRows;

@@ -57,7 +57,10 @@ struct ExecState {
              e.foreign_keys,
              e.key_moves,
              e.hooks,
-             e.journal} {}
+             e.journal} {
+    expr.centroids = CentroidSource(
+        [this](kv::Batch& batch) { return CentroidSource::ReadLatest(*context, env.database, batch); }, e.workspace);
+  }
 
   // Before the first operator is opened.
   Status HideOwnWrites();

@@ -10,6 +10,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/table_writer.h"
 #include "sql/exec/dml/values_apart.h"
+#include "sql/exec/vectors/vector_keys.h"
 
 namespace orrery::sql {
 namespace {
@@ -32,7 +33,9 @@ class TableAudit {
         writer_(table_, plan.root->As<PhysicalInsert>().rules),
         reader_(RowReader::Full(table_)),
         expr_{{.eval = eval, .checks_domains = false}},
-        faults_max_(faults_max) {}
+        faults_max_(faults_max) {
+    expr_.centroids = CentroidSource([this](kv::Batch& batch) { return Read(batch); });
+  }
 
   // Checks only the index at that position, if there is one.
   Status Run(std::optional<uint32_t> only) {
@@ -140,6 +143,17 @@ class TableAudit {
   }
 
   Status CompareEntries(uint32_t index, const KvBlock& page) {
+    auto first = page.Begin();
+    if (!first.Next() || !IsCentroidRow(table_, first.key())) return CompareWithRows(index, page);
+    // The rows of centroids precede the entries, and have a checksum.
+    RETURN_IF_ERROR(expr_.centroids.Find(table_.indexes[index]).status());
+    KvBlock entries;
+    while (first.Next())
+      if (!IsCentroidRow(table_, first.key())) entries.Append(first.key(), first.value());
+    return CompareWithRows(index, entries);
+  }
+
+  Status CompareWithRows(uint32_t index, const KvBlock& page) {
     const IndexEntries& entries = writer_.entries(index);
     kv::Batch look;
     for (auto at = page.Begin(); at.Next();) {

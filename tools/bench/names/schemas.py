@@ -10,10 +10,12 @@ import os
 import statistics
 import time
 from argparse import ArgumentParser
+from pathlib import Path
 from typing import Any, Iterable, Iterator
 
 from driver import pairs
 from driver.sides import Postgres
+from driver.suites import timed
 
 Figures = Iterator[tuple[str, float]]
 BY_KEY = {"INSERT": "INSERT INTO {} VALUES ($1, 0)", "SELECT": "SELECT v FROM {} WHERE id = $1",
@@ -24,12 +26,16 @@ BODY = ("(SELECT string_agg('w' || floor(50000 ^ ((hashint4(g * 20 + i) & 104857
 SEARCHES = {"a rare word": "w9000", "a common word": "w100", "a rare and a common word": "w9000 & w2",
             "two common words": "w100 & w50", "either word": "w900 | w901", "a phrase": "w100 <-> w5",
             "a prefix": "w1234:*"}
+FILTERS = (("all rows", ""), ("half of the rows", "WHERE kind < 8"), ("one row in 16", "WHERE kind = 3"))
 
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--parts", default="partitions,text,vectors,pgvector")
     parser.add_argument("--rows", type=int, default=100_000, help="documents and vectors (default 100000)")
     parser.add_argument("--partitions", type=int, default=1000)
+    parser.add_argument("--targets", type=int, default=30, help="of each kind of vector search (default 30)")
+    parser.add_argument("--unfiltered", action="store_true", help="only the vector searches of all rows")
+    parser.add_argument("--max-memory", metavar="MIB", help="of our node")
     parser.set_defaults(pairs=0, noise=False)
 
 
@@ -80,17 +86,18 @@ def vectors(session: Any, options: Any) -> Iterator[str]:
     for first in range(0, options.rows, 10_000):
         session.query("INSERT INTO items " + points.format(first, min(first + 10_000, options.rows) - 1))
     session.query("VACUUM ANALYZE items")
-    targets = [row[2] for row in session.rows(points.format(options.rows, options.rows + 29))]
+    targets = [row[2] for row in session.rows(points.format(options.rows, options.rows + options.targets - 1))]
     searches = {title: [f"SELECT id FROM items {where} ORDER BY v <-> '{target}' LIMIT 10" for target in targets]
-                for title, where in (("all rows", ""), ("half of the rows", "WHERE kind < 8"),
-                                     ("one row in 16", "WHERE kind = 3"))}
-    exact = {query: session.rows(query) for queries in searches.values() for query in queries}
+                for title, where in FILTERS[:1 if options.unfiltered else None]}
+    exact = {query: timed(session, query) for queries in searches.values() for query in queries}
     for title, queries in searches.items():
-        yield f"exact, {title}: {median_ms(session, queries[:9]):.1f} ms"
+        yield f"exact, {title}: {statistics.median(exact[query][0] for query in queries):.1f} ms"
     yield f"create hnsw: {median_ms(session, ['CREATE INDEX ON items USING hnsw (v vector_l2_ops)']):.0f} ms"
     for title, queries in searches.items():
-        found = sum(row in exact[query] for query in queries for row in session.rows(query))
-        yield f"indexed, {title}: {median_ms(session, queries):.2f} ms, recall {found / len(queries) / 10:.1%}"
+        runs = {query: timed(session, query) for query in queries}
+        found = sum(row in exact[query][1] for query in queries for row in runs[query][1])
+        yield (f"indexed, {title}: {median_ms(session, queries):.2f} ms, recall {found / len(queries) / 10:.1%}; "
+               f"for the first time {statistics.median(took for took, _ in runs.values()):.2f} ms")
 
 
 def pgvector(run: Any) -> Iterator[str]:
@@ -108,6 +115,11 @@ def pgvector(run: Any) -> Iterator[str]:
 def bench(run: Any) -> Any:
     results, notes = [], ["Medians at the client. ratio: postgresql ms / ours ms."]
     with pairs.beside_postgres(run, 1, reads_only=True) as (sides, _):
+        cluster = sides[0].cluster
+        if run.options.max_memory:
+            cluster.down()
+            cluster.start(1, "--max-memory", run.options.max_memory)
+            run.wait_until(lambda: cluster.readiness(1)[0], 60, "the node is ready again")
         with sides[0].session() as ours, sides[1].session() as theirs:
             for part in (part for part in (text, partitions) if part.__name__ in run.options.parts):
                 for (title, here), (_, peer) in zip(part(ours, run.options), part(theirs, run.options)):
@@ -115,6 +127,8 @@ def bench(run: Any) -> Any:
                     run.say(f"{title}: {here:.3f} / {peer:.3f} ms")
             if "vectors" in run.options.parts:
                 notes += [f"OrreryDB, {line}" for line in vectors(ours, run.options)]
+                peak = Path(f"/proc/{cluster.nodes[1].pid}/status").read_text().split("VmHWM:")[1].split()[0]
+                notes.append(f"OrreryDB, peak resident memory: {int(peak) >> 10} MiB")
     if "pgvector" in run.options.parts:
         notes += [f"pgvector, {line}" for line in pgvector(run)]
     return {"columns": ["query", "ours ms", "postgresql ms", "ratio"], "results": results, "notes": notes}

@@ -22,6 +22,9 @@ enum class SeededChoice : uint8_t {
   kUnhashedArrays,  // = ANY searches the array of a subquery for each row
   kSingleActions,   // the foreign key actions of a small change run row by row, even if their order cannot matter
   kColdColumns,     // the planner takes no column to be cached, and orders files
+  kFlatCentroids,   // a new vector index has its centroids in the descriptor, as before they were stored as rows
+  kGatewayBounds,   // a vector search computes the bounds of remote entries on the gateway
+  kAllVectorLists,  // a vector search also reads the lists beyond the target's cluster
 };
 
 // True for about two seeds in three.

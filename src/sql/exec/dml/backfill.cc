@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/table_jobs.h"
 #include "sql/exec/dml/pending_pairs.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/vectors/vector_keys.h"
 
 namespace orrery::sql {
 namespace {
@@ -22,7 +23,9 @@ class Backfill {
         changed_(table_.target ? *table_.target : table_),
         pending_(table_, env.plan.root->As<PhysicalInsert>().rules),
         reader_(RowReader::Full(table_)),
-        expr_{{.eval = env.exec.eval}} {}
+        expr_{{.eval = env.exec.eval}} {
+    expr_.centroids = CentroidSource(context, env.exec.database, env.exec.workspace);
+  }
 
   Status Fill(uint64_t rows_max, BackfillPosition& position) {
     const uint64_t rows_end = position.rows + rows_max;
@@ -54,7 +57,8 @@ class Backfill {
     for (const kv::Span& span : pending_.Spans()) {
       for (std::optional<kv::Span> rest = span; rest;) {
         ASSIGN_OR_RETURN(const kv::ScanResponse page, ReadPage(*rest, 0));
-        for (auto pair = page.rows.Begin(); pair.Next();) difference -= HashOf(pair.key(), pair.value());
+        for (auto pair = page.rows.Begin(); pair.Next();)
+          if (!IsCentroidRow(changed_, pair.key())) difference -= HashOf(pair.key(), pair.value());
         rest = page.resume;
       }
     }

@@ -41,6 +41,7 @@ class ViewDifference {
   Status Apply() {
     const RowReader reader = RowReader::Full(table_);
     ExprEnv expr{{.eval = env_.eval}};
+    expr.centroids = CentroidSource(context_, env_.database, env_.workspace);
     std::vector<Datum> row(table_.columns().size());
     PendingWrites writes;
     for (const Rows* rows : {&deleted_, &inserted_}) {

@@ -7,6 +7,7 @@
 #include "sql/exec/chunks/column_survey.h"
 #include "sql/exec/fragments/result_cache.h"
 #include "sql/exec/fragments/worker_pool.h"
+#include "sql/exec/vectors/centroid_cache.h"
 
 namespace orrery::sql {
 
@@ -19,6 +20,7 @@ struct QueryEngine::Parts {
   const uint64_t hash_seed;  // random, so that rows cannot be crafted to have the stamp of others
   columnar::ColumnFiles files;
   columnar::ColumnSurvey survey;
+  CentroidCache centroids;
   observability::Counter& file_reads;
   observability::Counter& chunk_hits;
   observability::Counter& chunk_misses;

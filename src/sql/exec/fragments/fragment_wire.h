@@ -32,6 +32,7 @@ StatusOr<BucketResult> DecodeBucketResult(std::string_view bytes);
 
 // A request that is neither a fragment nor a bucket is the only field of its message. Older releases refuse it.
 inline constexpr uint32_t kSurveyField = 5;
+inline constexpr uint32_t kBoundsField = 6;
 template <uint32_t kField, class Request>
 struct OtherRequest {
   Request request;

@@ -5,6 +5,7 @@
 #include "orrery/base/containment.h"
 #include "sql/exec/fragments/engine_parts.h"
 #include "sql/exec/fragments/fragment_wire.h"
+#include "sql/exec/vectors/list_bounds.h"
 
 namespace orrery::sql {
 
@@ -43,6 +44,7 @@ StatusOr<std::string> QueryEngine::ServeFragment(const runtime::Context& context
     return std::string();
   }
   if (columnar::ColumnSurvey::IsRequest(request)) return columnar::ColumnSurvey::Serve(context, *this, request);
+  if (ListBounds::IsRequest(request)) return ListBounds::Serve(context, *this, request);
   ASSIGN_OR_RETURN(const columnar::FragmentRequest decoded, columnar::DecodeRequest(request, options_));
   const auto& [bucket, fragment, assignment] = decoded;
   if (bucket) {

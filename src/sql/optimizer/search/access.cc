@@ -10,6 +10,7 @@
 
 #include "orrery/sql/binder/implication.h"
 #include "orrery/sql/catalog/buckets.h"
+#include "orrery/sql/catalog/centroid_reference.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/types/collation.h"
@@ -310,7 +311,7 @@ std::optional<Access> AccessPaths::Nearest(const Conjuncts& conjuncts, const Sor
     if (!target) continue;
     Access access{.match = {.index = i, .rest = conjuncts}, .fetches = true, .nearest = {key.expr, target, count}};
     if (Penalty(access) > 0) continue;
-    const auto lists = double(VectorLists(scan_.table->indexes[i].descriptor.centroids).size());
+    const auto lists = double(CountVectorLists(scan_.table->indexes[i].descriptor));
     access.passed = std::min(rows_, fetched);
     access.entries = std::min(rows_, std::max(rows_ / std::sqrt(lists), fetched * kVectorEntriesPerRow));
     access.cost = Cost().PlusStartup(2 * context_.request_cost() + access.entries * cost::kIndexEntry +

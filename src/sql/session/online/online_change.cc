@@ -5,6 +5,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_collations.h"
+#include "orrery/sql/exec/vector_training.h"
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/change_job.h"
 #include "sql/session/online/change_plan.h"
@@ -114,7 +115,8 @@ class OnlineStatement {
     if (target.storage == tried.before->descriptor.storage) return OkStatus();
     ASSIGN_OR_RETURN(target.storage, ddl.NewId(context_));
     change.target = wire::Encode(target);
-    return OkStatus();
+    return CopyCentroids(context_, parts_.state.shared.services.database, *parts_.transaction.txn,
+                         {*tried.before, *MakeTable(std::move(target), tried.after->schema_name)});
   }
 
   Status PrepareIndexes(OnlineDdl& ddl, const Table& tried, TableDescriptor& table, PendingChange& change) {
@@ -129,10 +131,11 @@ class OnlineStatement {
       added.push_back(index);
     }
     for (IndexDescriptor& index : added) {
-      RETURN_IF_ERROR(ChooseCentroids(parts_, *MakeTable(table, tried.schema_name), index));
-      ASSIGN_OR_RETURN(index.id, ddl.NewId(context_));
+      ASSIGN_OR_RETURN(const DescriptorId id, ddl.NewId(context_));
+      index.number = id.value();
+      RETURN_IF_ERROR(ChooseCentroids(parts_, *MakeTable(table, tried.schema_name), table.storage, index));
+      index.id = id;
       if (reindex != nullptr) index.name = "ccnew_" + ToString(index.id);
-      index.number = index.id.value();
       index.state = IndexState::kDeleteOnly;
       index.constraint = IndexConstraint::kNone;
       index.marks = {};

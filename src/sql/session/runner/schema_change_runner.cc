@@ -485,10 +485,15 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::move(seeded), ddl_result));
   } else if (const auto* truncate = std::get_if<TruncateTablesCommand>(&ddl.command)) {
     RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunTruncate(*truncate, [&] {
-      return catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result);
+      const size_t truncation = catalog_.Get().change_count();  // after those of BEFORE triggers
+      RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
+      return KeepCentroids(online_parts(), truncation);
     }));
   } else {
+    const size_t own_changes = catalog_.Get().change_count();
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, ddl.command, ddl_result));
+    if (!std::holds_alternative<ReindexCommand>(ddl.command))
+      RETURN_IF_ERROR(KeepCentroids(online_parts(), own_changes));
   }
   if (state_.extension_script != nullptr)
     RETURN_IF_ERROR(CheckReusedByScript(*state_.extension_script, catalog_.Get(), ddl_result, state_.context));
