@@ -14,6 +14,8 @@ SHUFFLED = {
     "Hash Join": "SELECT count(*), sum(a.amount + b.day) FROM facts a JOIN facts b ON b.note = a.note",
     "Window": "SELECT count(*), sum(id) FROM (SELECT id, rank() OVER (PARTITION BY day ORDER BY note) FROM facts) s "
               "WHERE rank <= 3",
+    "HashAggregate": "SELECT note, avg(amount), max(day) FROM facts GROUP BY note HAVING sum(id) % 1000 = 7 "
+                     "ORDER BY note LIMIT 50",
 }
 
 
@@ -121,6 +123,20 @@ def large_buckets(cluster, session):
     session.query("RESET orrery.statement_memory")
 
 
+def sorts(cluster, session):
+    """With little memory, the sorted buckets wait in a file, and still come in their order."""
+    sql = "SELECT id, note FROM facts ORDER BY nullif(kind, 3) DESC, note"
+    session.query("SET orrery.shuffle = off")
+    expected = session.rows(sql)
+    session.query("RESET orrery.shuffle; SET orrery.statement_memory = '16MB'")
+    spilled = ranges.metric(cluster, 1, "orrery_spilled_bytes_total")
+    work = fragments(session, sql, "Sort")
+    check(len(work) == 3 and all(node["Rows Received"] <= len(expected) / 2 for node in work), work)
+    check(ranges.metric(cluster, 1, "orrery_spilled_bytes_total") > spilled, "the results have not spilled")
+    check(session.rows(sql) == expected, "other rows with a shuffled sort")
+    session.query("RESET orrery.statement_memory")
+
+
 def bucket_loss(run, cluster, session, expected):
     """The node is killed while it serves the other buckets and runs its own."""
     sql = SHUFFLED["Hash Join"]
@@ -179,6 +195,7 @@ def test(run):
         reduced_join(session, rows)
         caches(run, cluster, session, rows)
         large_buckets(cluster, session)
+        sorts(cluster, session)
         bucket_loss(run, cluster, session, shuffles(run, session, rows))
         errors_and_policies(session, rows)
         node_loss(run, cluster, session, rows)

@@ -180,6 +180,7 @@ class Reports:
         return self.pick(
             f"SELECT {calls} FROM {source}", f"SELECT {keys}, {calls} FROM {source} GROUP BY {keys} ORDER BY {keys}",
             f"SELECT {self.computed()}, {self.computed()}, count(*) FROM {source} GROUP BY 1, 2",
+            f"SELECT count(*), max(n) FROM (SELECT count(*) n FROM {source} GROUP BY {keys} HAVING count(*) > 1) g",
             f"SELECT {keys}, {ids} FROM {source} ORDER BY {keys} {self.pick('', 'DESC', 'NULLS FIRST')}, {ids}",
             f"SELECT {keys}, {calls} FROM {source} GROUP BY {self.pick('CUBE', 'ROLLUP')} ({keys})",
             f"SELECT {ids}, {self.number()} FROM {source} ORDER BY {self.pick('', keys + ' DESC,')} {ids} "

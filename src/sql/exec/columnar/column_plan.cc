@@ -90,6 +90,12 @@ std::optional<Stage> PlanOrdering(const PhysicalNode& node) {
     out.step.order.push_back({out.exprs.size(), Comparator(key.expr->type), key.direction, key.nulls});
     out.exprs.push_back(key.expr);
   }
+  const auto is_column = [](const SortKey& key) { return key.expr->kind == Expr::Kind::kSlot; };
+  if (node.kind != PhysicalKind::kSort || !std::ranges::all_of(keys, is_column)) return out;
+  for (const SortKey& key : keys) {
+    out.step.keys.push_back(key.expr->index);
+    out.step.types.emplace_back(key.expr->type);
+  }
   return out;
 }
 

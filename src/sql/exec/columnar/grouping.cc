@@ -221,6 +221,20 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node) {
   return out;
 }
 
+std::optional<Step> FinalStepOf(const Grouping& grouping) {
+  const PhysicalAggregate& node = *grouping.node;
+  if (node.kind != PhysicalKind::kHashAggregate || node.groups.empty() || !node.grouping_sets.empty() ||
+      !node.presorted.empty() || std::ranges::any_of(node.aggregates, &PhysicalAggregateCall::distinct))
+    return std::nullopt;
+  Step step{.kind = Step::Kind::kFinal,
+            .reads = ColumnMask(node.groups.size() + grouping.partial.measures.size(), true),
+            .types = grouping.partial.types};
+  for (uint32_t i = 0; i < node.groups.size(); ++i) step.keys.push_back(i);
+  for (const PhysicalAggregateCall& call : node.aggregates)
+    step.measures.push_back({Measurement::Kind::kOther, call.function});
+  return step;
+}
+
 StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state) {
   const PhysicalAggregate& node = *grouping.node;
   std::vector<Comparator> types = grouping.partial.types;

@@ -23,6 +23,9 @@ std::optional<Grouping> PlanGrouping(const PhysicalAggregate& node);
 // The node's output from that of the partial step. The references must outlive the stream.
 StreamPtr FinishGrouping(const Grouping& grouping, StreamPtr partials, TaskTeam& team, ExecState& state);
 
+// The step that computes the node's output from merged groups. None if these cannot be divided by the hash of all keys.
+std::optional<Step> FinalStepOf(const Grouping& grouping);
+
 // A comparator with the same equality that needs no user-defined type or collation, so that any node can use it.
 std::optional<Comparator> PortableEquality(Comparator comparator);
 

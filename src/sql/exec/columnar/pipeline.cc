@@ -148,6 +148,7 @@ class PipelineStream final : public Stream {
     // A join after an empty one is not shuffled, but an outer join still returns its right rows.
     if (!has_rows && next <= shuffled && shuffled < steps_.size() && pipeline_.stages[shuffled].right)
       RETURN_IF_ERROR(BuildTable(shuffled, deferred_reads_));
+    if (!stream_ && pipeline_.grouping) RETURN_IF_ERROR(ShuffleGroups(next));
     if (!stream_) RETURN_IF_ERROR(StartSource(next));
     for (first_local_ = next; next < steps_.size();) {
       if (!postponed_[next].empty()) RETURN_IF_ERROR(BuildReducedTable(next));
@@ -219,14 +220,14 @@ class PipelineStream final : public Stream {
     return !state_.plan.calls_volatile && (state_.plan.is_immutable || steps_[end - 1].kind == Step::Kind::kAggregate);
   }
 
-  // The first join or window whose inputs are fragments, if it is worth a shuffle. Else the number of steps.
+  // The first join, window or sort whose inputs are fragments, if it is worth a shuffle. Else the number of steps.
   size_t FindShuffledStage() const {
     for (size_t i = 0; pipeline_.scan != nullptr && i < pipeline_.stages.size(); ++i) {
       const Stage& stage = pipeline_.stages[i];
       if (ReadsLeftFirst(stage)) break;
       const bool has_fragments = stage.right ? stage.right->scan != nullptr && !stage.step.table &&
                                                    std::ranges::all_of(stage.right->stages, IsPlainStage)
-                                             : stage.step.kind == Step::Kind::kWindow && !stage.step.keys.empty();
+                                             : stage.step.orders_rows() && !stage.step.keys.empty();
       if (has_fragments && MayShuffle(*stage.node, *pipeline_.scan, stage.right ? stage.right->scan : nullptr, state_))
         return i;
       if (!IsPlainStage(stage)) break;
@@ -257,11 +258,51 @@ class PipelineStream final : public Stream {
       return stage.right ? BuildTable(shuffled, deferred_reads_) : OkStatus();
     }
     next = shuffled + run.steps.size();
-    if (!right) return OkStatus();
-    for (const Stage& one : stage.right->stages)
-      if (one.counters != nullptr) ++one.counters->loops;
-    right->ReportCounts();
+    if (right) right->ReportShuffledRun();
     return OkStatus();
+  }
+
+  // Leaves `stream_` null unless the aggregate is shuffled. A shuffle within its input takes precedence.
+  Status ShuffleGroups(size_t& next) {
+    Pipeline& source = pipeline_.inputs[0];
+    std::optional<Step> final_step = FinalStepOf(*pipeline_.grouping);
+    const PhysicalNode& node = *pipeline_.grouping->node;
+    if (!final_step || source.scan == nullptr || !std::ranges::all_of(source.stages, IsPlainStage) ||
+        !MayShuffle(node, *source.scan, nullptr, state_))
+      return OkStatus();
+    const ColumnMask partials(source.width, true);
+    PipelineStream input(source, StepRun{{}, partials, {}}, state_);
+    const auto reads_left_first = [&](const Stage& stage) { return input.ReadsLeftFirst(stage); };
+    if (input.FindShuffledStage() < source.stages.size() || std::ranges::any_of(source.stages, reads_left_first))
+      return OkStatus();
+    size_t unused = 0;
+    ASSIGN_OR_RETURN(const bool has_rows, input.PrepareSteps(SIZE_MAX, unused));
+    if (!has_rows || input.PlainEnd(0) < source.stages.size()) return OkStatus();
+    // The first stage only counts, so the final step takes its place.
+    const Step counting = std::exchange(steps_[0], std::move(*final_step));
+    const StepRun run = RunOf(0, PlainEnd(0));
+    const ShufflePlan plan{node,
+                           {{input.FragmentOf(source.stages.size()), steps_[0].keys}},
+                           steps_[0].types,
+                           run.steps,
+                           run.output,
+                           run.counts,
+                           pipeline_.stages[0].counters};
+    ASSIGN_OR_RETURN(stream_, TryShuffle(plan, evaluator_, state_));
+    if (!stream_) {
+      steps_[0] = counting;
+      return OkStatus();
+    }
+    next = run.steps.size();
+    input.ReportShuffledRun();
+    return OkStatus();
+  }
+
+  // Of an input whose steps the buckets have run.
+  void ReportShuffledRun() {
+    for (const Stage& stage : pipeline_.stages)
+      if (stage.counters != nullptr) ++stage.counters->loops;
+    ReportCounts();
   }
 
   // Returns the columns that a join reads of its right side.

@@ -59,6 +59,7 @@ class FilterStream final : public StepStream {
     if (step_.kind == Step::Kind::kKeyFilter)
       out = out.Take(step_.filter.Select(HashKeys(step_.types, out.Values(step_.keys), out.size)));
     if (step_.kind == Step::Kind::kBucket) out = out.Take(RowsOfBucket(out));
+    if (step_.kind == Step::Kind::kInterval) out = out.Take(RowsOfInterval(out));
     Status error;  // a later condition can only fail on an earlier row
     for (const BatchExpr& condition : step_.exprs) {
       Selection rows;
@@ -79,6 +80,42 @@ class FilterStream final : public StepStream {
     }
     rows.resize(count);
     return rows;
+  }
+  Selection RowsOfInterval(ColumnBatch& batch) const {
+    std::vector<const Vector*> keys;
+    for (const RowSorter::Key& key : step_.order) keys.push_back(batch.Values(key.cell).get());
+    const auto precedes = [&](size_t row, const std::vector<Datum>& bound) {
+      for (size_t k = 0; k < keys.size(); ++k) {
+        const RowSorter::Key& key = step_.order[k];
+        const auto order = key.comparator.Order(keys[k]->At(row), bound[k], key.direction, key.nulls);
+        if (order != 0) return order < 0;
+      }
+      return false;
+    };
+    Selection rows;
+    for (uint32_t i = 0; i < batch.size; ++i)
+      if ((step_.lower.empty() || !precedes(i, step_.lower)) && (step_.upper.empty() || precedes(i, step_.upper)))
+        rows.push_back(i);
+    return rows;
+  }
+};
+
+class ResultsStream final : public StepStream {
+  using StepStream::StepStream;
+  Status Produce(ColumnBatch& out) override {
+    ColumnBatch merged;
+    RETURN_IF_ERROR(Pull(merged));
+    if (merged.size == 0) return End();
+    ColumnBatch results = merged;
+    size_t next = step_.types.size();
+    results.columns.resize(next);
+    for (const Measurement& call : step_.measures) {
+      std::vector<VectorPtr> states(MeasurementsOf(*call.function).size());
+      for (VectorPtr& state : states) state = merged.Values(next++);
+      ASSIGN_OR_RETURN(results.columns.emplace_back().values, FinalValues(*call.function, states, evaluator_.eval()));
+    }
+    out = std::move(results);
+    return OkStatus();
   }
 };
 
@@ -252,6 +289,7 @@ StreamPtr Apply(const Step& step, StreamPtr input, BatchEvaluator& evaluator, St
     case Step::Kind::kJoin: return std::make_unique<JoinStream>(step, std::move(input), evaluator, counts);
     case Step::Kind::kAggregate: return std::make_unique<PartialStream>(step, std::move(input), evaluator, counts);
     case Step::Kind::kTopRows: return std::make_unique<TopRowsStream>(step, std::move(input), evaluator, counts);
+    case Step::Kind::kFinal: return std::make_unique<ResultsStream>(step, std::move(input), evaluator, counts);
     default: return std::make_unique<FilterStream>(step, std::move(input), evaluator, counts);
   }
 }

@@ -37,8 +37,10 @@ struct Step {
     kAggregate,  // partial results of `measures`, by the first types.size() columns
     kTopRows,    // drops rows that cannot be among the first `limit` in `order`
     kBucket,     // keeps the rows whose `keys` belong to `bucket`, one of `limit`
-    kSort,       // the first `width` columns by `order`, whose cells are positions in `exprs`
+    kSort,       // the first `width` columns by `order`, whose cells are in `exprs`. It has `keys` if all are columns
     kWindow,     // likewise, and adds `calls`. Its `keys` are those of the partition keys that are columns
+    kInterval,   // keeps the rows from `lower` on and before `upper` in `order`
+    kFinal,      // from merged states to the results of the aggregates in `measures`. The keys are those of `types`
   };
   Kind kind = Kind::kFilter;
   ColumnMask reads = {};  // the input columns that this step or a later one needs
@@ -55,6 +57,8 @@ struct Step {
   uint32_t bucket = 0;
   uint32_t partition_keys = 0;  // the first of `order`
   std::vector<WindowColumn> calls = {};
+  std::vector<Datum> lower = {};  // one value for each of `order`; empty: no bound
+  std::vector<Datum> upper = {};
 
   // The exceptions to the above. Such a join ends with the right rows that nothing has matched.
   bool needs_whole_input() const { return orders_rows() || join == JoinType::kRight || join == JoinType::kFull; }

@@ -11,6 +11,7 @@
 #include "sql/exec/fragments/unread_spans.h"
 #include "sql/exec/parallel/ordered_step.h"
 #include "sql/exec/parallel/parallel_steps.h"
+#include "sql/exec/parallel/partitioned_groups.h"
 
 namespace orrery::sql::columnar {
 namespace {
@@ -123,13 +124,18 @@ class BucketRun {
     std::vector<StepCounts>& counts = out.piece.counts;
     counts.resize(tail_.steps.size());
     Step& first = tail_.steps[0];
-    ASSIGN_OR_RETURN(StreamPtr rows, Pull(0, out));
+    ASSIGN_OR_RETURN(std::unique_ptr<PullStream> input, Pull(0, out));
+    const Step& partial = input->fragment().steps.back();
+    StreamPtr rows = std::move(input);
     size_t next = 1;
     if (first.kind == Step::Kind::kJoin) {
       ASSIGN_OR_RETURN(const auto right, Pull(1, out));
       RETURN_IF_ERROR(BuildTable(*right, first));
       next = first.needs_whole_input() ? 1 : 0;
       if (next == 1) rows = Apply(first, std::move(rows), evaluator_, counts[0]);
+    } else if (first.kind == Step::Kind::kFinal) {
+      ASSIGN_OR_RETURN(rows, MergePartials(*rows, partial));
+      next = 0;
     } else {
       const auto fits = [this](uint64_t bytes) -> StatusOr<bool> {
         RETURN_IF_ERROR(Hold(bytes));
@@ -146,7 +152,7 @@ class BucketRun {
       ASSIGN_OR_RETURN(rows, MergePartials(*rows, tail_.steps.back()));
     }
     RETURN_IF_ERROR(Collect(*rows, out));
-    for (const InputCounts& input : out.inputs) out.work.rows_read += input.steps.back().rows_out;
+    for (const InputCounts& one : out.inputs) out.work.rows_read += one.steps.back().rows_out;
     out.work.buckets = 1;
     return OkStatus();
   }
@@ -175,8 +181,11 @@ class BucketRun {
     return OkStatus();
   }
 
+  // The groups after a sort keep their order, because the gateway may rely on it.
   StatusOr<StreamPtr> MergePartials(Stream& partials, const Step& step) {
-    GroupTable table(step.types, step.measures, evaluator_.eval());
+    using Order = PartitionedGroups::Order;
+    const bool is_sorted = tail_.steps[0].kind == Step::Kind::kSort;
+    PartitionedGroups table(step.types, step.measures, is_sorted ? Order::kKept : Order::kAny, team_);
     uint64_t charged = 0;
     for (ColumnBatch batch;;) {
       RETURN_IF_ERROR(partials.Next(batch));
@@ -184,9 +193,9 @@ class BucketRun {
       RETURN_IF_ERROR(table.AddStates(batch));
       RETURN_IF_ERROR(memory_.Resize(charged, table.bytes()));
     }
-    ASSIGN_OR_RETURN(ColumnBatch groups, table.Take());
-    memory_.Release(charged);
-    return StreamOf({std::move(groups)});
+    ASSIGN_OR_RETURN(std::vector<ColumnBatch> groups, table.Take());
+    if (&step == &tail_.steps.back()) memory_.Release(charged);  // Collect charges them
+    return StreamOf(std::move(groups));
   }
 
   Status Collect(Stream& rows, BucketResult& out) {

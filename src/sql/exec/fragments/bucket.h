@@ -1,6 +1,6 @@
-// A Bucket is one node's part of a shuffle: the rows of one or two fragments whose keys have certain hashes, and the
-// steps that need all of those rows. Its owner pulls the rows from the leaseholders, which keep nothing between calls.
-// It can therefore be repeated on any node. docs/design/distributed_queries.md.
+// A Bucket is one node's part of a shuffle: the rows of one or two fragments whose keys have certain hashes or lie in
+// an interval, and the steps that need all of those rows. Its owner pulls the rows from the leaseholders, which keep
+// nothing between calls. It can therefore be repeated on any node. docs/design/distributed_queries.md.
 #pragma once
 
 #include <string>
@@ -21,7 +21,7 @@ struct NodeSpans {
 };
 
 struct BucketInput {
-  std::string program;  // of a whole fragment, which ends with a step of kind kBucket
+  std::string program;  // of a whole fragment, which has a step of kind kBucket or kInterval
   std::vector<NodeSpans> sources = {};
   template <class V>
   void Visit(V& v) {
@@ -32,8 +32,8 @@ struct BucketInput {
 
 struct Bucket {
   kv::BatchHeader header = {};
-  std::vector<BucketInput> inputs = {};  // the input of a window, or the left and the right side of a join
-  std::string program = {};              // of the steps: that window or join, without its table, and those that follow
+  std::vector<BucketInput> inputs = {};  // one, or the left and the right side of a join
+  std::string program = {};              // of the shuffled step, without a join's table, and those that follow
   std::vector<uint32_t> right_keys = {};
   uint64_t memory_bytes_max = 0;
   uint64_t result_bytes_max = 0;

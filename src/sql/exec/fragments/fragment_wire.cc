@@ -127,10 +127,12 @@ struct StepMessage {
   uint32_t bucket = {};
   uint32_t partition_keys = {};
   std::vector<WindowMessage> calls = {};
+  std::string lower = {};
+  std::string upper = {};
   template <class V>
   void Visit(V& v) {
     VisitInOrder(v, kind, reads, exprs, keys, types, join, width, table, table_keys, filter, measures, order, limit,
-                 bucket, partition_keys, calls);
+                 bucket, partition_keys, calls, lower, upper);
   }
 };
 
@@ -280,6 +282,8 @@ class StepEncoder {
                            call.start_offset, call.end_offset});
       EncodeDatums({&call.missing, 1}, out.calls.back().missing);
     }
+    EncodeDatums(step.lower, out.lower);
+    EncodeDatums(step.upper, out.upper);
     if (!step.table) return out;
     table_bytes_ += step.table->bytes();
     is_complete_ &= table_bytes_ <= kBroadcastBytesMax;
@@ -363,7 +367,7 @@ StatusOr<ExprPtr> DecodeExpr(const ExprMessage& message, const FunctionCatalog& 
 }
 
 StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& functions) {
-  if (message.kind > Step::Kind::kWindow) return MalformedFragment();
+  if (message.kind > Step::Kind::kFinal) return MalformedFragment();
   Step step{.kind = message.kind,
             .reads = ColumnMask(message.reads.begin(), message.reads.end()),
             .keys = message.keys,
@@ -392,6 +396,10 @@ StatusOr<Step> DecodeStep(const StepMessage& message, const FunctionCatalog& fun
     step.calls.push_back({call.kind, function, call.argument, call.counts_rows, call.start, call.end, call.start_offset,
                           call.end_offset, missing[0]});
   }
+  RETURN_IF_ERROR(DecodeDatums(message.lower, step.lower));
+  RETURN_IF_ERROR(DecodeDatums(message.upper, step.upper));
+  for (const size_t values : {step.lower.size(), step.upper.size()})
+    if (values != 0 && values != step.order.size()) return MalformedFragment();
   if (message.table_keys.empty()) return step;
   ASSIGN_OR_RETURN(ColumnBatch rows, DecodeBatch(message.table));
   ASSIGN_OR_RETURN(step.table, JoinTable::Build(std::move(rows), message.table_keys, step.types, nullptr));

@@ -192,7 +192,7 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.replay_transactions", K::kBool, "off", "Replays a transaction that conflicts, instead of failing it."},
       {"orrery.columnar", K::kBool, "on", "Lets large scans run in column batches at the leaseholders."},
       {"orrery.column_cache", K::kBool, "on", "Lets large scans use and fill the column cache and column files."},
-      {"orrery.shuffle", K::kBool, "on", "Lets large joins, aggregates and windows be divided among the nodes."},
+      {"orrery.shuffle", K::kBool, "on", "Divides large joins, aggregates, sorts and windows among the nodes."},
       {"orrery.result_cache", K::kBool, "off", "Reuses the results of queries whose tables have not changed."},
       {"orrery.execution_seed", K::kInt, "0", "For tests: forces tiny batches, spills, files and shuffles.", kAnyone,
        false, "", 0},
