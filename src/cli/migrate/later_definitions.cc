@@ -105,8 +105,8 @@ void OmitLaterOptions(AdaptedDefinition& out) {
   out.text.replace(with, close + 1 - with, options.empty() ? "" : "\nWITH (" + absl::StrJoin(options, ", ") + ")");
 }
 
-// A key that ends in WITHOUT OVERLAPS is an exclusion constraint that refuses empty ranges. The ordinary key on the same
-// columns follows from it, and identifies the rows.
+// A key that ends in WITHOUT OVERLAPS is an exclusion constraint that refuses empty ranges. The ordinary key on the
+// same columns follows from it, and identifies the rows.
 void AdaptTemporalKey(const std::string& table, size_t without, AdaptedDefinition& out) {
   const std::string statement = out.text, outline = OutlineOfStatement(statement);
   const size_t close = outline.find(')', without);
