@@ -60,8 +60,9 @@ class Parser {
 
  private:
   Status Bad(std::string_view detail) const {
+    const size_t start = context_.dialect == Dialect::k15 ? braces_ : 0;
     return Status(Code::kInvalidArgument, "22P02",
-                  "malformed array literal: \"" + std::string(text_.substr(braces_)) + "\"")
+                  "malformed array literal: \"" + std::string(text_.substr(start)) + "\"")
         .WithDetail(detail);
   }
   Status Unexpected(char c) const { return Bad(std::string("Unexpected \"") + c + "\" character."); }
