@@ -16,7 +16,7 @@ constexpr size_t kBytesMax = size_t{16} << 10;  // of a request that others may 
 constexpr size_t kWritesOfKeyMax = 64;
 // These limit how long the writes of other keys can delay a client.
 constexpr Duration kLeaderWaitMax = 10ms;  // then a second transaction runs concurrently
-// Large transactions nearly always share a key. A concurrent one would time out, and all its writes would run separately.
+// Large transactions nearly always share a key. A concurrent one would time out, and its writes would run singly.
 constexpr Duration kLeaderWaitPerWrite = 200us;
 constexpr Duration kLockWaitMax = 20ms;
 constexpr Duration kWorkTimeMax = 250ms;  // without the commit

@@ -441,6 +441,14 @@ void WarnAboutRuns(observability::Logger& log, const Status& status) {
 
 enum class Next : uint8_t { kEnd, kStartAnew };
 
+// Returns the exit status.
+int ReportStop(observability::Logger& log, const Status& of_node, const Status& of_closing) {
+  if (!of_node.ok()) return Fail(of_node);
+  if (!of_closing.ok()) return Fail(of_closing.Annotate("closing the store"));
+  log.Info("stopped");
+  return 0;
+}
+
 // One life of the node. Returns the exit status.
 int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& signals, Next& next) {
   const auto certificates = TakeCertificates(settings);
@@ -504,14 +512,9 @@ int ServeStore(const StartSettings& settings, JoinMode mode, const sigset_t& sig
     next = Next::kStartAnew;
     return 0;
   }
-  if (waits_for_clock && closed.ok()) {
-    log.Warning("starting again: the node serves once its clock agrees with the others'", {{"cause", result}});
-    next = Next::kStartAnew;
-    return 0;
-  }
-  if (!result.ok()) return Fail(result);
-  if (!closed.ok()) return Fail(closed.Annotate("closing the store"));
-  log.Info("stopped");
+  if (!waits_for_clock || !closed.ok()) return ReportStop(log, result, closed);
+  log.Warning("starting again: the node serves once its clock agrees with the others'", {{"cause", result}});
+  next = Next::kStartAnew;
   return 0;
 }
 

@@ -143,6 +143,12 @@ void SimCluster::Bootstrap(Node& node, NodeId id, storage::Engine& engine) {
   ORRERY_ASSERT(made.ok(), made.message());
 }
 
+static void ReportCache(const SimEngine& cached, NodeId id, RunReport& report) {
+  report.Count("version cache: hits", cached.metrics().hits);
+  if (const uint64_t broken = cached.metrics().broken_promises; broken > 0)
+    report.Violate("commands put the newest version of a key", std::to_string(broken) + " on node " + ToString(id));
+}
+
 void SimCluster::Main(const Context& context, NodeId id) {
   Node& node = nodes_[id];
   node.stopped_itself = false;
@@ -207,10 +213,7 @@ void SimCluster::Main(const Context& context, NodeId id) {
     // T2 is the one other reason a simulated node has to give up.
     if (!options_.clocks_may_fail && !is_twin) report_.Violate("a node goes on", "node " + ToString(id) + ": " + ended.ToString());
   }
-  report_.Count("version cache: hits", cached.metrics().hits);
-  if (const uint64_t broken = cached.metrics().broken_promises; broken > 0) {
-    report_.Violate("commands put the newest version of a key", std::to_string(broken) + " on node " + ToString(id));
-  }
+  ReportCache(cached, id, report_);
   if (!life->fenced) IgnoreError(storage::SaveDeletedRuns(cached), "the next start does without them");
   if (!life->fenced) node.image = engine.CrashImage({storage::CrashPolicy::Unsynced::kKept, 0});
   life->engine = nullptr;

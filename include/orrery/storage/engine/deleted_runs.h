@@ -1,8 +1,8 @@
 // DeletedRuns caches intervals of kMvcc in which every key is deleted, so that scans pass them in one step. The head of
 // a queue is such a run, and so is what a purge leaves until its versions are collected (docs/design/storage.md).
 //
-// A run is learned from a scan that has walked over it (src/storage/mvcc/deleted_walk.h), or from the block of deletions
-// that creates it. Such a block's run is *pending* until its transaction is known to have committed.
+// A run is learned from a scan that has walked over it (src/storage/mvcc/deleted_walk.h), or from the block of
+// deletions that creates it. Such a block's run is *pending* until its transaction is known to have committed.
 //
 // Invariants:
 // * A reader at or after `newest` finds no row in a run, whatever becomes of the intents in it.
