@@ -250,11 +250,11 @@ Status RunDefinitions(Migration& migration, const std::string& dump) {
   uint64_t refused = 0;
   while (const auto statement = reader.Next()) {
     if (IsPartOfFence(statement->text)) continue;
-    const bool is_later = migration.source.version() >= kPostgres18;
-    const AdaptedDefinition adapted = is_later ? AdaptDefinition(statement->text) : AdaptedDefinition{statement->text};
+    const AdaptedDefinition adapted = AdaptDefinition(statement->text);  // pg_dump may be newer than the source
     for (const auto& [change, object] : adapted.changes) WarnAbout(migration, change, object);
     ASSIGN_OR_RETURN(const std::string refusal, TryStatement(migration.target, adapted.text));
     if (refusal.empty()) continue;
+    const bool is_later = migration.source.version() >= kPostgres18;
     if (is_later && statement->text.starts_with("COMMENT ON CONSTRAINT ")) {  // NOT NULL has no name, for example
       WarnAbout(migration, "a comment was omitted", refusal);
       continue;
