@@ -49,6 +49,12 @@ bool DiskRoom::CanFlush() const {
   return env_.GetFreeSpace(path_, &free_bytes).ok() && free_bytes >= memtables_->memory_usage() + kNewLogBytes;
 }
 
+uint64_t DiskRoom::RoomOfCompactions() const {
+  uint64_t free_bytes = 0;
+  if (!env_.GetFreeSpace(path_, &free_bytes).ok()) return kOutOfReach;
+  return Without(free_bytes, reserve_bytes_ / 2 + memtables_->memory_usage());
+}
+
 // RocksDB knows one bound, of what all its files may take, and refuses everything at it; and a margin below it that a
 // compaction must leave, or it is put off for a second. So the bound is out of reach, and the margin all but the room.
 void DiskRoom::LetCompactionsHave(uint64_t bytes) const {

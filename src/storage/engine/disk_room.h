@@ -25,6 +25,11 @@ class DiskRoom {
   DiskSpace Check() const;
   // Whether the memtables fit, also if the reserve is nearly gone.
   bool CanFlush() const;
+  // The bytes that compactions may write.
+  uint64_t RoomOfCompactions() const;
+  // RocksDB expects a compaction to write as much as it reads. This admits one that will drop so many bytes, if it
+  // starts before the next Check.
+  void ExpectDropped(uint64_t bytes) const { LetCompactionsHave(RoomOfCompactions() + bytes); }
 
  private:
   void LetCompactionsHave(uint64_t bytes) const;

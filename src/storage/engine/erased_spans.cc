@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/runtime.h"
 #include "rocksdb/experimental.h"
@@ -25,23 +26,65 @@ bool IsStillErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const r
   return !entries->Valid() && entries->status().ok();
 }
 
+rocksdb::Status CompactToLastLevel(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                   const std::vector<std::string>& files, const rocksdb::ColumnFamilyMetaData& tree) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // which means the family's
+  options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
+  return db.CompactFiles(options, family, files, tree.levels.back().level);
+}
+
 // RocksDB takes no suggestion for its last level with files, which in a small store is level 0.
 void CompactErased(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const rocksdb::Range& range) {
   rocksdb::ColumnFamilyMetaData tree;
   db.GetColumnFamilyMetaData(family, &tree);
   std::vector<std::string> newest;
   for (const rocksdb::SstFileMetaData& file : tree.levels[0].files) newest.push_back(file.name);
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // which means the family's
-  options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
-  const rocksdb::Status status =
-      newest.size() == tree.file_count
-          ? db.CompactFiles(options, family, newest, tree.levels.back().level)
-          : rocksdb::experimental::SuggestCompactRange(&db, family, &range.start, &range.limit);
+  const rocksdb::Status status = newest.size() == tree.file_count ? CompactToLastLevel(db, family, newest, tree)
+                                                                  : rocksdb::experimental::SuggestCompactRange(
+                                                                        &db, family, &range.start, &range.limit);
   status.PermitUncheckedError();  // the next round tries again, and the engine's listener is told of I/O errors
 }
 
+// On a nearly full disk, RocksDB refuses a compaction whose input does not fit again, even if most of it is erased.
+void CompactWithoutRoom(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const DiskRoom& room,
+                        absl::FunctionRef<uint64_t()> droppable_bytes) {
+  constexpr uint64_t kInputBytesMax = uint64_t{1} << 30;  // the caller waits for it
+  rocksdb::ColumnFamilyMetaData tree;
+  db.GetColumnFamilyMetaData(family, &tree);
+  if (tree.size > kInputBytesMax || tree.size <= room.RoomOfCompactions()) return;
+  const uint64_t dropped = droppable_bytes();
+  if (dropped == 0) return;
+  std::vector<std::string> files;
+  for (const rocksdb::LevelMetaData& level : tree.levels)
+    for (const rocksdb::SstFileMetaData& file : level.files) files.push_back(file.name);
+  room.ExpectDropped(dropped);
+  CompactToLastLevel(db, family, files, tree).PermitUncheckedError();  // as in CompactErased
+  room.Check();
+}
+
 }  // namespace
+
+// What a compaction of all files would drop. It keeps whatever a snapshot can see.
+uint64_t ErasedSpans::DroppableBytes(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, std::vector<Span> spans) {
+  uint64_t oldest = 0;  // stays zero if there is no snapshot
+  if (!db.GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest)) return 0;
+  uint64_t unflushed = 0;  // an erasure takes no part until the flush of its first round has ended
+  if (!db.GetIntProperty(family, rocksdb::DB::Properties::kNumImmutableMemTable, &unflushed) || unflushed > 0) return 0;
+  std::ranges::sort(spans, {}, &Span::begin);
+  uint64_t sum = 0;
+  std::string counted_to;
+  for (const Span& span : spans) {
+    const rocksdb::Range range(span.begin, span.end);
+    uint64_t bytes = 0;
+    if (span.rounds < 2 || span.begin < counted_to || (oldest != 0 && oldest < span.since) ||
+        !IsStillErased(db, family, range) || !db.GetApproximateSizes(family, &range, 1, &bytes).ok())
+      continue;
+    sum += bytes;
+    counted_to = span.end;
+  }
+  return sum;
+}
 
 void ErasedSpans::Add(std::string_view begin, std::string_view end) {
   const runtime::MutexLock lock(mutex_);
@@ -80,7 +123,7 @@ void ErasedSpans::DeleteWholeFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle*
     db.DeleteFile(name).PermitUncheckedError();  // a compaction has taken the file
 }
 
-void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const DiskRoom& room) {
   std::vector<Span> spans;
   {
     const runtime::MutexLock lock(mutex_);
@@ -94,15 +137,20 @@ void ErasedSpans::Reclaim(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) 
     const rocksdb::Range range(span.begin, span.end);
     uint64_t bytes = 0;
     if (!db.GetApproximateSizes(family, &range, 1, &bytes).ok() || bytes < kErasedBytesMin) continue;
-    if (span.rounds == Knob<int>("engine.reclaim_rounds_max") ||
-        (span.rounds == 0 && !IsStillErased(db, family, range)))
-      continue;
+    // A span that cannot simply be compacted for lack of room does not use up its rounds.
+    const bool is_last = span.rounds == Knob<int>("engine.reclaim_rounds_max");
+    if (is_last && bytes <= room.RoomOfCompactions()) continue;
+    if ((is_last || span.rounds == 0) && !IsStillErased(db, family, range)) continue;
+    if (is_last) --span.rounds;
+    if (span.rounds == 0) span.since = db.GetLatestSequenceNumber();
     if (compactions == 0) {
       if (span.rounds++ == 0) needs_flush = true;
       else CompactErased(db, family, range);
     }
     remaining.push_back(std::move(span));
   }
+  if (compactions == 0 && !remaining.empty())
+    CompactWithoutRoom(db, family, room, [&] { return DroppableBytes(db, family, remaining); });
   rocksdb::FlushOptions flush;
   flush.wait = false;
   flush.allow_write_stall = true;

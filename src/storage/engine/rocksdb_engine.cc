@@ -421,7 +421,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
       // Recent rows are still in the write-ahead log, which only a flush of all families frees.
       if (erased_.TakeNews() && !Flush().ok()) return;
     }
-    erased_.Reclaim(*db_, Family(ColumnFamily::kMvcc));
+    erased_.Reclaim(*db_, Family(ColumnFamily::kMvcc), *disk_room_);
   }
   uint64_t DamageMet() const override { return health_->damage_met; }
   void DropErased(ColumnFamily cf, std::string_view lower, std::string_view upper) override {
