@@ -54,18 +54,20 @@ struct ExclusionRule {
   IndexExprs exprs = {};                       // in a physical plan
 };
 
+class PartitionMap;
+
 // A foreign key between two tables, either of which is written. Of a deferrable UNIQUE or EXCLUDE both are its table,
 // and `foreign_key` is its index in Table::indexes.
 struct ForeignKeyUse {
   TablePtr child;
   TablePtr parent;
   uint32_t foreign_key = 0;  // in child->descriptor.foreign_keys
-  TablePtr partition = nullptr;  // of `parent`, if that is the table whose rows change
+  TablePtr partition = nullptr;  // of `parent`: the one whose rows change, or are looked for
   std::shared_ptr<const ExclusionRule> exclusion = nullptr;
+  std::shared_ptr<const PartitionMap> parent_partitions = nullptr;  // if the child is written
 };
 
 // A partition's rows must have keys that each of its ancestors routes towards it.
-class PartitionMap;
 struct PartitionCheck {
   std::shared_ptr<const PartitionMap> partitions;
   uint32_t position = 0;

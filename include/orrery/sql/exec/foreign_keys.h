@@ -2,6 +2,8 @@
 // they are looked for (docs/design/indexes.md). A key counts once, however many rows have it. Not thread-safe.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -89,10 +91,19 @@ inline bool HasForeignKeys(const PhysicalRowRules& rules) {
 
 // Whether parents of this foreign key can be found by FindParents: values of the two tables look alike in keys.
 bool ParentsHaveKeys(const ForeignKeyUse& use);
+// The part of that which concerns the types of the columns.
+bool HaveLikeKeyTypes(const ForeignKeyUse& use);
 // For each key whether a parent has it. Parents that are found stay until the transaction's end (FOR KEY SHARE, T23).
 // Precondition: ParentsHaveKeys; no NULLs.
 StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use,
                                         std::span<const ForeignKeyChange> changes);
+// As FindParents, if the parent is partitioned: each key is looked for in its partition, which `open_table` locks.
+// Nothing if the keys cannot be derived from the child's values. Precondition: no NULLs.
+using TableOpener = std::function<StatusOr<TablePtr>(DescriptorId)>;
+StatusOr<std::optional<std::vector<bool>>> FindParentsInPartitions(const runtime::Context& context, ExecEnv& env,
+                                                                   const ForeignKeyUse& use,
+                                                                   std::span<const ForeignKeyChange> changes,
+                                                                   const TableOpener& open_table);
 // The parents of several foreign keys at once: true if all are there. False, if one is missing or there is anything
 // else to it: then they have to be looked at one after the other.
 StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all);

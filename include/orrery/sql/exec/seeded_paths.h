@@ -25,6 +25,7 @@ enum class SeededChoice : uint8_t {
   kFlatCentroids,   // a new vector index has its centroids in the descriptor, as before they were stored as rows
   kGatewayBounds,   // a vector search computes the bounds of remote entries on the gateway
   kAllVectorLists,  // a vector search also reads the lists beyond the target's cluster
+  kQueriedParents,  // a foreign key to a partitioned table is checked by a query for each key
 };
 
 // True for about two seeds in three.

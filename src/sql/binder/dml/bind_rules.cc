@@ -36,7 +36,11 @@ Status RowBinder::ForeignKeys(const TablePtr& table, BoundRowRules& out) {
   const auto& own = table->descriptor.foreign_keys;
   for (uint32_t i = 0; i < own.size(); ++i) {
     ASSIGN_OR_RETURN(TablePtr parent, own[i].parent == table->id() ? table : catalog_.UseTable(own[i].parent));
-    out.references.push_back({table, std::move(parent), i});
+    ForeignKeyUse& use = out.references.emplace_back(ForeignKeyUse{table, std::move(parent), i});
+    if (!use.parent->descriptor.is_partitioned()) continue;
+    std::shared_ptr<const PartitionMap>& map = partition_maps_[use.parent->id()];
+    if (!map) map = std::make_shared<PartitionMap>(use.parent->descriptor);
+    use.parent_partitions = map;
   }
   return AddReferencesTo(table, nullptr, out);
 }

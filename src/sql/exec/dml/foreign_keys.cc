@@ -10,6 +10,7 @@
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/text_io.h"
+#include "sql/exec/dml/referenced_keys.h"
 #include "sql/exec/index_entries.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
@@ -213,7 +214,10 @@ std::vector<ForeignKeyWork> ForeignKeyChanges::Take() {
 }
 
 bool ParentsHaveKeys(const ForeignKeyUse& use) {
-  if (use.parent->descriptor.is_partitioned()) return false;
+  return !use.parent->descriptor.is_partitioned() && HaveLikeKeyTypes(use);
+}
+
+bool HaveLikeKeyTypes(const ForeignKeyUse& use) {
   const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
   for (size_t i = 0; i < key.columns.size(); ++i) {
     if (!HaveLikeKeys(ColumnOf(*use.child, key.columns[i]).type, ColumnOf(*use.parent, key.parent_columns[i]).type))
@@ -226,17 +230,13 @@ namespace {
 
 // The row itself is locked, or its entry in the unique index: whoever takes the key away deletes that.
 Status AskForParents(const ForeignKeyUse& use, std::span<const ForeignKeyChange> changes, kv::Batch& batch) {
-  const Table& parent = *use.parent;
-  const ForeignKeyDescriptor& foreign_key = use.child->descriptor.foreign_keys[use.foreign_key];
-  const Table::Index* const index =
-      foreign_key.parent_index ? parent.FindIndex(foreign_key.parent_index) : &parent.indexes[0];
+  const Table::Index* const index = ReferencedIndex(use);
   if (index == nullptr) return InternalError("the index of a foreign key is missing");
   std::vector<size_t> positions;  // in the foreign key, of each part of the index
   for (const Table::KeyPart& part : index->parts) {
-    const auto& columns = foreign_key.parent_columns;
-    const auto column = std::find(columns.begin(), columns.end(), parent.columns()[part.ordinal].id);
-    if (column == columns.end()) return InternalError("the index of a foreign key has another column");
-    positions.push_back(size_t(column - columns.begin()));
+    const std::optional<size_t> position = PositionInKey(use, ReferencedTable(use), part.ordinal);
+    if (!position) return InternalError("the index of a foreign key has another column");
+    positions.push_back(*position);
   }
   for (const ForeignKeyChange& change : changes) {
     std::string key = index->key_prefix;
@@ -253,7 +253,7 @@ bool IsThere(const kv::Response& response) {
 }
 
 bool RefersToIndex(const ForeignKeyUse& use) {
-  return bool(use.child->descriptor.foreign_keys[use.foreign_key].parent_index);
+  return ReferencedIndex(use) != ReferencedTable(use).indexes.data();
 }
 
 // Runs a batch of AskForParents without waiting. False: another transaction is in the way.
@@ -268,7 +268,7 @@ StatusOr<bool> TryLockParents(const runtime::Context& context, ExecEnv& env, con
 // Reads the parents before it locks them, so as not to wait for one that is not committed yet. A row is locked before
 // its index entry, as its writers do.
 Status LockVisibleParents(const runtime::Context& context, ExecEnv& env, const ForeignKeyUse& use, kv::Batch& batch) {
-  const Table& parent = *use.parent;
+  const Table& parent = ReferencedTable(use);
   kv::Batch read;
   for (const kv::Request& request : batch.requests) read.Get(std::get<kv::GetRequest>(request).key);
   RETURN_IF_ERROR(SendKv(context, env, read, &parent));
@@ -317,7 +317,8 @@ StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv
     kv::Batch batch;
     const size_t count = std::min(changes.size() - begin, kKeysAtOnceMax);
     RETURN_IF_ERROR(AskForParents(use, changes.subspan(begin, count), batch));
-    ASSIGN_OR_RETURN(const bool locked, RefersToIndex(use) ? false : TryLockParents(context, env, *use.parent, batch));
+    ASSIGN_OR_RETURN(const bool locked,
+                     RefersToIndex(use) ? false : TryLockParents(context, env, ReferencedTable(use), batch));
     if (!locked) RETURN_IF_ERROR(LockVisibleParents(context, env, use, batch));
     for (const kv::Response& response : batch.responses) found.push_back(IsThere(response));
   }

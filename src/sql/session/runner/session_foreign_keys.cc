@@ -183,7 +183,11 @@ bool MayRejectDefault(const Table& child, const ColumnDescriptor& column) {
 class ForeignKeyEnforcer::Round {
  public:
   Round(const ForeignKeyEnforcer& enforcer, ForeignKeyChanges& changes)
-      : state_(enforcer.state_), runner_(enforcer.runner_), txn_(*enforcer.transaction_.txn), changes_(changes) {}
+      : state_(enforcer.state_),
+        runner_(enforcer.runner_),
+        transaction_(enforcer.transaction_),
+        txn_(*enforcer.transaction_.txn),
+        changes_(changes) {}
 
   // `first`, the number of the first row that has a fault, is meant for 23503.
   Status Settle(const ForeignKeyWork& work, uint64_t& first) {
@@ -312,6 +316,18 @@ class ForeignKeyEnforcer::Round {
       MemoryAccount memory = state_.NewStatementMemory();
       ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
       return FindParents(state_.context, env, use, changes);
+    }
+    if (of_child && use.parent_partitions &&
+        !SeedChooses(state_.settings.hot().execution.seed, SeededChoice::kQueriedParents)) {
+      MemoryAccount memory = state_.NewStatementMemory();
+      ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
+      const auto open = [&](DescriptorId id) -> StatusOr<TablePtr> {
+        ASSIGN_OR_RETURN(const TableUse opened,
+                         transaction_.catalog->OpenTableById(state_.context, id, TableLockMode::kRowShare));
+        return opened.table;
+      };
+      ASSIGN_OR_RETURN(auto found, FindParentsInPartitions(state_.context, env, use, changes, open));
+      if (found) return std::move(*found);
     }
     const ForeignKeyDescriptor& key = work.key();
     const std::vector<Oid> types =
@@ -493,6 +509,7 @@ class ForeignKeyEnforcer::Round {
 
   SessionState& state_;
   StatementRunner& runner_;
+  const SessionTransaction& transaction_;
   kv::Txn& txn_;
   ForeignKeyChanges& changes_;
   uint64_t fault_ = 0;
