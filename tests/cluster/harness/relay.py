@@ -13,10 +13,17 @@ class Relay:
         first = run.free_port_block()
         self.ports = [first + i for i in range(len(targets))]
         routes = [f"{port}:{target}" for port, target in zip(self.ports, targets)]
-        words = [run.bin / "bench_relay", *routes, "--delay-us", delay_us, "--run", run.folder]
+        words = [run.bin / "bench_relay", *routes, "--delay-us", delay_us, "--run", run.folder, "--regions"]
         # It ends with the run, as all that names its folder does.
-        self.process = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        self.process = subprocess.Popen([str(word) for word in words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         text=True)
         assert self.process.stdout is not None
         if self.process.stdout.readline() != "ready\n":
             raise OSError("bench_relay does not start")
+
+    def command(self, line: str) -> None:
+        """One of those that tools/bench/loader/relay.cc lists."""
+        assert self.process.stdin is not None and self.process.stdout is not None
+        print(line, file=self.process.stdin, flush=True)
+        if self.process.stdout.readline() != "done\n":
+            raise OSError(f"bench_relay has refused: {line}")

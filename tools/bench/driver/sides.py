@@ -13,7 +13,7 @@ from harness.run import check
 from harness.servers import Cluster, PostgresServer
 
 from . import metrics
-from .relay import Relay
+from harness.relay import Relay
 
 # As much as a node of ours takes for its version cache: an eighth of the machine's memory.
 SHARED_BUFFERS_MIB = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 8 // 2**20

@@ -1,6 +1,10 @@
 // bench_relay: stands between nodes on one machine as a longer cable would: what comes to one of its ports goes on to
 // another port, in order and some time later, in both directions. One thread serves all connections, so that it takes
-// little of the processors.
+// little of the processors. With --regions it reads commands from standard input, and answers each with a line:
+//
+//   place PID PORT REGION   that process and the target port are in the region, within which nothing is delayed
+//   cut REGION              holds back all that enters or leaves the region
+//   heal                    lets it go on
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -15,7 +19,12 @@
 #include <cstdio>
 #include <cstring>
 #include <deque>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <map>
 #include <memory>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -45,6 +54,8 @@ struct Connection {
   End ends[2];
   int steps_left = 0;  // parts of it that are on their way
   bool failed = false;
+  std::string regions[2];  // of the caller and the target; empty: not known
+  bool is_near() const { return !regions[0].empty() && regions[0] == regions[1]; }
 };
 
 // Bytes on their way; none: the end of the stream.
@@ -67,6 +78,39 @@ sockaddr_in Loopback(int port) {
   return address;
 }
 
+// The socket at the other end of an accepted connection, as /proc/PID/fd names it.
+std::string CallerSocket(int fd) {
+  sockaddr_in own{};
+  sockaddr_in peer{};
+  socklen_t size = sizeof own;
+  if (getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) != 0 ||
+      getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0)
+    return "";
+  const auto port_of = [](const std::string& end) { return std::stoi(end.substr(end.find(':') + 1), nullptr, 16); };
+  for (const char* const path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream table(path);
+    std::string line;
+    for (std::getline(table, line); std::getline(table, line);) {
+      std::istringstream row(line);
+      std::string fields[10];  // the second and third are the addresses, and the last is the inode
+      for (std::string& field : fields) row >> field;
+      if (row && port_of(fields[1]) == ntohs(peer.sin_port) && port_of(fields[2]) == ntohs(own.sin_port))
+        return "socket:[" + fields[9] + "]";
+    }
+  }
+  return "";
+}
+
+bool HasOpened(int pid, const std::string& socket) {
+  std::error_code error;  // the process may end, or close a file, meanwhile
+  std::filesystem::directory_iterator file("/proc/" + std::to_string(pid) + "/fd", error);
+  for (; !error && file != std::filesystem::directory_iterator(); file.increment(error)) {
+    std::error_code closed;
+    if (std::filesystem::read_symlink(*file, closed) == socket) return true;
+  }
+  return false;
+}
+
 class Relay {
  public:
   Relay(const std::vector<Route>& routes, std::chrono::microseconds delay)
@@ -76,6 +120,8 @@ class Relay {
     listeners_.reserve(routes.size());
     for (const Route& route : routes) Listen(route);
   }
+
+  void ReadCommands() { Watch(STDIN_FILENO, EPOLLIN, &cut_); }
 
   [[noreturn]] void Run() {
     constexpr int kEventsMax = 64;
@@ -117,6 +163,7 @@ class Relay {
       (void)!read(timer_, &times, sizeof times);
       return;
     }
+    if (event.data.ptr == &cut_) return Obey();
     for (const Listener& listener : listeners_) {
       if (event.data.ptr == &listener) return Accept(listener);
     }
@@ -124,6 +171,39 @@ class Relay {
     if (end.connection->failed) return;
     if (event.events & (EPOLLIN | EPOLLHUP | EPOLLERR)) Read(end);
     if (event.events & EPOLLOUT) Send(end);
+  }
+
+  // The sender waits for the answer, so there is one command at a time.
+  void Obey() {
+    std::string command;
+    if (!(std::cin >> command)) {  // the owner has no more to say
+      Check(epoll_ctl(poll_, EPOLL_CTL_DEL, STDIN_FILENO, nullptr) == 0, "epoll_ctl");
+      return;
+    }
+    if (command == "place") {
+      int pid = 0;
+      int port = 0;
+      std::string region;
+      std::cin >> pid >> port >> region;
+      regions_of_processes_[pid] = regions_of_ports_[port] = region;
+    } else if (command == "cut") {
+      std::cin >> cut_;
+    } else if (command == "heal") {
+      cut_.clear();
+      parcels_.insert(parcels_.begin(), held_.begin(), held_.end());
+      held_.clear();
+    } else {
+      throw std::runtime_error("'" + command + "' is no command");
+    }
+    std::cout << "done\n" << std::flush;
+  }
+
+  std::string RegionOfCaller(int fd) const {
+    const std::string socket = regions_of_processes_.empty() ? "" : CallerSocket(fd);
+    for (const auto& [pid, region] : regions_of_processes_) {
+      if (HasOpened(pid, socket)) return region;
+    }
+    return "";
   }
 
   void Accept(const Listener& listener) {
@@ -138,6 +218,8 @@ class Relay {
     }
     connections_.push_back(std::make_unique<Connection>());
     Connection& connection = *connections_.back();
+    connection.regions[0] = RegionOfCaller(fd);
+    connection.regions[1] = regions_of_ports_[listener.to];
     const int fds[] = {fd, other};
     for (int i = 0; i < 2; ++i) {
       const int on = 1;
@@ -158,7 +240,8 @@ class Relay {
       if (got < 0) return Fail(*end.connection);
       end.is_read_out = got == 0;
       ++end.connection->steps_left;
-      parcels_.push_back({Clock::now() + delay_, end.connection, to, std::string(buffer.data(), size_t(got))});
+      (end.connection->is_near() ? near_ : parcels_)
+          .push_back({Clock::now() + delay_, end.connection, to, std::string(buffer.data(), size_t(got))});
     }
   }
 
@@ -175,21 +258,23 @@ class Relay {
     if (other.ends_when_sent && other.unsent.empty()) Fail(*end.connection);
   }
 
+  void HandOver(const Parcel& parcel) {
+    Connection& connection = *parcel.connection;
+    --connection.steps_left;
+    if (connection.failed) return Forget(connection);
+    End& end = connection.ends[parcel.to];
+    if (parcel.bytes.empty()) end.ends_when_sent = true;
+    end.unsent += parcel.bytes;
+    Send(end);
+  }
+
   // What is due, in the order in which it came.
   void Deliver() {
-    while (!parcels_.empty() && parcels_.front().due <= Clock::now()) {
-      Parcel parcel = std::move(parcels_.front());
-      parcels_.pop_front();
-      Connection& connection = *parcel.connection;
-      --connection.steps_left;
-      if (connection.failed) {
-        Forget(connection);
-        continue;
-      }
-      End& end = connection.ends[parcel.to];
-      if (parcel.bytes.empty()) end.ends_when_sent = true;
-      end.unsent += parcel.bytes;
-      Send(end);
+    for (; !near_.empty(); near_.pop_front()) HandOver(near_.front());
+    for (; !parcels_.empty() && parcels_.front().due <= Clock::now(); parcels_.pop_front()) {
+      const bool is_cut = !cut_.empty() && std::ranges::count(parcels_.front().connection->regions, cut_) > 0;
+      if (is_cut) held_.push_back(std::move(parcels_.front()));
+      else HandOver(parcels_.front());
     }
     if (parcels_.empty()) return;
     const auto left = std::max(parcels_.front().due - Clock::now(), Clock::duration(1));
@@ -223,6 +308,11 @@ class Relay {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<std::unique_ptr<Connection>> gone_;
   std::deque<Parcel> parcels_;
+  std::deque<Parcel> near_;  // within a region
+  std::deque<Parcel> held_;  // at the border of the region that is cut off
+  std::string cut_;
+  std::map<int, std::string> regions_of_processes_;
+  std::map<int, std::string> regions_of_ports_;
 };
 
 Route ParseRoute(const std::string& text) {
@@ -244,11 +334,14 @@ int Main(int argc, char** argv) {
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
   app.add_option("--run", folder, "The folder of the run that it belongs to, for who looks at the list of processes");
+  bool has_regions = false;
+  app.add_flag("--regions", has_regions, "Read commands that place nodes in regions, and cut these off");
   CLI11_PARSE(app, argc, argv);
   try {
     std::vector<Route> parsed;
     for (const std::string& text : routes) parsed.push_back(ParseRoute(text));
     Relay relay(parsed, std::chrono::microseconds(delay_us));
+    if (has_regions) relay.ReadCommands();
     std::puts("ready");
     std::fflush(stdout);
     relay.Run();

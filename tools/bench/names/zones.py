@@ -11,7 +11,7 @@ import statistics
 import time
 from typing import Any
 
-from driver.relay import Relay
+from harness.relay import Relay
 from harness import pgbench, processes
 from harness.run import check
 from harness.zones import ZonedCluster, outcome
