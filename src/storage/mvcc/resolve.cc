@@ -345,7 +345,8 @@ StatusOr<MvccResolveResult> MvccResolveLocks(OverlayBatch& batch, const LockUpda
     RETURN_IF_ERROR(CollectLocks(batch, update, locks_max, locks, result.resume));
   }
   Resolver resolver(batch, update, stats);
-  if (locks.size() >= Knob("mvcc.resolved_together_min")) {
+  // The lookup of one key does not see the shared locks of other transactions, which may lie between our own.
+  if (!update.end.empty() && locks.size() >= Knob("mvcc.resolved_together_min")) {
     resolver.ReadInOrder(locks);
     const auto goes = [&](const HeldLock& lock) {
       return !lock.follows_other && lock.record->txn.epoch <= update.epoch;
