@@ -306,6 +306,8 @@ kv::KvClientOptions ClientOptions(const NodeOptions& options, const kv::Membersh
   kv::KvClientOptions client;
   client.routing.node = membership.self();
   client.routing.closeness = [&membership](NodeId node) { return membership.Closeness(membership.self(), node); };
+  if (!kv::Locality(options.locality).Region().empty())
+    client.routing.is_distant = [&membership](NodeId node) { return membership.IsDistant(node); };
   client.routing.planted = options.store.planted;
   client.routing.joint_entries = options.store.joint_entries;
   client.table_ranges = options.table_ranges;

@@ -36,7 +36,8 @@ void LogMove(observability::Logger& log, const kv::RangeMove& move, const Status
 }  // namespace
 
 void NodeImpl::BuildBalancer() {
-  rule_keeper_ = std::make_unique<RuleKeeper>(*membership_, version_, client_->database(), *placement_);
+  rule_keeper_ = std::make_unique<RuleKeeper>(*membership_, version_, client_->database(), *placement_,
+                                              client_->sender().global_spans());
   balancer_ = kv::Balancer::Create(
       {options_.store.queue_interval, options_.store.cool_down, int64_t(options_.store.range_bytes_max)},
       {.membership = *membership_,

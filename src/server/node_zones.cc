@@ -39,6 +39,7 @@ void NodeImpl::StartZones(runtime::TaskGroup& group) {
 
 void NodeImpl::ShareZones(sql::SqlServices& services) {
   services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
+  services.region = kv::Locality(options_.locality).Region();
   services.stale_reads = &store_->stale_reads();
   services.is_cut_off = [this] { return IsCutOff(); };
   services.login_access = [this](const runtime::Context& c, DescriptorId database) {

@@ -8,6 +8,14 @@ namespace {
 constexpr Duration kRuleInterval = 1s;
 constexpr Duration kRuleReadTimeout = 30s;
 
+std::vector<kv::Span> GlobalSpansOf(const kv::SpanRules& rules) {
+  std::vector<kv::Span> spans;
+  for (const kv::SpanRule& one : rules) {
+    if (one.rule.is_global) spans.push_back(one.span);
+  }
+  return spans;
+}
+
 }  // namespace
 
 void RuleKeeper::OnSchemaChange(bool has_placement) {
@@ -48,6 +56,7 @@ void RuleKeeper::Run(const runtime::Context& context) {
       }
     }
     if (rules) placement_.SetRules(rules);
+    if (rules && version_.IsActive(kv::Feature::kStandingLeases)) global_spans_.Set(GlobalSpansOf(*rules));
   }
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "orrery/kv/client/database.h"
+#include "orrery/kv/client/global_spans.h"
 #include "orrery/kv/placement/placement.h"
 
 namespace orrery::server {
@@ -12,8 +13,12 @@ class RuleKeeper {
  public:
   // The arguments outlive it.
   RuleKeeper(const kv::Membership& membership, const kv::ClusterVersion& version, kv::Database& database,
-             kv::MembershipPlacement& placement)
-      : membership_(membership), version_(version), database_(database), placement_(placement) {}
+             kv::MembershipPlacement& placement, kv::GlobalSpans& global_spans)
+      : membership_(membership),
+        version_(version),
+        database_(database),
+        placement_(placement),
+        global_spans_(global_spans) {}
 
   void Run(const runtime::Context& context);
   void OnSchemaChange(bool has_placement);
@@ -28,6 +33,7 @@ class RuleKeeper {
   const kv::ClusterVersion& version_;
   kv::Database& database_;
   kv::MembershipPlacement& placement_;
+  kv::GlobalSpans& global_spans_;
   std::atomic<bool> is_outdated_{true};
   std::atomic<bool> has_rules_{true};  // or may have
   std::atomic<int64_t> changed_ns_{0};

@@ -42,6 +42,8 @@ inline constexpr Row kTable[] = {
     {"client.buffered_batch_keys_max", 512, 4, 4096},
     // A transaction with more rows sends them as intents.
     {"client.buffered_keys_max", 1024, 16, 4096},
+    {"client.buffered_bytes_max", 1 << 20, 4 << 10, 4 << 20},
+    {"client.local_checks_max", 100'000, 2, 1'000'000},
     // More writes are sent as intents before the commit.
     {"client.staged_writes_max", 256, 2, 4096},
     {"client.caches_lent_rows", 1, 0, 1},

@@ -46,10 +46,12 @@ class Activity {
   void BeginWait(WaitEvent event) { ++waiters_[size_t(event)]; }
   void EndWait(WaitEvent event, Duration duration);
   void CountRequest() { requests_.fetch_add(1, std::memory_order_relaxed); }
+  void CountDistantRequest() { distant_requests_.fetch_add(1, std::memory_order_relaxed); }  // to another region
 
-  // Both only grow.
+  // These only grow.
   Duration waited(WaitEvent event) const { return Duration(waited_ns_[size_t(event)].load()); }
   uint64_t requests() const { return requests_.load(); }
+  uint64_t distant_requests() const { return distant_requests_.load(); }
 
   bool is_traced() const { return is_traced_.load(); }
   void StartTrace() { is_traced_ = true; }
@@ -60,6 +62,7 @@ class Activity {
   std::array<std::atomic<int32_t>, kWaitEventCount> waiters_{};
   std::array<std::atomic<int64_t>, kWaitEventCount> waited_ns_{};
   std::atomic<uint64_t> requests_{0};
+  std::atomic<uint64_t> distant_requests_{0};
   std::atomic<bool> is_traced_{false};
   Mutex mutex_{"activity"};
   std::vector<TraceSpan> spans_ ABSL_GUARDED_BY(mutex_);

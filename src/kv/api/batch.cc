@@ -46,6 +46,12 @@ bool IsPlainRead(const BatchRequest& request) {
   });
 }
 
+bool IsUnlockedRead(const BatchRequest& request) {
+  return !request.requests.empty() && std::ranges::all_of(request.requests, [](const Request& one) {
+    return ReadsOnly(one) || std::holds_alternative<RefreshRequest>(one);
+  });
+}
+
 bool HasWrites(const BatchRequest& batch) { return std::ranges::any_of(batch.requests, IsWrite); }
 
 std::string DebugString(const BatchRequest& request) {

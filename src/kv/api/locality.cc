@@ -47,6 +47,16 @@ int64_t Locality::Closeness(const Locality& other) const {
   return closeness;
 }
 
+std::string_view Locality::Region() const {
+  constexpr std::string_view kKey = "region=";
+  const auto tier = std::ranges::find_if(tiers_, [&](const std::string& one) { return one.starts_with(kKey); });
+  return tier == tiers_.end() ? std::string_view() : std::string_view(*tier).substr(kKey.size());
+}
+
+bool Locality::IsDistantFrom(const Locality& other) const {
+  return !Region().empty() && !other.Region().empty() && Region() != other.Region();
+}
+
 std::string Locality::Domain(size_t depth) const {
   std::string text;
   for (size_t i = 0; i < std::min(depth, tiers_.size()); ++i) text += (i == 0 ? "" : ",") + tiers_[i];

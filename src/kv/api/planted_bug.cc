@@ -98,6 +98,8 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kNeverRelays, "never-relays"},
     {PlantedBug::kRetakesLostLocks, "retakes-lost-locks"},
     {PlantedBug::kSkipsVoidDeletions, "skips-void-deletions"},
+    {PlantedBug::kStaleGlobalReads, "stale-global-reads"},
+    {PlantedBug::kTrustsLocalChecks, "trusts-local-checks"},
 };
 
 }  // namespace

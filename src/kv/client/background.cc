@@ -34,6 +34,8 @@ void Background::Start(const runtime::Context& context) {
   for (int i = 0; i < kBorrowers; ++i) {
     tasks_->Spawn({.name = "read loans"}, [this](const runtime::Context& c) { return RunBorrower(c); });
   }
+  tasks_->Spawn({.name = "standing leases"},
+                [this](const runtime::Context& c) { return sender_.RenewStandingLeases(c); });
   tasks_->Spawn({.name = "remote calls"}, [this](const runtime::Context& c) -> Status {
     for (;;) {
       RETURN_IF_ERROR(c.runtime().scheduler().SleepFor(c, RemoteCalls::kReviewInterval));

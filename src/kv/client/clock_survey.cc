@@ -6,6 +6,7 @@
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/runtime/scheduler.h"
 #include "orrery/runtime/transport.h"
@@ -44,39 +45,47 @@ StatusOr<std::string> ClockSurvey::Serve(std::string_view request) {
   return wire::Encode(reading);
 }
 
-Status ClockSurvey::Advance(const runtime::Context& context) {
+Status ClockSurvey::Advance(const runtime::Context& context, Scope scope) {
   if (planted_ == PlantedBug::kStaleSnapshots) return OkStatus();
+  const auto may_overtake = [](const PeerSilence& peer) { return peer.is_distant && peer.is_ahead; };
+  if (scope == Scope::kRegion && std::ranges::any_of(deps_.peers(), may_overtake)) scope = Scope::kCluster;
   {
     const runtime::MutexLock lock(mutex_);
-    const uint64_t wanted = begun_ + 1;  // a round that is running may have read a clock too early
-    while (is_running_ && succeeded_ < wanted) RETURN_IF_ERROR(ended_.Wait(context, mutex_));
-    if (succeeded_ >= wanted) return OkStatus();
-    is_running_ = true;
-    ++begun_;
+    Rounds& rounds = rounds_.at(size_t(scope));
+    const uint64_t wanted = rounds.begun + 1;  // a round that is running may have read a clock too early
+    while (rounds.is_running && rounds.succeeded < wanted) RETURN_IF_ERROR(ended_.Wait(context, mutex_));
+    if (rounds.succeeded >= wanted) return OkStatus();
+    rounds.is_running = true;
+    ++rounds.begun;
   }
-  Status status = RunRound(context);
+  Status status = RunRound(context, scope);
   const runtime::MutexLock lock(mutex_);
-  if (status.ok()) succeeded_ = begun_;
-  is_running_ = false;
+  Rounds& rounds = rounds_.at(size_t(scope));
+  if (status.ok()) rounds.succeeded = rounds.begun;
+  rounds.is_running = false;
   ended_.NotifyAll();
   return status;
 }
 
-Status ClockSurvey::RunRound(const runtime::Context& context) {
+Status ClockSurvey::RunRound(const runtime::Context& context, Scope scope) {
   HybridClock& clock = deps_.clock;
   const Timestamp limit = clock.UncertaintyLimit(clock.Now());
   const MonoTime begun = context.runtime().clock().MonoNow();
   const runtime::Context limited = context.WithTimeout(clock.max_offset());
   std::vector<NodeId> asked;
   std::set<NodeId> silent;
+  bool leaves_region = false;
   for (const PeerSilence& peer : deps_.peers()) {
-    if (!peer.has_store) continue;
+    if (!peer.has_store || (peer.is_distant && scope == Scope::kRegion)) continue;
     if (IsSilent(peer)) silent.insert(peer.node);
     else asked.push_back(peer.node);
+    leaves_region = leaves_region || peer.is_distant;
   }
+  if (leaves_region && context.activity() != nullptr) context.activity()->CountDistantRequest();
   const StatusOr<std::vector<Reading>> readings = Exchange(limited, asked);
   const auto agrees = [&](const Reading& reading) { return std::ranges::includes(reading.silent, silent); };
-  if (!readings.ok() || !std::ranges::all_of(*readings, agrees) || !CannotCommit(limited, silent)) {
+  if (!readings.ok() || !std::ranges::all_of(*readings, agrees) ||
+      !CannotCommit(limited, silent, powerless_.at(size_t(scope)))) {
     ORRERY_PROBE(context.runtime(), "client: a snapshot waits for the clock offset");
     const Duration left(limit.wall_ns - clock.PhysicalNowNs());
     return context.runtime().scheduler().SleepFor(context, std::clamp(left, Duration(0), 2 * clock.max_offset()));
@@ -108,19 +117,19 @@ StatusOr<std::vector<ClockSurvey::Reading>> ClockSurvey::Exchange(const runtime:
 
 // Nodes that no other node has heard can have committed only on a range of which they are the majority. They cannot
 // gain one without ending their silence, so the answer is cached for less time than a new silence takes.
-bool ClockSurvey::CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent) {
+bool ClockSurvey::CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent, Powerless& known) {
   if (silent.empty()) return true;
   const MonoTime now = context.runtime().clock().MonoNow();
-  if (silent != powerless_ || now >= powerless_until_) {
+  if (silent != known.nodes || now >= known.until) {
     const auto ranges = sender_.ListRanges(context, {std::string(kMinKey), std::string(kMaxKey)});
     const auto is_theirs = [&](const RangeDescriptor& range) {
       const auto is_silent = [&](const ReplicaDescriptor& replica) { return silent.contains(replica.node); };
       return size_t(std::ranges::count_if(range.replicas, is_silent)) * 2 > range.VoterCount();
     };
     if (!ranges.ok() || std::ranges::any_of(*ranges, is_theirs)) return false;
-    powerless_ = silent;
+    known.nodes = silent;
   }
-  powerless_until_ = now + kSilenceMax;
+  known.until = now + kSilenceMax;
   return true;
 }
 

@@ -2,6 +2,7 @@
 // afterwards needs no uncertainty interval (T42; docs/design/transactions.md, "Certain snapshots"). Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <set>
 #include <string>
@@ -23,20 +24,34 @@ class ClockSurvey {
   }
   // Whether this is the cluster's only node, whose clock is always past all commits.
   bool IsAlone();
+  // T49: kRegion omits the nodes of other regions, unless one of their clocks is ahead by more than its distance.
+  enum class Scope : uint8_t { kCluster, kRegion };
   // Takes one round trip, or the maximum clock offset if a node has just failed. Concurrent calls share a round. Fails
   // only if the context ends. Precondition: is_available().
-  Status Advance(const runtime::Context& context);
+  Status Advance(const runtime::Context& context, Scope scope);
   // The handler of runtime::Method::kClockSurvey.
   StatusOr<std::string> Serve(std::string_view request);
 
  private:
   struct Reading;
-  Status RunRound(const runtime::Context& context);
+  // The rounds of each scope are separate, so that a region's round never waits for a distant node.
+  struct Rounds {
+    bool is_running = false;
+    uint64_t begun = 0;
+    uint64_t succeeded = 0;
+  };
+  // Nodes that were found to have a majority of no range. It belongs to the running round of its scope.
+  struct Powerless {
+    std::set<NodeId> nodes;
+    MonoTime until;
+  };
+
+  Status RunRound(const runtime::Context& context, Scope scope);
   StatusOr<std::vector<Reading>> Exchange(const runtime::Context& context, const std::vector<NodeId>& nodes);
   bool IsSilent(const PeerSilence& peer) const {
     return peer.silence > std::max(2 * deps_.clock.max_offset(), kSilenceMax);
   }
-  bool CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent);
+  bool CannotCommit(const runtime::Context& context, const std::set<NodeId>& silent, Powerless& known);
 
   const KvClientDeps deps_;
   const NodeId self_;
@@ -47,13 +62,8 @@ class ClockSurvey {
 
   runtime::Mutex mutex_{"clock_survey"};
   runtime::CondVar ended_;
-  bool is_running_ ABSL_GUARDED_BY(mutex_) = false;
-  uint64_t begun_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t succeeded_ ABSL_GUARDED_BY(mutex_) = 0;
-
-  // These belong to the running round: nodes that were found to have a majority of no range.
-  std::set<NodeId> powerless_;
-  MonoTime powerless_until_;
+  std::array<Rounds, 2> rounds_ ABSL_GUARDED_BY(mutex_);  // by scope
+  std::array<Powerless, 2> powerless_;
 };
 
 }  // namespace orrery::kv

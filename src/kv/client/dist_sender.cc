@@ -225,7 +225,7 @@ BatchResponse DistSender::SendToRange(const runtime::Context& context, BatchRequ
   request.header.generation = range.generation;
   request.header.gateway = options_.node;
   request.header.may_borrow = uint8_t(Borrower::kNobody);
-  if (request.header.read_from != ReadFrom::kLeaseholder) {
+  if (request.header.read_from != ReadFrom::kLeaseholder || global_spans_.any()) {
     if (auto response = ReadFromNearest(context, request, location)) return std::move(*response);
   }
   Fetch fetch;
@@ -330,6 +330,8 @@ BatchResponse DistSender::Ask(const runtime::Context& context, NodeId node, cons
   if (silence_ && silence_(node) > kSilenceMax) {
     return ErrorResponse(UnavailableError("node " + ToString(node) + " has not been heard of lately"));
   }
+  if (options_.is_distant && context.activity() != nullptr && options_.is_distant(node))
+    context.activity()->CountDistantRequest();
   const RemoteCalls::Call call(*calls_, context, node, request.header.range,
                                IsRetrySafe(request) ? RemoteCalls::Repeat::kSafe : RemoteCalls::Repeat::kUnsafe);
   const Borrower borrower{request.header.may_borrow};

@@ -9,6 +9,8 @@ namespace orrery::kv {
 
 std::optional<BatchResponse> DistSender::ReadFromNearest(const runtime::Context& context, BatchRequest& request,
                                                          const RangeLocation& location) {
+  if (auto response = ReadStanding(context, request, location)) return response;
+  if (request.header.read_from == ReadFrom::kLeaseholder) return std::nullopt;
   if (version_ && !version_->IsActive(Feature::kZones)) {
     if (request.header.read_from == ReadFrom::kNearest) return std::nullopt;
     return ErrorResponse({Code::kUnavailable, kNoLeaseholderState, "follower reads need a finalized upgrade"});

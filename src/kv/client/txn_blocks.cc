@@ -21,6 +21,7 @@ Status TxnCoordinator::EndBlock(const Batch& batch, const BatchResponse& respons
   if (response.error) return ToStatus(*response.error);
   NoteReads(batch.requests, response.responses);
   buffer_.NoteSent(batch.requests);
+  checks_.NoteWritten(batch.requests, last_sequence_);
   return OkStatus();
 }
 

@@ -213,6 +213,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     const auto* del = std::get_if<DeleteRequest>(&batch.requests[i]);
     if (del && del->is_move) buffer_.NoteMove(last_sequence_, del->departures[0]);
   }
+  checks_.NoteWritten(batch.requests, last_sequence_);
   batch.responses.assign(batch.requests.size(), EmptyResponse{});
   return Buffered::kDone;
 }

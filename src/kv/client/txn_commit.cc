@@ -81,7 +81,9 @@ StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context
 }
 
 EndTxnRequest TxnCoordinator::EndRequest() {
-  return {.outcome = TxnStatus::kCommitted, .lock_spans = locks_.Normalised(), .deadline = deadline_};
+  return {.outcome = TxnStatus::kCommitted,
+          .lock_spans = locks_.Normalised(),
+          .deadline = std::min(deadline_, checks_.confirmed_until())};
 }
 
 bool FitsOnePhase(const Batch& batch) {
@@ -95,7 +97,7 @@ Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batc
   env_.CheckPriority(priority_, batch);
   RETURN_IF_ERROR(CheckUsable());
   // Beside locks that the commit confirms nothing may be held: such writes have conditions of their own.
-  const bool in_one_phase = locks_.empty() || (!left_locks_ && !buffer_.HoldsAny());
+  const bool in_one_phase = checks_.empty() && (locks_.empty() || (!left_locks_ && !buffer_.HoldsAny()));
   if (in_one_phase && FitsOnePhase(batch) && !HasColdRequests(batch)) return CommitInOnePhase(context, batch);
   RETURN_IF_ERROR(Run(context, batch));
   return Commit(context);
@@ -158,6 +160,7 @@ Status TxnCoordinator::Commit(const runtime::Context& context) {
   RETURN_IF_ERROR(blocks_.Drain(context));
   RETURN_IF_ERROR(CheckUsable());
   RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
+  if (buffer_.has_unsent()) RETURN_IF_ERROR(KeepChecks(context, Checks::kConfirm));
   if (buffer_.has_unsent()) return CommitBuffered(context);
   // T23: the writes have left as intents, and without what was locked in memory before them.
   if (has_writes() && buffer_.has_unconfirmed()) RETURN_IF_ERROR(Flush(context));
@@ -218,6 +221,10 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
     request_.requests.pop_back();
     return commit_on_many_ranges();
   }
+  if (checks_.HaveExpired(status)) {
+    VoidRequests();
+    return CommitInTwoPhases(context);
+  }
   return Failed(request_.requests, first_sequence, LostLock(status, txn().meta));
 }
 
@@ -263,6 +270,7 @@ Status TxnCoordinator::ReadWhereWritten(const runtime::Context& context) {
 
 Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
+  RETURN_IF_ERROR(KeepChecks(context, Checks::kConfirm));
   request_.requests.clear();
   request_.requests.emplace_back(EndRequest());
   request_.header.wait = WaitPolicy::kBlock;
@@ -292,6 +300,10 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
         return ResolveAmbiguity(context, error);
       NumberRequests();
       continue;
+    }
+    if (checks_.HaveExpired(error)) {
+      RETURN_IF_ERROR(KeepChecks(context, Checks::kLock));
+      return CommitWrites(context);  // once: no check is left that could expire
     }
     if (retry && retry->aborted()) state_ = State::kAborted;
     if (!retry) state_ = State::kFailed;

@@ -78,6 +78,7 @@ TxnCoordinator::TxnCoordinator(CoordinatorEnv env, const TxnOptions& options)
       priority_(options.priority),
       owner_(options.owner),
       refreshes_(options.refreshes),
+      survey_scope_(options.is_regional ? ClockSurvey::Scope::kRegion : ClockSurvey::Scope::kCluster),
       locks_(env.options.span_bytes_max),
       savepoints_(env.options.span_bytes_max),
       reads_(env.options.span_bytes_max) {
@@ -118,6 +119,8 @@ void TxnCoordinator::Reset() {
   write_sequences_.clear();
   buffer_.Clear();
   lock_times_ = {};
+  checks_.Clear();
+  request_.header.writes_global_tables = false;
   left_locks_ = left_only_row_locks_ = false;
   locks_.Clear();
   reads_.Clear();
@@ -186,6 +189,9 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
     writes |= WritesRows(request);
+    if (env_.sender.global_spans().any() && LockOf(request) != LockStrength::kKeyShared &&
+        env_.sender.global_spans().Contains(KeySpanOf(request, request_.header).start))
+      request_.header.writes_global_tables = true;
     // A one-phase commit has nothing to resolve, so what has to be resolved rules it out.
     if (TakesReplicatedLocks(request)) {
       const bool is_of_row = KeySpanOf(request, request_.header).start >= UserDataStart();
@@ -306,7 +312,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
     return InvalidArgumentError("a transaction's batch holds reads and writes only");
   }
   if (env_.options.cold && HasColdRequests(batch)) return RunWithColdRows(context, *env_.options.cold, *this, batch);
-  if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunConfirmed(context, batch);
+  if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunChecks(context, batch);
   if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
   // What waits here was written after the view was opened.
   const bool as_viewed =
@@ -378,6 +384,7 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   NoteReads(batch.requests, response.responses);
   if (isolation_ == IsolationLevel::kReadCommitted) newer_.Note(batch.requests, response.responses);
   buffer_.NoteSent(batch.requests);
+  checks_.NoteWritten(batch.requests, first_sequence);
   batch.responses = std::move(response.responses);
   if (MayBuffer()) NoteHeld(batch);
   return OkStatus();
@@ -438,6 +445,7 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
   for (int resends = 0;; ++resends) {
     BatchHeader header;
     header.txn = txn();
+    header.writes_global_tables = request_.header.writes_global_tables;
     header.txn->meta.sequence = view != 0 ? view : last_sequence_ + 1;
     const StatusOr<std::vector<Span>> covered = reads.read(header);
     if (covered.ok()) {
@@ -488,6 +496,7 @@ Status TxnCoordinator::Recover(const runtime::Context& context, const Status& er
 Status TxnCoordinator::Refresh(const runtime::Context& context, Timestamp to) {
   BatchRequest refresh;
   refresh.header.txn = txn();
+  refresh.header.writes_global_tables = request_.header.writes_global_tables;
   refresh.header.txn->read_ts = to;
   refresh.header.txn->meta.write_ts.Forward(to);
   for (const Span& span : reads_.spans()) {
@@ -567,6 +576,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   write_sequences_.clear();
   buffer_.Clear();
   lock_times_ = {};
+  checks_.Clear();
   reads_.Clear();
   txn_has_read_ = false;
   statement_has_read_ = false;

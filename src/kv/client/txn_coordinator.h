@@ -25,6 +25,7 @@
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
 #include "kv/client/concurrent_blocks.h"
+#include "kv/client/locks/local_checks.h"
 #include "kv/client/locks/lock_times.h"
 #include "kv/client/newer_versions.h"
 #include "kv/client/read_set.h"
@@ -181,6 +182,11 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   void AppendBuffered(std::vector<Request>& out) const;
   Status CommitBuffered(const runtime::Context& context);
 
+  // txn_checks.cc
+  Status RunChecks(const runtime::Context& context, Batch& batch);
+  enum class Checks : uint8_t { kConfirm, kLock };
+  Status KeepChecks(const runtime::Context& context, Checks how);
+
   // txn_parallel.cc
   EndTxnRequest StagingOf(const std::vector<Request>& requests);
   Status CommitInParallel(const runtime::Context& context, BatchResponse& response);
@@ -211,6 +217,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   const int32_t priority_;
   const uint32_t owner_;
   const bool refreshes_;
+  const ClockSurvey::Scope survey_scope_;
   bool is_certain_ = false;  // T42: the clock has passed every commit that the client can know of
   State state_ = State::kOpen;
   Status failed_with_;    // the error of the last batch that has led to kFailed
@@ -222,6 +229,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   bool left_only_row_locks_ = false;  // and all of these are locks on users' rows, such as those of FOR UPDATE
   SpanSet locks_;
   LockTimes lock_times_;
+  LocalChecks checks_;
   Savepoints savepoints_;
   uint32_t replicated_sequence_ = 0;   // of the first request of the last batch that left intents or replicated locks
   std::optional<SequenceRange> rewritten_;  // of the blocks that were voided, and written again under later numbers

@@ -89,7 +89,8 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
     state_ = State::kFinished;
     return AmbiguousError("the coordinator has died");
   }
-  if (response.error && buffer_.has_unsent() && MayPassAsIntents(ToStatus(*response.error)) &&
+  const Status failure = response.error ? ToStatus(*response.error) : OkStatus();
+  if (!failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || checks_.HaveExpired(failure)) &&
       WithdrawCommit(context)) {
     VoidRequests();
     return CommitInTwoPhases(context);

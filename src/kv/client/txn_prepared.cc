@@ -50,6 +50,7 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   // T23: no gateway will claim or confirm a lock that stays in memory.
   const bool has_unconfirmed = buffer_.has_unconfirmed() && !Planted(PlantedBug::kPreparesUnconfirmed);
   if (buffer_.has_unsent() || has_unconfirmed) RETURN_IF_ERROR(Flush(context));
+  RETURN_IF_ERROR(KeepChecks(context, Checks::kLock));
   if (heartbeat_) {
     Batch locks = ReplicateRowLocks(*heartbeat_);
     RETURN_IF_ERROR(Run(context, locks));

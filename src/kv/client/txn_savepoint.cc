@@ -59,6 +59,7 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   }
   buffer_.RollbackTo(savepoint);
   lock_times_.RollBackTo(savepoint);
+  checks_.RollBackTo(savepoint);
   auto& ignored = txn().ignored;
   std::erase_if(ignored, [&](const SequenceRange& range) { return range.first > savepoint; });
   // The list travels with every request, so a loop that catches errors must not lengthen it without need.

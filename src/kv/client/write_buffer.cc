@@ -9,7 +9,8 @@ namespace orrery::kv {
 
 constexpr size_t kKeysMostly = 4;  // of a transaction that writes
 
-WriteBuffer::WriteBuffer() : limits_{.keys_max = Knob("client.buffered_keys_max"), .bytes_max = size_t{1} << 20} {}
+WriteBuffer::WriteBuffer()
+    : limits_{.keys_max = Knob("client.buffered_keys_max"), .bytes_max = Knob("client.buffered_bytes_max")} {}
 
 void WriteBuffer::Clear() {
   entries_.clear();

@@ -342,9 +342,19 @@ std::vector<PeerSilence> Membership::Peers() const {
   std::vector<PeerSilence> peers;
   for (const auto& [id, peer] : peers_) {
     const MonoTime heard = peer.sound.value_or(std::max(peer.known_since, started_));
-    peers.push_back({id, now - heard, peer.descriptor.role != NodeRole::kSql});
+    peers.push_back({.node = id,
+                     .silence = now - heard,
+                     .has_store = peer.descriptor.role != NodeRole::kSql,
+                     .is_distant = peer.locality.IsDistantFrom(locality_),
+                     .is_ahead = peer.clock_offset.value_or(Duration(0)) > peer.round_trip / 2});
   }
   return peers;
+}
+
+bool Membership::IsDistant(NodeId node) const {
+  const runtime::MutexLock lock(mutex_);
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.locality.IsDistantFrom(locality_);
 }
 
 Duration Membership::SilenceOf(NodeId node) const {

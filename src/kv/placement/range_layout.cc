@@ -74,12 +74,30 @@ PlacementAction RangeLayout::ImproveVoters(NodeId leaseholder) const {
   return action;
 }
 
+std::vector<std::string> RangeLayout::NonVoterLocations() const {
+  std::vector<std::string> locations = rule_.non_voters;
+  if (!rule_.is_global) return locations;
+  std::set<std::string_view> served{""};
+  for (const ReplicaDescriptor& voter : voters_) {
+    if (NodeOf(voter.node).stays()) served.insert(NodeOf(voter.node).locality.Region());
+  }
+  for (const PlacementNode& node : nodes_) {
+    const auto is_here = [&](const std::string& location) { return node.locality.IsIn(location); };
+    if (node.stays() && std::ranges::any_of(rule_.non_voters, is_here)) served.insert(node.locality.Region());
+  }
+  for (const PlacementNode& node : nodes_) {
+    if (node.stays() && served.insert(node.locality.Region()).second)
+      locations.push_back("region=" + std::string(node.locality.Region()));
+  }
+  return locations;
+}
+
 // Narrow locations choose first, so that "eu" does not take the only replica in "eu-a".
 RangeLayout::NonVoterMatch RangeLayout::MatchNonVoters() const {
   NonVoterMatch match;
   std::ranges::copy_if(range_.replicas, std::back_inserter(match.surplus),
                        [](const ReplicaDescriptor& replica) { return replica.type == ReplicaType::kNonVoter; });
-  std::vector<std::string> locations = rule_.non_voters;
+  std::vector<std::string> locations = NonVoterLocations();
   std::ranges::stable_sort(locations, {}, [&](const std::string& location) {
     return std::ranges::count_if(nodes_, [&](const PlacementNode& node) { return node.locality.IsIn(location); });
   });

@@ -37,6 +37,8 @@ class RangeLayout {
     std::vector<std::string> missing;
     std::vector<ReplicaDescriptor> surplus;
   };
+  // Those of the rule and, for a global table, the regions that would have no replica.
+  std::vector<std::string> NonVoterLocations() const;
   NonVoterMatch MatchNonVoters() const;
   const PlacementNode* FindFreeNode(std::string_view location) const;
 

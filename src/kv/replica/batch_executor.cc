@@ -95,8 +95,7 @@ struct BatchExecutor::Attempt {
 };
 
 BatchResponse BatchExecutor::Send(const runtime::Context& context, const BatchRequest& batch) {
-  if (batch.requests.size() == 1 && std::holds_alternative<RecallLoanRequest>(batch.requests[0]))
-    return follower_reads_.GiveBackLoan();
+  if (batch.requests.size() == 1 && IsOfKind(batch.requests[0], CommandKind::kLoan)) return ServeLoan(context, batch);
   const ActiveRequest active(activity_, batch);
   BatchResponse response;
   if (ReadAtOnce(context, batch, response)) return response;
@@ -113,6 +112,17 @@ BatchResponse BatchExecutor::Send(const runtime::Context& context, const BatchRe
     failed.txn->uncertainty_limit = failed.txn->read_ts;
   }
   return failed;
+}
+
+// Neither request is load that the lease should follow.
+BatchResponse BatchExecutor::ServeLoan(const runtime::Context& context, const BatchRequest& batch) {
+  if (const auto* recall = std::get_if<RecallLoanRequest>(&batch.requests[0]))
+    return follower_reads_.GiveBackLoan(*recall);
+  const ActiveRequest active(activity_);
+  activity_.PreventQuiescence();
+  BatchResponse response;
+  const Status status = follower_reads_.RenewStanding(context, batch, response);
+  return status.ok() ? response : Fail(status, batch);
 }
 
 BatchResponse BatchExecutor::Fail(const Status& status, const BatchRequest&) const {
@@ -309,8 +319,10 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
   }
   const auto read = [this, &context](const BatchRequest& look) { return Send(context, look); };
   Status status = sequencer_.Admit(context, *attempt.request, nullptr, read);
+  bool has_excluded = false;  // its keys from the standing leases, since it acquired its latches
   while (status.ok()) {
     bool lent = false;
+    bool must_exclude = false;
     {
       const StateLock lock(state_);
       status = state_.CheckRouting(lock, batch);  // R1: under latches
@@ -326,11 +338,14 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
       }
       lent = status.ok() && attempt.writes &&
              follower_reads_.MustRecall(lock, *attempt.request, host_.mono_clock().MonoNow());
-      if (status.ok() && !lent) ChooseTimestamps(lock, batch, attempt);
+      must_exclude = status.ok() && attempt.writes && !has_excluded && follower_reads_.standing().HasHolders(lock);
+      if (status.ok() && !lent && !must_exclude) ChooseTimestamps(lock, batch, attempt);
     }
     if (lent) status = follower_reads_.RecallLoans(context);
+    if (status.ok() && must_exclude) status = follower_reads_.standing().Exclude(context, *attempt.request);
     if (!status.ok()) break;
-    if (lent) continue;
+    has_excluded = has_excluded || must_exclude;
+    if (lent || must_exclude) continue;
     if (attempt.read_ts <= attempt.gc_threshold && ReadsVersions(batch)) {
       status = Status(Code::kOutOfRange, "72000", "snapshot too old: its versions were collected");
       break;
@@ -424,6 +439,7 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
     }
     if (const auto* conflict = status.payload<storage::LockConflictError>()) {
       status = sequencer_.Admit(context, *attempt.request, &conflict->locks, read);
+      has_excluded = false;
       // A commit that was waited for may lie above the timestamp chosen here: choose anew, or an acknowledged
       // write would be missed (there is no uncertainty interval for such a batch).
       if (status.ok() && !batch.header.txn && batch.header.ts.IsZero() &&

@@ -56,6 +56,7 @@ class BatchExecutor {
 
  private:
   struct Attempt;  // one evaluation of a batch
+  BatchResponse ServeLoan(const runtime::Context& context, const BatchRequest& batch);
   BatchResponse Fail(const Status& status, const BatchRequest& batch) const;
   bool MayServeAt(Timestamp ts);
   bool ReadAtOnce(const runtime::Context& context, const BatchRequest& batch, BatchResponse& response);

@@ -18,6 +18,7 @@ Status Replica::Freeze(const runtime::Context& context, const FreezeRecord& free
   Status status = sequencer_.AcquireLatches(context, *request);
   if (status.ok() && state_.descriptor()->generation != generation) status = AbortedError("the range has changed");
   if (status.ok()) status = follower_reads_.RecallLoans(context);
+  if (status.ok()) status = follower_reads_.standing().Exclude(context, *request);
   if (!status.ok()) {
     sequencer_.Abandon(*request);
     return status;

@@ -184,14 +184,10 @@ void StoreImpl::Stop(StopMode mode) {
 BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchRequest& request) {
   if (!request.header.range && eval::IsOnePhase(request)) return CommitTogether(context, request);  // ranges led here
   ReplicaPtr replica = Find(request.header.range);
-  if (deps_.on_recall && !request.requests.empty() && std::holds_alternative<RecallLoanRequest>(request.requests[0])) {
-    deps_.on_recall(request.header.range);
-    if (!replica || !replica->initialised()) {
-      BatchResponse response;
-      response.responses.emplace_back(EmptyResponse{});
-      response.now = deps_.clock.Now();
-      return response;
-    }
+  if (const auto* recall = request.requests.empty() ? nullptr : std::get_if<RecallLoanRequest>(&request.requests[0])) {
+    if (deps_.on_recall) deps_.on_recall(request.header.range);
+    if (replica) return replica->follower_reads().GiveBackLoan(*recall);
+    return {.responses = {EmptyResponse{}}, .now = deps_.clock.Now()};
   }
   if (!replica || !replica->initialised()) {
     BatchResponse response;
@@ -204,10 +200,12 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
   }
   if (const ReadFrom from = request.header.read_from; from != ReadFrom::kLeaseholder) {
     BatchResponse response;
-    // A follower's answer to kNearest would make the sender take it for the leaseholder.
-    if ((from == ReadFrom::kClosedOnly || replica->OwnsLease()) && closed_.Read(*replica, request, response))
+    if (from == ReadFrom::kStandingLease && replica->follower_reads().standing().Read(request, response))
       return response;
-    if (from == ReadFrom::kClosedOnly) {
+    // A follower's answer to kNearest would make the sender take it for the leaseholder.
+    const bool may_be_closed = from == ReadFrom::kClosedOnly || (from == ReadFrom::kNearest && replica->OwnsLease());
+    if (may_be_closed && closed_.Read(*replica, request, response)) return response;
+    if (from != ReadFrom::kNearest) {
       response.error = KvError{NotLeaseholderError{replica->range(), {}}, std::nullopt};
       if (const auto range = replica->descriptor(); range->generation > request.header.generation)
         response.error->detail = RangeKeyMismatchError{{*range}};

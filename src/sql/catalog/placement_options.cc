@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_set.h"
@@ -15,7 +16,18 @@ constexpr std::string_view kPlacementPrefix = "orrery.";
 constexpr size_t kLocationsMax = 16;
 constexpr size_t kLocationsBytesMax = 1024;
 
-Status SetPlacementValue(std::string_view name, std::string_view value, kv::PlacementRule& rule) {
+// A rule, and what else the options and settings say about it.
+struct Placement : kv::PlacementRule {
+  bool survives_zone_only = false;
+
+  kv::PlacementRule Resolve() const {
+    kv::PlacementRule rule = *this;
+    if (survives_zone_only && !is_global && regions.empty() && !lease_region.empty()) rule.regions = {lease_region};
+    return rule;
+  }
+};
+
+Status SetPlacementValue(std::string_view name, std::string_view value, Placement& rule) {
   const auto invalid = [&](const std::string& detail) {
     return Status(Code::kInvalidArgument, "22023",
                   "invalid value for parameter \"" + std::string(name) + "\": \"" + std::string(value) + "\"")
@@ -25,6 +37,17 @@ Status SetPlacementValue(std::string_view name, std::string_view value, kv::Plac
     if (value != "3" && value != "5" && value != "7") return invalid("Valid values are 3, 5, and 7.");
     rule.voters = size_t(value[0] - '0');
     return OkStatus();
+  }
+  if (name.ends_with("survive")) {
+    if (value != "zone" && value != "region") return invalid("Valid values are \"zone\" and \"region\".");
+    rule.survives_zone_only = value == "zone";
+    return OkStatus();
+  }
+  if (name == "global") {
+    const std::string word = absl::AsciiStrToLower(absl::string_view(value.data(), value.size()));
+    rule.is_global = word == "on" || word == "true" || word == "yes" || word == "1";
+    const bool is_off = word == "off" || word == "false" || word == "no" || word == "0";
+    return rule.is_global || is_off ? OkStatus() : invalid("Valid values are \"on\" and \"off\".");
   }
   std::vector<std::string> locations = kv::SplitLocations(value.substr(0, kLocationsBytesMax));
   if (locations.size() > kLocationsMax || value.size() > kLocationsBytesMax)
@@ -36,7 +59,7 @@ Status SetPlacementValue(std::string_view name, std::string_view value, kv::Plac
   return OkStatus();
 }
 
-void ApplyPlacement(const std::vector<std::string>& assignments, kv::PlacementRule& rule) {
+void ApplyPlacement(const std::vector<std::string>& assignments, Placement& rule) {
   for (const std::string_view assignment : assignments) {
     if (!IsPlacementOption(assignment) && !IsPlacementSetting(assignment)) continue;
     const size_t equals = assignment.find('=');
@@ -53,6 +76,7 @@ class RuleInheritance {
     Relation& relation = relations_[table.id];
     relation.options = table.options;
     relation.storages = {table.storage};
+    relation.is_sequence = table.kind == RelationKind::kSequence;
     const SchemaDescriptor* const schema = names.FindSchema(table.schema);
     relation.database = schema ? names.FindDatabase(schema->database) : nullptr;
     if (table.is_partition && !table.parents.empty()) relation.parent = &relations_[table.parents[0]];
@@ -68,12 +92,13 @@ class RuleInheritance {
   std::map<DescriptorId, kv::PlacementRule> ByStorage() const {
     std::map<DescriptorId, kv::PlacementRule> rules;
     for (const auto& [id, relation] : relations_) {
-      kv::PlacementRule rule;
+      Placement rule;
       if (relation.database) ApplyPlacement(relation.database->settings, rule);
       std::vector<const Relation*> chain;  // bounded, because the descriptors are not from one snapshot
       for (const Relation* at = &relation; at && chain.size() < relations_.size(); at = at->parent) chain.push_back(at);
       for (; !chain.empty(); chain.pop_back()) ApplyPlacement(chain.back()->options, rule);
-      for (const DescriptorId storage : relation.storages) rules[storage] = rule;
+      rule.is_global = rule.is_global && !relation.is_sequence;  // its counter is read only to be written
+      for (const DescriptorId storage : relation.storages) rules[storage] = rule.Resolve();
     }
     return rules;
   }
@@ -84,6 +109,7 @@ class RuleInheritance {
     const Relation* parent = nullptr;
     std::vector<std::string> options;
     std::vector<DescriptorId> storages;
+    bool is_sequence = false;
   };
   std::map<DescriptorId, Relation> relations_;
 };
@@ -103,11 +129,24 @@ kv::SpanRules JoinNeighbours(const std::map<DescriptorId, kv::PlacementRule>& by
 
 bool IsPlacementOption(std::string_view option) {
   const std::string_view name = option.substr(0, option.find('='));
-  return name == "replicas" || name == "regions" || name == "lease_region" || name == "non_voters";
+  return name == "replicas" || name == "regions" || name == "lease_region" || name == "non_voters" || name == "global";
 }
 
 bool IsPlacementSetting(std::string_view setting) {
-  return setting.starts_with(kPlacementPrefix) && IsPlacementOption(setting.substr(kPlacementPrefix.size()));
+  if (!setting.starts_with(kPlacementPrefix)) return false;
+  const std::string_view name = setting.substr(0, setting.find('=')).substr(kPlacementPrefix.size());
+  return name == "survive" || (name != "global" && IsPlacementOption(name));
+}
+
+std::string_view HomeRegionOf(const TableDescriptor& table) {
+  constexpr std::string_view kOption = "lease_region=";
+  constexpr std::string_view kTier = "region=";
+  for (std::string_view option : table.options) {
+    if (!option.starts_with(kOption)) continue;
+    option.remove_prefix(kOption.size());
+    return option.substr(option.starts_with(kTier) ? kTier.size() : 0);
+  }
+  return {};
 }
 
 bool HasPlacement(const Table* table, const Access& names) {
@@ -118,7 +157,7 @@ bool HasPlacement(const Table* table, const Access& names) {
 }
 
 Status CheckPlacementValue(std::string_view name, std::string_view value) {
-  kv::PlacementRule unused;
+  Placement unused;
   return SetPlacementValue(name, value, unused);
 }
 

@@ -109,6 +109,8 @@ Session::~Session() {
 Status Session::ApplyStart(const SessionStart& start, AccessPtr access) {
   names_.Enter(state_.slot->database(), state_.slot->pid());
   if (state_.shared.services.offers_tls) RETURN_IF_ERROR(state_.settings.SetDefault("ssl", "on"));
+  if (const std::string& region = state_.shared.services.region; !region.empty())
+    RETURN_IF_ERROR(state_.settings.SetDefault("orrery.gateway_region", region));
   const size_t sessions_max = std::min<size_t>(state_.shared.limits.sessions_max, INT32_MAX);
   RETURN_IF_ERROR(state_.settings.SetDefault("max_connections", std::to_string(sessions_max)));
   const RoleId role = access->Find(start.user)->id;

@@ -20,11 +20,13 @@ enum class WaitPolicy : uint8_t {
   kReadCommitted = 3,  // reads outside transactions: what is committed below locks, whatever becomes of these
 };
 
-// Which replicas may serve a plain read at a given timestamp outside a transaction (docs/design/zones.md).
+// Which replicas may serve a plain read. Those that rely on a closed timestamp do so only at a given timestamp outside
+// a transaction (docs/design/zones.md).
 enum class ReadFrom : uint8_t {
-  kLeaseholder = 0,
+  kLeaseholder = 0,  // or the holder of a follower read lease
   kNearest = 1,     // a nearer one whose closed timestamp allows it, or else the leaseholder
   kClosedOnly = 2,  // any whose closed timestamp allows it; it never waits for a leaseholder
+  kStandingLease = 3,  // only the holder of a standing lease in the sender's region (docs/design/regions.md)
 };
 
 struct BatchHeader {
@@ -42,6 +44,7 @@ struct BatchHeader {
   uint8_t may_borrow = 0;        // 1: the gateway has a replica of the range and would answer such reads itself
   uint64_t lock_timeout_ns = 0;  // how long to wait for any one lock before LockConflictError; 0: no limit
   ReadFrom read_from = ReadFrom::kLeaseholder;
+  bool writes_global_tables = false;  // not sent: the transaction does, so no standing lease may serve it (T47)
   template <class V>
   void Visit(V& v) {
     v(1, range);
@@ -72,7 +75,19 @@ struct ReadLoan {
   RaftIndex applied;
   Timestamp read_max;
   uint64_t duration_ns = 0;
-  template <class V> void Visit(V& v) { v(1, lease); v(2, applied); v(3, read_max); v(4, duration_ns); }
+  // A standing lease covers all plain reads of the range with this descriptor, except for the keys being written.
+  RangeGeneration generation{};
+  std::vector<Span> excluded{};
+  bool is_standing() const { return bool(generation); }
+  template <class V>
+  void Visit(V& v) {
+    v(1, lease);
+    v(2, applied);
+    v(3, read_max);
+    v(4, duration_ns);
+    v(5, generation);
+    v(6, excluded);
+  }
 };
 
 struct BatchResponse {
@@ -90,6 +105,8 @@ struct BatchResponse {
 
 // Reads by key, without locks or transaction, now: what a leaseholder answers at once, and may lend.
 bool IsPlainRead(const BatchRequest& request);
+// Whether the batch only reads or refreshes rows, and locks none: what a standing lease can serve.
+bool IsUnlockedRead(const BatchRequest& request);
 // The span a request touches: where it is routed and latched.
 Span SpanOf(const Request& request, const BatchHeader& header);
 // Whether any of its requests needs a proposal.

@@ -62,6 +62,7 @@ enum class Feature : uint32_t {
   kStandby = 24,              // ClusterDescriptor::is_standby
   kSpanWork = 25,             // nodes run parts of large jobs and queries for each other
   kOrderedCounters = 26,      // sequences have a holder, and transaction IDs come from a counter
+  kStandingLeases = 26,       // global tables (docs/design/regions.md)
 };
 // Of clusters that say nothing: no record, no field.
 inline constexpr uint32_t kFirstClusterVersion = 1;

@@ -17,7 +17,7 @@ enum class CommandKind : uint8_t {
   kConflict,   // concerns the record or the locks of another transaction, and is no load of a client
   kUpkeep,     // removes versions that no reader can see any more
   kAdmin,      // is executed by the leaseholder's store, and is the only request of its batch
-  kRecall,     // is sent to a follower
+  kLoan,       // grants or recalls a follower read lease, and is the only request of its batch
 };
 
 // T6: what the timestamp cache and the transaction must remember as read.

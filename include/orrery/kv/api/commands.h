@@ -186,10 +186,26 @@ struct AdminChangeReplicasRequest {
 // Ends a node's follower read leases on the range (docs/design/read_loans.md).
 struct RecallLoanRequest {
   static constexpr CommandTraits kTraits{
-      17, "RecallLoan", CommandKind::kRecall, Reads::kNothing, Proposes::kNo, Idempotent::kYes};
+      17, "RecallLoan", CommandKind::kLoan, Reads::kNothing, Proposes::kNo, Idempotent::kYes};
+  std::vector<Span> spans{};  // if there are any, it only excludes them from the node's standing leases
   static KeySpan Keys() { return {}; }
   template <class V>
-  void Visit(V&) {}
+  void Visit(V& v) {
+    v(1, spans);
+  }
+};
+
+// Requests a standing lease on the key's range for the gateway's replica. The response has none if there is no such
+// replica, or if the range lease is about to move.
+struct RenewLoanRequest {
+  static constexpr CommandTraits kTraits{
+      23, "RenewLoan", CommandKind::kLoan, Reads::kNothing, Proposes::kNo, Idempotent::kYes};
+  std::string key;
+  KeySpan Keys() const { return {key}; }
+  template <class V>
+  void Visit(V& v) {
+    v(1, key);
+  }
 };
 
 // A request is encoded under the number in its traits, and a response under its position in the variant.
@@ -198,7 +214,7 @@ using RequestVariant =
                  EndTxnRequest, HeartbeatTxnRequest, PushTxnRequest, ResolveIntentRequest, RefreshRequest, GcRequest,
                  AdminSplitRequest, AdminTransferLeaseRequest, AdminChangeReplicasRequest, BackfillRequest,
                  ChangeManyRequest, InsertManyRequest, RecallLoanRequest, ExportRequest, QueryIntentRequest,
-                 RecoverTxnRequest>;
+                 RecoverTxnRequest, RenewLoanRequest>;
 using Request = OutOfLine<RequestVariant>;
 // The response to RecoverTxn is that to a push, with what is left to resolve of a committed transaction.
 using ResponseVariant = std::variant<EmptyResponse, GetResponse, ScanResponse, EndTxnResponse, PushTxnResponse,

@@ -20,6 +20,10 @@ class Locality {
   bool IsIn(std::string_view location) const;
   // Zero if no tier is shared. A shared tier outweighs all smaller ones, even when summed over the replicas of a range.
   int64_t Closeness(const Locality& other) const;
+  // The value of the tier "region"; empty if there is none.
+  std::string_view Region() const;
+  // Whether both have a region, and these differ.
+  bool IsDistantFrom(const Locality& other) const;
   // The first `depth` tiers, as text.
   std::string Domain(size_t depth) const;
   size_t depth() const { return tiers_.size(); }

@@ -21,6 +21,8 @@ struct PeerSilence {
   NodeId node;
   Duration silence{0};  // since its last message, or since it became known
   bool has_store = true;
+  bool is_distant = false;  // it is in another region
+  bool is_ahead = false;    // its last message arrived, by this node's clock, before it was sent by its own
 };
 
 // Thread-safe. Must not block.

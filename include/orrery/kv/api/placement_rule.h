@@ -16,6 +16,7 @@ struct PlacementRule {
   std::vector<std::string> regions;     // of the voters; empty: anywhere
   std::string lease_region;             // empty: anywhere
   std::vector<std::string> non_voters;  // one replica in each
+  bool is_global = false;               // every region has a replica, and all replicas hold standing leases
 
   bool Allows(const Locality& voter) const;
   bool Prefers(const Locality& leaseholder) const { return lease_region.empty() || leaseholder.IsIn(lease_region); }

@@ -125,6 +125,9 @@ enum class PlantedBug : uint8_t {
   kRetakesLostLocks,     // T33: a transaction is granted a lock again that it has lost to another
   // Runs of deleted keys.
   kSkipsVoidDeletions,  // T30: a block of deletions that was rolled back to a savepoint is skipped by later scans
+  // Regions.
+  kStaleGlobalReads,   // I26: a write does not exclude its keys from the standing leases
+  kTrustsLocalChecks,  // T48: a commit does not confirm the foreign key checks that took no lock
 };
 
 struct PlantedBugName {

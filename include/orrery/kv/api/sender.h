@@ -18,6 +18,11 @@ inline constexpr Duration kLoanMax = 75ms;
 inline constexpr Duration kLoanMin = 10ms;
 // So long before its end a borrower that is read from asks for the next one.
 inline constexpr Duration kLoanRenewal = 25ms;
+// Standing leases (docs/design/regions.md). One lasts no longer than the range lease, and is renewed well before that.
+inline constexpr Duration kStandingLeaseMax = 800ms;
+inline constexpr Duration kStandingRenewal = 200ms;
+// T48: a row that is read under a standing lease keeps its value for this long after the reader's timestamp.
+inline constexpr Duration kStandingMargin = 100ms;
 // Who would answer reads of the range in its leaseholder's place: BatchHeader::may_borrow. Older releases say 1 and 2,
 // and take what is lent for the whole range: they are lent nothing.
 enum class Borrower : uint8_t {

@@ -70,6 +70,7 @@ struct TxnOptions {
   Timestamp read_at = {};
   ReadFrom read_from = ReadFrom::kLeaseholder;  // with read_at
   bool refreshes = false;  // REPEATABLE READ: a conflict moves the snapshot if nothing that was read has changed
+  bool is_regional = false;  // T49: MakeCertain does not wait for other regions
 };
 
 // Who may want to go back to a savepoint.

@@ -17,6 +17,7 @@
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/planted_bug.h"
 #include "orrery/kv/api/sender.h"
+#include "orrery/kv/client/global_spans.h"
 #include "orrery/kv/client/range_cache.h"
 #include "orrery/kv/hlc/hybrid_clock.h"
 #include "orrery/runtime/runtime.h"
@@ -58,6 +59,7 @@ struct DistSenderOptions {
   bool joint_entries = false;                     // StoreOptions': commits go whole to the node that leads their ranges
   PlantedBug planted = PlantedBug::kNone;         // of the whole client (planted_bug.h)
   std::function<int64_t(NodeId)> closeness = {};  // Locality::Closeness to this node; null: all are alike
+  std::function<bool(NodeId)> is_distant = {};    // Locality::IsDistantFrom this node; null: none is
 };
 
 // Plain reads by key of ranges that other nodes lead, in batches (docs/design/read_loans.md).
@@ -101,6 +103,9 @@ class DistSender : public Sender {
   // agrees. `due` is called, by whoever reads, when it is time for that, and must not wait.
   void Borrow(const runtime::Context& context, BatchRequest& read);
   void OnLoanDue(std::function<void(BatchRequest)> due) { on_loan_due_ = std::move(due); }
+  GlobalSpans& global_spans() { return global_spans_; }
+  // Renews the standing leases of this node's replicas until the context ends.
+  Status RenewStandingLeases(const runtime::Context& context);
   // A leaseholder takes back what it has lent of the range to this node.
   void GiveBack(RangeId range, MonoTime now);
   size_t lent_bytes() const;  // of rows without a replica here
@@ -130,6 +135,10 @@ class DistSender : public Sender {
                 BatchResponse& response, Fetch& fetch);
   bool ReadKept(const runtime::Context& context, const BatchRequest& request, BatchResponse& response, Fetch& fetch);
   Borrower BorrowerOf(const RangeDescriptor& range) const;
+  // dist_sender_standing.cc. Nothing if the leaseholder must be asked.
+  std::optional<BatchResponse> ReadStanding(const runtime::Context& context, BatchRequest& request,
+                                            const RangeLocation& location);
+  void RenewStandingLease(const runtime::Context& context, std::string key);
   // dist_sender_followers.cc. Nothing if the leaseholder must be asked.
   std::optional<BatchResponse> ReadFromNearest(const runtime::Context& context, BatchRequest& request,
                                                const RangeLocation& location);
@@ -164,6 +173,7 @@ class DistSender : public Sender {
   std::atomic<uint64_t> reads_asked_{0};
   std::atomic<uint64_t> commits_staged_{0};
   RangeCache cache_;
+  GlobalSpans global_spans_;
   const std::unique_ptr<LentRows> rows_;
   const std::unique_ptr<RemoteCalls> calls_;
 };

@@ -144,6 +144,7 @@ class Membership final : public NodeLiveness {
   NodeLife LifeOf(NodeId node) const override;
   NodeId self() const { return id_; }
   int64_t Closeness(NodeId a, NodeId b) const;  // Locality::Closeness
+  bool IsDistant(NodeId node) const;            // Locality::IsDistantFrom this node
   // A message of the node came in, whichever.
   void NoteHeard(NodeId node);
   // Since when nothing at all was heard of it; zero for this node, and for one that was never heard.

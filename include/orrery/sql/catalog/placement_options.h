@@ -15,6 +15,9 @@ namespace orrery::sql {
 bool IsPlacementOption(std::string_view option);
 bool IsPlacementSetting(std::string_view setting);
 
+// The table's own `lease_region`; empty if it has none.
+std::string_view HomeRegionOf(const TableDescriptor& table);
+
 // Whether the table, which may be null, or any database has a rule.
 bool HasPlacement(const Table* table, const Access& names);
 

@@ -104,6 +104,7 @@ struct SqlServices {
   // Writes a line of the log. May be empty.
   std::function<void(const LoggedStatement&)> log_statement = {};
   bool offers_tls = false;  // SHOW ssl
+  std::string region = {};  // of this node's locality, if it has one
   // For the planner's cost of network round trips. May be empty: there is one node.
   std::function<size_t()> node_count = {};
   // Null: queries run row by row on this node, and in memory only.

@@ -9,7 +9,7 @@ namespace orrery::kv::eval {
 
 template <class Command>
 inline constexpr bool kIsEvaluated =
-    Command::kTraits.kind != CommandKind::kAdmin&& Command::kTraits.kind != CommandKind::kRecall;
+    Command::kTraits.kind != CommandKind::kAdmin&& Command::kTraits.kind != CommandKind::kLoan;
 
 void DeclareLatches(LatchSet& latches, const GetRequest& request);
 StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request);

@@ -148,7 +148,7 @@ Status RangeLease::BeginHandOver(ReplicaId target, LeaseMove move, MonoTime now)
   {
     const StateLock lock(state_);
     follower_reads_.StopLending(lock);  // until the lease turns out to stay
-    if ((serving && sequencer_.concurrency(lock).lock_count() > 0) || follower_reads_.lent(lock).over_at() > now) {
+    if ((serving && sequencer_.concurrency(lock).lock_count() > 0) || follower_reads_.granted(lock).until > now) {
       const Duration patience = host_.limits().election_timeout / (move == LeaseMove::kRequired ? 2 : 10);
       leaving_ = Leaving{.target = target, .move = move, .patience = now + patience};
       gate_.Close(lock, now + 2 * host_.limits().election_timeout);
@@ -165,9 +165,9 @@ Status RangeLease::TransferNow(ReplicaId target, MonoTime now) {
   Timestamp lent_until;
   {
     const StateLock lock(state_);
-    ORRERY_ASSERT(follower_reads_.lent(lock).over_at() <= now,
+    ORRERY_ASSERT(follower_reads_.granted(lock).until <= now,
                   "I26: a lease leaves when nobody reads on its behalf any more");
-    lent_until = follower_reads_.lent(lock).read_max();
+    lent_until = follower_reads_.granted(lock).read_max;
   }
   host_.clock().Forward(lent_until);
   const Status status = group_.raft()->TransferLeadership(target, now);
@@ -184,7 +184,7 @@ Status RangeLease::TransferNow(ReplicaId target, MonoTime now) {
 bool RangeLease::MayContinueHandOver(const StateLock& lock, MonoTime now) const {
   if (!leaving_) return false;
   if (leaving_->proposed) return IsHandOverApplied();
-  return sequencer_.concurrency(lock).idle() && follower_reads_.lent(lock).over_at() <= now;
+  return sequencer_.concurrency(lock).idle() && follower_reads_.granted(lock).until <= now;
 }
 
 // In each cycle while the lease is leaving.
@@ -202,7 +202,7 @@ void RangeLease::ContinueHandOver(MonoTime now) {
   bool idle = false;
   {
     const StateLock lock(state_);
-    if (follower_reads_.lent(lock).over_at() > now) return;  // soon, and nothing is lent any more
+    if (follower_reads_.granted(lock).until > now) return;  // soon, and nothing is lent any more
     idle = sequencer_.concurrency(lock).idle();
     if (idle) locks = sequencer_.ExportLocks(lock, "", Knob("locks.handover_bytes_max"));
   }

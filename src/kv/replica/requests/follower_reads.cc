@@ -105,12 +105,44 @@ StatusOr<Timestamp> FollowerReads::RecallFrom(const runtime::Context& context, N
   return read_max;
 }
 
+LeaseBound FollowerReads::granted(const StateLock& lock) const {
+  LeaseBound bound = standing_.granted(lock);
+  bound.Extend({lent_(lock).over_at(), lent_(lock).read_max()});
+  return bound;
+}
+
+Status FollowerReads::RenewStanding(const runtime::Context& context, const BatchRequest& batch,
+                                    BatchResponse& response) {
+  // B29. The promise must cover a whole lease until the next renewal, and takes a round trip to a quorum.
+  constexpr Duration kPromiseAhead = kStandingLeaseMax + kStandingMargin + 2 * kStandingRenewal;
+  if (gate_.IsLeaving()) RETURN_IF_ERROR(gate_.WaitForAdmission(context));
+  RETURN_IF_ERROR(gate_.AwaitLease(context));
+  const int64_t physical_ns = host_.clock().PhysicalNowNs();
+  const Timestamp wanted{physical_ns + kPromiseAhead.count(), 0};
+  if (!gate_.IsPromised(physical_ns + kPromiseAhead.count() / 3)) {
+    RETURN_IF_ERROR(gate_.WaitForPromise(context, wanted));
+  } else if (!gate_.IsPromised(wanted.wall_ns - kStandingRenewal.count())) {
+    gate_.RequestPromise(wanted);
+  }
+  RETURN_IF_ERROR(gate_.CheckLease());
+  const StateLock lock(state_);
+  RETURN_IF_ERROR(state_.CheckRouting(lock, batch));
+  response.responses.emplace_back(EmptyResponse{});
+  if (batch.header.generation < lock->descriptor->generation) response.descriptors.push_back(*lock->descriptor);
+  if (lends_.load(std::memory_order_relaxed) && lock->descriptor->FindNode(batch.header.gateway))
+    response.loan = standing_.Grant(lock, batch.header.gateway, gate_.lease());
+  response.now = host_.clock().Peek();
+  return OkStatus();
+}
+
 // ---- The borrower's side.
 
-BatchResponse FollowerReads::GiveBackLoan() {
+BatchResponse FollowerReads::GiveBackLoan(const RecallLoanRequest& recall) {
   BatchResponse response;
   response.responses.emplace_back(EmptyResponse{});
-  if (!Planted(host_, PlantedBug::kKeepsLoans)) {
+  if (!recall.spans.empty()) {
+    standing_.NoteExcluded(recall.spans);
+  } else if (!Planted(host_, PlantedBug::kKeepsLoans)) {
     const StateLock lock(state_);
     borrowed_(lock).GiveBack(host_.mono_clock().MonoNow());
     borrowed_until_ns_.store(0, std::memory_order_release);
@@ -122,6 +154,7 @@ BatchResponse FollowerReads::GiveBackLoan() {
 }
 
 void FollowerReads::AcceptLoan(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
+  if (loan.is_standing()) return standing_.Accept(loan, asked_at);
   const StateLock lock(state_);
   if (lock->retired || !lock->descriptor || MustBeReplaced(fitness_.own()) ||
       !borrowed_(lock).Take(part, loan, asked_at))

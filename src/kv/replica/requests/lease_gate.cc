@@ -14,11 +14,15 @@ Status LeaseGate::AwaitLease(const runtime::Context& context) {
   return CheckLease();
 }
 
+void LeaseGate::RequestPromise(Timestamp ts) {
+  inbox_.Post(PromiseWanted{ts.wall_ns + 1});
+  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
+}
+
 Status LeaseGate::WaitForPromise(const runtime::Context& context, Timestamp ts) {
   if (IsPromised(ts.wall_ns)) return OkStatus();
   const int64_t wanted = ts.wall_ns + 1;
-  inbox_.Post(PromiseWanted{wanted});
-  inbox_.Schedule(ReplicaInbox::Urgency::kNow);
+  RequestPromise(ts);
   const runtime::Context limited = context.WithTimeout(host_.limits().proposal_timeout);
   const StateLock lock(state_);
   while (lease_.promised_ns() < wanted && lease_.is_serving()) RETURN_IF_ERROR(lock.Wait(limited, lease_changed_));

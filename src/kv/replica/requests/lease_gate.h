@@ -36,6 +36,8 @@ class LeaseGate {
   bool IsPromised(int64_t wall_ns) const {
     return lease_.promised_ns() > wall_ns || Planted(host_, PlantedBug::kServesPastLease);
   }
+  // Asks a quorum for a promise above `ts`, without waiting for it.
+  void RequestPromise(Timestamp ts);
   // Also returns OK when the lease is lost, so the caller must check it.
   Status WaitForPromise(const runtime::Context& context, Timestamp ts);
 

@@ -8,7 +8,7 @@ bool IsExport(const BatchRequest& batch) {
 
 void RequestActivity::NoteWork(const BatchRequest& batch) {
   if (IsExport(batch)) return;
-  batches_since_tick_.fetch_add(1, std::memory_order_relaxed);
+  PreventQuiescence();
   if (!batch.header.gateway || batch.requests.empty() || !lease_.is_owned()) return;
   // Cleanup comes from any node, and would hide where the clients are.
   const Request& first = batch.requests[0];

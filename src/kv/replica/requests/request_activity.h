@@ -29,6 +29,7 @@ class RequestActivity {
   void End() { active_.fetch_sub(1); }
   // Counts a client's batch as work, which the lease may follow. An export is not work.
   void NoteWork(const BatchRequest& batch);
+  void PreventQuiescence() { batches_since_tick_.fetch_add(1, std::memory_order_relaxed); }
 
   bool has_requests() const { return active_.load() > 0; }
   bool is_quiet() const { return is_quiet_.load(); }

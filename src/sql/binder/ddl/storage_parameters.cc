@@ -35,6 +35,7 @@ constexpr Parameter kParameters[] = {
     {"regions", Kind::kPlacement, Of::kTable},
     {"lease_region", Kind::kPlacement, Of::kTable},
     {"non_voters", Kind::kPlacement, Of::kTable},
+    {"global", Kind::kPlacement, Of::kTable},
     {"toast_tuple_target", Kind::kInt, Of::kTable, 128, 8160},
     {"user_catalog_table", Kind::kBool, Of::kTable},
     {"vacuum_index_cleanup", Kind::kAuto, Of::kBoth},

@@ -106,7 +106,9 @@ class Rounds {
     ASSIGN_OR_RETURN(const auto targets, FindLeaseholders(unread_.List(count), count, *fragment_.table, state_));
     std::map<NodeId, Call> calls;
     for (const SpanTarget& target : targets) {
-      const NodeId node = CanSendTo(target.range.leaseholder) ? target.range.leaseholder : node_.node;
+      // A replica in this region serves the rows of a global table.
+      const bool is_near = node_.sender.global_spans().any() && node_.sender.global_spans().Contains(target.span.start);
+      const NodeId node = !is_near && CanSendTo(target.range.leaseholder) ? target.range.leaseholder : node_.node;
       if (!calls.contains(node) && calls.size() >= tasks_max) break;
       Assignment& assignment = calls[node].assignment;
       assignment.spans.push_back(target.span);

@@ -176,6 +176,8 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.regions", K::kString, "", "Shows where the database's voting replicas may be.", kShown},
       {"orrery.lease_region", K::kString, "", "Shows where the database's leaseholders should be.", kShown},
       {"orrery.non_voters", K::kString, "", "Shows where the database has non-voting replicas.", kShown},
+      {"orrery.survive", K::kString, "", "Shows whether the database survives the loss of a zone or a region.", kShown},
+      {"orrery.gateway_region", K::kString, "", "Shows the region of the node that serves the session.", kShown},
       {"orrery.memory_quota", K::kInt, "0", "Shows the memory that a role or database may use on each node.", kShown,
        false, "", 0, 2147483647, "MB"},
       {"orrery.temp_file_quota", K::kInt, "0", "Shows the temporary files that a role or database may have.", kShown,

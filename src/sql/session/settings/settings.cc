@@ -649,6 +649,7 @@ void Settings::RefreshLogging() {
                   logging.min_sample_duration;
   hot_.tracks_activity = !is("track_activities", "off");
   hot_.takes_certain_snapshots = !is("orrery.certain_snapshots", "off");
+  hot_.has_regions = is("orrery.survive", "zone") || is("orrery.survive", "region");
   hot_.replays_transactions = is("orrery.replay_transactions", "on");
 }
 

@@ -161,6 +161,7 @@ class Settings {
     Logging logging;
     bool tracks_activity = true;
     bool takes_certain_snapshots = true;
+    bool has_regions = false;  // the database says what it survives
     bool replays_transactions = false;
     bool is_replica = false;  // session_replication_role
     bool quotes_all_identifiers = false;

@@ -42,12 +42,13 @@ void CurrentTransaction::NeedTransaction() {
 kv::Txn& CurrentTransaction::OpenTxn() {
   if (state() == SessionTransaction::State::kNone) BeginTransaction(SessionTransaction::State::kImplicit);
   if (!txn) {
-    txn = !read_at.IsZero()
-              ? BeginPastTxn(session_state_, *this)
-              : session_state_.shared.services.database.Begin({.isolation = isolation,
-                                                               .name = "sql",
-                                                               .owner = uint32_t(session_state_.slot->pid()),
-                                                               .refreshes = session_state_.replay.attempt > 0});
+    const kv::TxnOptions options{.isolation = isolation,
+                                 .name = "sql",
+                                 .owner = uint32_t(session_state_.slot->pid()),
+                                 .refreshes = session_state_.replay.attempt > 0,
+                                 .is_regional = session_state_.settings.hot().has_regions};
+    txn = !read_at.IsZero() ? BeginPastTxn(session_state_, *this)
+                            : session_state_.shared.services.database.Begin(options);
     if (catalog) catalog->SetTxn(txn.get());
     // It fails only with the request's context, and then so does the first read.
     if (in_block() && isolation != kv::IsolationLevel::kReadCommitted)

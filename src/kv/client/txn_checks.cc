@@ -1,0 +1,91 @@
+// How a TxnCoordinator checks foreign keys against global tables without leaving its region (T48, local_checks.h).
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "kv/client/txn_coordinator.h"
+#include "orrery/base/ignore_error.h"
+#include "orrery/base/knobs.h"
+
+namespace orrery::kv {
+namespace {
+
+constexpr size_t kCheckedAtOnceMax = 1000;
+
+// Returns the responses if all of the keys have a value under a standing lease, and nothing otherwise.
+std::vector<Response> FindUnderLease(const runtime::Context& context, DistSender& sender, BatchRequest read,
+                                     std::span<const std::string_view> keys) {
+  read.header.read_from = ReadFrom::kStandingLease;
+  for (const std::string_view key : keys) read.requests.emplace_back(GetRequest{.key = std::string(key)});
+  BatchResponse response = sender.Route(context, read, DistSender::Pieces::kMany);
+  if (response.error) IgnoreError(ToStatus(*response.error), "the leaseholder is asked instead");
+  const auto has_value = [](const Response& one) {
+    const auto* const found = std::get_if<GetResponse>(&one);
+    return found != nullptr && found->value.has_value();
+  };
+  if (response.error || response.responses.size() != keys.size() || !std::ranges::all_of(response.responses, has_value))
+    return {};
+  return std::move(response.responses);
+}
+
+}  // namespace
+
+Status TxnCoordinator::RunChecks(const runtime::Context& context, Batch& batch) {
+  const GlobalSpans& global = env_.sender.global_spans();
+  if (!global.any() || request_.header.writes_global_tables || view_sequence_ != 0 ||
+      checks_.size() >= Knob("client.local_checks_max"))
+    return RunConfirmed(context, batch);
+  std::vector<std::string_view> keys;
+  std::vector<bool> is_local;
+  Batch rest;
+  rest.wait = batch.wait;
+  rest.lock_timeout = batch.lock_timeout;
+  for (const Request& request : batch.requests) {
+    const auto* const get = std::get_if<GetRequest>(&request);
+    is_local.push_back(get != nullptr && get->durability == LockDurability::kConfirmed &&
+                       get->lock == LockStrength::kKeyShared && global.Contains(get->key));
+    if (is_local.back()) keys.emplace_back(get->key);
+    else rest.requests.push_back(request);
+  }
+  std::vector<Response> found;
+  if (!keys.empty()) found = FindUnderLease(context, env_.sender, {.header = {.txn = txn()}}, keys);
+  if (found.empty()) return RunConfirmed(context, batch);
+  ORRERY_PROBE(context.runtime(), "client: a foreign key is checked under a standing lease");
+  ++last_sequence_;
+  for (const std::string_view key : keys) checks_.Add(key, last_sequence_);
+  if (!rest.requests.empty()) RETURN_IF_ERROR(RunConfirmed(context, rest));
+  auto next_found = found.begin();
+  auto next_other = rest.responses.begin();
+  for (const bool local : is_local) batch.responses.push_back(std::move(local ? *next_found++ : *next_other++));
+  return OkStatus();
+}
+
+// Whatever cannot be confirmed under a lease is locked at the leaseholder, which also finds a row that is gone.
+Status TxnCoordinator::KeepChecks(const runtime::Context& context, Checks how) {
+  if (checks_.empty() || Planted(PlantedBug::kTrustsLocalChecks)) return OkStatus();
+  const std::vector<std::string_view> keys = checks_.Unprotected();
+  const auto part_at = [&](size_t first) {
+    return std::span(keys).subspan(first, std::min(kCheckedAtOnceMax, keys.size() - first));
+  };
+  const Timestamp begun = env_.clock.Now();
+  bool is_confirmed = how == Checks::kConfirm && !keys.empty();
+  for (size_t first = 0; is_confirmed && first < keys.size(); first += kCheckedAtOnceMax)
+    is_confirmed = !FindUnderLease(context, env_.sender, {.header = {.now = begun}}, part_at(first)).empty();
+  if (is_confirmed) {
+    checks_.NoteConfirmed(begun);
+    return OkStatus();
+  }
+  for (size_t first = 0; first < keys.size(); first += kCheckedAtOnceMax) {
+    ORRERY_PROBE(context.runtime(), "client: a local check is replaced by a lock");
+    Batch locks;
+    for (const std::string_view key : part_at(first)) {
+      locks.Get(key, LockStrength::kKeyShared, LockDurability::kReplicated);
+      std::get<GetRequest>(locks.requests.back()).mode = GetMode::kMustExist;
+    }
+    RETURN_IF_ERROR(LostLock(Send(context, locks), txn().meta));
+  }
+  checks_.NoteLocked(last_sequence_);
+  return OkStatus();
+}
+
+}  // namespace orrery::kv
