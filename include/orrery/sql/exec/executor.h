@@ -87,6 +87,7 @@ struct ExecEnv {
   // Called once for each input of an append that pruning chooses. May be null.
   std::function<void(const PhysicalNode&)> on_partition = nullptr;
   ChangeJournal* journal = nullptr;  // null: the database has no publication
+  std::string_view region = {};      // the gateway's, whose partitions a query reads first
 };
 
 // What becomes of the transaction with the last write.

@@ -47,6 +47,7 @@ struct ExplainedRun {
   std::optional<Duration> time = {};  // absent: it was not run
   Duration planning{0};
   uint64_t plan_bytes = 0;
+  std::optional<uint64_t> distant_requests = {};  // to other regions; shown if the gateway has a region
   Duration serializing{0};
   uint64_t serialized_bytes = 0;
   std::vector<std::pair<std::string, std::string>> settings = {};  // that differ from their defaults

@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/sorted_inputs.h"
@@ -38,7 +39,14 @@ class PrunedAppend final : public RowOperator {
       return std::nullopt;
     };
     std::vector<OperatorPtr> chosen;
-    for (const uint32_t member : node_.pruning->Select(evaluate)) {
+    std::vector<uint32_t> members = node_.pruning->Select(evaluate);
+    // A query that stops early then stays in its region. Statements that lock rows must do so in one order everywhere.
+    if (!state.env.region.empty() && state.plan.read_only && node_.order.empty()) {
+      std::ranges::stable_partition(members, [&](uint32_t member) {
+        return HomeRegionOf(node_.pruning->family->members[member].table->descriptor) == state.env.region;
+      });
+    }
+    for (const uint32_t member : members) {
       const auto found = std::ranges::lower_bound(planned, member);
       if (found == planned.end() || *found != member) continue;
       const auto number = size_t(found - planned.begin());

@@ -450,6 +450,7 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
       serialization["Output Volume"] = WholeKilobytes(run.serialized_bytes);
       serialization["Format"] = SerializedFormat(options);
     }
+    if (run.distant_requests && options.summary) document["Requests to Other Regions"] = *run.distant_requests;
     if (run.time && options.summary) document["Execution Time"] = RoundedMilliseconds(*run.time);
     return {WriteExplained(document, options.format)};
   }
@@ -472,6 +473,8 @@ std::vector<std::string> ExplainPlan(const PhysicalPlan& plan, const ExplainOpti
                     "output=" + std::to_string(WholeKilobytes(run.serialized_bytes)) +
                     "kB  format=" + SerializedFormat(options));
   }
+  if (run.distant_requests && options.summary)
+    lines.push_back("Requests to Other Regions: " + std::to_string(*run.distant_requests));
   if (run.time && options.summary) lines.push_back("Execution Time: " + Milliseconds(*run.time) + " ms");
   return lines;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/binder/implication.h"
+#include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
@@ -157,8 +158,14 @@ Candidates Planner::PlanFamilyScan(const RelationPtr& scan, const Conjuncts& con
   if (append->inputs.size() == 1) return out;
   context_.KeepProbes(probes + 1);  // each execution would run those of all members
   context_.profiles().AddFamily(*scan, pruning->planned);
-  if (std::ranges::all_of(pruning->values, [](const ExprPtr& e) { return IsConstant(*e); })) return out;
+  const bool is_pruned = std::ranges::all_of(pruning->values, [](const ExprPtr& e) { return IsConstant(*e); });
+  // An append that may stop early chooses its inputs at run time too, so that it can begin in the gateway's region.
+  const auto has_home = [&](uint32_t member) {
+    return !HomeRegionOf(pruning->family->members[member].table->descriptor).empty();
+  };
+  if (is_pruned && !(goal.wants_startup && std::ranges::any_of(pruning->planned, has_home))) return out;
   const bool selects_one =
+      !is_pruned &&
       std::ranges::count(pruning->tests[0].args, PartitionTest::Kind::kEqual, &PartitionTest::kind) >=
       ptrdiff_t(scan->table->descriptor.partition_key.size());
   const double part =

@@ -14,6 +14,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/runtime/activity.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/virtual_table.h"
@@ -366,6 +367,8 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
     RETURN_IF_ERROR(transaction_.CheckWritable(plan));
     bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
     MonoTime start = state_.runtime.clock().MonoNow();
+    const auto* const activity = state_.shared.services.region.empty() ? nullptr : state_.context.activity();
+    const uint64_t distant_before = activity != nullptr ? activity->distant_requests() : 0;
     RETURN_IF_ERROR(
         controller_.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn& txn) -> Status {
           transaction_.NoteWrites(plan);
@@ -390,6 +393,7 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
         }));
     if (alone) RETURN_IF_ERROR(controller_.CommitTransaction());
     run.time = state_.runtime.clock().MonoNow() - start;
+    if (activity != nullptr) run.distant_requests = activity->distant_requests() - distant_before;
   }
   for (const std::string& line : ExplainWithRules(compiled, plan, explain.options, run)) {
     Datum value = Datum::Borrowed(line);

@@ -201,7 +201,8 @@ ExecEnv StatementRunner::MakeEnv(std::span<const Datum> parameters, kv::Txn* txn
           .key_moves = transaction_.key_moves.get(),
           .workspace = state_.WorkspaceOrNull(),
           .on_partition = [this](const PhysicalNode& input) { state_.recorder.NotePartition(input); },
-          .journal = is_published ? &transaction_.deferred.journal : nullptr};
+          .journal = is_published ? &transaction_.deferred.journal : nullptr,
+          .region = state_.shared.services.region};
 }
 
 std::unique_ptr<VirtualContext> StatementRunner::NewVirtualContext(const std::vector<TableUse>& uses) {
