@@ -39,7 +39,7 @@ struct HostHooks {
   std::function<void(std::string_view)> log;
 };
 
-inline std::string ZoneOf(NodeId node) { return "zone=z" + std::to_string(node.value() % 3); }
+inline std::string ZoneOf(NodeId node) { return "region=r" + std::to_string(node.value() % 3); }
 // Where Redis clients reach the node.
 std::string RespAddress(NodeId node);
 

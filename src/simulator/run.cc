@@ -60,6 +60,7 @@ class Run {
       case WorkloadKind::kReports:
       case WorkloadKind::kCounters:
       case WorkloadKind::kMixed:
+      case WorkloadKind::kRegions:
       case WorkloadKind::kCache:
       case WorkloadKind::kSql:
       case WorkloadKind::kRegister: break;
@@ -69,6 +70,7 @@ class Run {
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
+    if (options_.workload == WorkloadKind::kRegions) return NewRegionsWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kMixed) return NewMixedWorkload(cluster_, clocks, NodesInMajority());
     if (options_.workload == WorkloadKind::kCounters)
       return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId(),
@@ -116,7 +118,8 @@ class Run {
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;
     cluster.has_twins = faults.twin;
-    cluster.has_zones = faults.zones && options.stack == NodeStack::kServer;
+    cluster.has_zones =
+        (faults.zones || options.workload == WorkloadKind::kRegions) && options.stack == NodeStack::kServer;
     if (faults.bad_blocks) {
       cluster.version_cache_bytes = 4 << 10;  // nearly all is read from the store
       cluster.store.audit_interval = Rng(options.seed, "audits").Between(200ms, 5s);

@@ -31,6 +31,7 @@ enum class WorkloadKind : uint8_t {
   kCounters,
   kSpans,
   kMixed,
+  kRegions,
   kSql
 };
 

@@ -24,6 +24,7 @@ std::unique_ptr<Workload> NewTrigger(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewOutcomes(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewSequence(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewStale(const WorkloadOptions& options);
+std::unique_ptr<Workload> NewGlobal(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewBank(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewOrders(const WorkloadOptions& options);
 std::unique_ptr<Workload> NewTpcc(const WorkloadOptions& options);

@@ -95,8 +95,51 @@ class RedisRegisterWorkload final : public RegisterWorkload {
   }
 };
 
+// The registers are a global table. So are products, which are deleted while orders for them are being placed.
+class GlobalWorkload final : public RegisterWorkload {
+ public:
+  GlobalWorkload() : RegisterWorkload(/*read_percent=*/85) {}
+
+  std::vector<std::string> Setup() const override {
+    return {R"(DO $$ BEGIN IF current_setting('orrery.survive', true) IS NULL THEN
+                 RAISE 'the server has no global tables' USING ERRCODE = '0A000'; END IF; END $$)",
+            "CREATE TABLE @registers (id bigint PRIMARY KEY, value bigint) WITH (global = on);"
+            "CREATE TABLE @products (id bigint PRIMARY KEY) WITH (global = on);"
+            "CREATE TABLE @orders (id bigint PRIMARY KEY, product bigint REFERENCES @products ON DELETE CASCADE);"
+            "CREATE INDEX ON @orders (product)"};
+  }
+
+  void Transact(Client& client) override {
+    if (client.Percent(60)) return RegisterWorkload::Transact(client);
+    if (client.Percent(15)) {
+      client.Name("replace product");
+      const int64_t product = ++products_;  // none is inserted twice, so an order without its product stays so
+      client.Query("WITH gone AS (DELETE FROM @products WHERE id <= $2) INSERT INTO @products VALUES ($1)", product,
+                   product - kProducts);
+      return;
+    }
+    client.Name("order");
+    client.Begin();
+    client.Query("INSERT INTO @orders VALUES ($1, $2)", ++orders_, products_ - client.Random(0, kProducts));
+    client.Sleep(client.Random(0, client.Percent(20) ? 600 : 10) * 1ms);
+    client.Commit();
+    client.Tolerate("23503", "NO_PRODUCT");
+  }
+
+  std::vector<Invariant> Invariants() const override {
+    return {{"every order has its product",
+             "SELECT NOT EXISTS (SELECT product FROM @orders EXCEPT SELECT id FROM @products)"}};
+  }
+
+ private:
+  static constexpr int64_t kProducts = 4;
+  std::atomic<int64_t> products_{0};
+  std::atomic<int64_t> orders_{0};
+};
+
 }  // namespace
 
+std::unique_ptr<Workload> NewGlobal(const WorkloadOptions&) { return std::make_unique<GlobalWorkload>(); }
 std::unique_ptr<Workload> NewRegister(const WorkloadOptions&) {
   return std::make_unique<RegisterWorkload>(/*read_percent=*/50);
 }

@@ -21,6 +21,7 @@ std::span<const WorkloadType> WorkloadTypes() {
       {"outcomes", NewOutcomes},
       {"sequence", NewSequence},
       {"stale", NewStale},
+      {"global", NewGlobal},
       {.name = "bank", .create = NewBank, .is_application = true},
       {.name = "orders", .create = NewOrders, .is_application = true},
       {.name = "tpcc", .create = NewTpcc, .is_application = true},

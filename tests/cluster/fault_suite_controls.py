@@ -30,7 +30,8 @@ def isolation_levels(run, url, session):
     check("class='anomaly'" in (run.folder / "skew/report.html").read_text(encoding="utf-8"), "no anomaly is drawn")
     suite.dbctl(run, suite.PASSED, "faults", "check", "skew/history.jsonl", "--expect=repeatable-read")
     report = suite.dbctl(run, suite.PASSED, *words, "--duration=8", "--isolation=serializable")
-    check([w["name"] for w in report["workloads"] if w["verdict"] != "passed"] == ["redis", "stale"], f"{report}")
+    not_passed = [w["name"] for w in report["workloads"] if w["verdict"] != "passed"]
+    check(not_passed == ["redis", "stale", "global"], f"{report}")
     idle = suite.dbctl(run, suite.INCONCLUSIVE, "faults", "run", url, "--duration=1", "--rate=1", "--workloads=set")
     check(idle["verdict"] == "inconclusive", f"an idle run: {idle}")
     check("already exists" in suite.dbctl(run, suite.INCONCLUSIVE, *words, "--output=skew"), "a directory was reused")

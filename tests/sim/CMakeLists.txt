@@ -30,6 +30,8 @@ sim_test(archive 1..15 40 --workload=archive)
 sim_test(ledger 1..15 30 --workload=ledger)
 # Clients that do not retry.
 sim_test(counters 1..10 500 --workload=counters)
+sim_test(regions 1..8 500 --workload=regions)
+sim_test(region_lost 1..3 200 --workload=regions --nodes=6 --nemesis=zone,split,merge,lease-transfer,clock)
 sim_test(no_retries 1..10 500 --workload=counters --nemesis=other-node,split,merge,lease-transfer,clock)
 sim_test(mixed 1..10 200 --workload=mixed)
 sim_test(mixed_late 1..6 200 --workload=mixed --nemesis=late,split,merge,lease-transfer)

@@ -156,7 +156,7 @@ Status LocalCluster::Start(int node, const std::vector<std::string>& more_option
                                       "--disk-reserve=64"};
   const bool is_alone = size() == 1 && node == 1;
   for (int other = 1; other <= size() && !is_alone; ++other) command.push_back("--join=" + nodes_.at(other).advertised);
-  command.push_back(absl::StrCat("--locality=zone=z", node % LocalClusterOptions::kZones));
+  command.push_back(absl::StrCat("--locality=region=z", node % LocalClusterOptions::kZones));
   command.insert(command.end(), more_options.begin(), more_options.end());
   if (node != spare() && !is_alone) command.emplace_back("--auto-init");
   ASSIGN_OR_RETURN(slot.pid, SpawnChild(std::move(command), directory + "/log"));

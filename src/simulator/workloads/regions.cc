@@ -1,0 +1,197 @@
+// Regions: clients in three regions read and change global tables, and order products that others delete (I26, T48).
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "orrery/base/ordered_encoding.h"
+#include "simulator/sql_client.h"
+#include "simulator/workloads/workload.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr std::string_view kFreshReadRule = "I26 a read of a global table misses no acknowledged write";
+constexpr std::string_view kStableReadRule = "I26 no write to a global table lands below a read";
+constexpr std::string_view kParentRule = "T48 every order has its product";
+constexpr std::string_view kPriceRule = "T41 a price equals the number of its committed increments";
+
+class RegionsWorkload final : public Workload {
+ public:
+  RegionsWorkload(SimCluster& cluster, ClockPromise clocks)
+      : report_(cluster.report()), clocks_(clocks), rng_(cluster.options().seed, "regions") {}
+
+  Status Setup(ClientEnv& env) override {
+    const std::string action = rng_.Percent(70) ? "CASCADE" : "NO ACTION";
+    const std::string key = rng_.Percent(70) ? "id" : "code";
+    has_regional_snapshots_ = rng_.Percent(50);
+    std::string sql = "DROP TABLE IF EXISTS prices, products, orders;";
+    sql += "CREATE TABLE prices (id int PRIMARY KEY, n int) WITH (global = on);";
+    sql += "CREATE TABLE products (id int PRIMARY KEY, code int UNIQUE, name text) WITH (global = on);";
+    sql += "CREATE TABLE orders (id int PRIMARY KEY, product int REFERENCES products (" + key + ") ON DELETE " + action;
+    sql += ") WITH (lease_region = 'r1'); CREATE INDEX ON orders (product);";
+    sql += "INSERT INTO prices SELECT g, 0 FROM generate_series(0, " + std::to_string(kPrices - 1) + ") g;";
+    sql += "INSERT INTO products SELECT g, g FROM generate_series(0, " + std::to_string(kProducts - 1) + ") g;";
+    sql += has_regional_snapshots_ ? "ALTER DATABASE postgres SET orrery.survive = 'region';"
+                                   : "ALTER DATABASE postgres RESET orrery.survive;";
+    SqlAnswer tables;
+    RETURN_IF_ERROR(SqlClient(env).Run(sql + "SELECT oid::int::text FROM pg_class WHERE relname IN "
+                                             "('prices', 'products', 'orders') ORDER BY relname DESC",
+                                       tables));
+    tables_.clear();
+    for (const std::string& id : tables.rows) tables_.emplace_back(std::stoull(id));
+    // The nodes learn the rules, and the global tables get a range.
+    return env.context.runtime().scheduler().SleepFor(env.context, 4s);
+  }
+
+  void Step(ClientEnv& env) override {
+    SqlClient client(env);
+    const uint64_t choice = env.rng.Below(100);
+    const Status status = choice < 50   ? ReadPrices(env, client)
+                          : choice < 60 ? RaisePrice(env, client)
+                          : choice < 92 ? Order(env, client)
+                                        : ChangeProducts(env, client);
+    if (env.life->fenced) return;
+    report_.Count(status.ok() ? "operations committed"
+                              : "operations that ended with " + std::string(status.sqlstate()));
+  }
+
+  std::string SplitKey(Rng& rng) const override {
+    std::string key = kv::TablePrefix(tables_.at(rng.Below(tables_.size())));
+    ordered::AppendUint(key, 1);
+    ordered::AppendNotNull(key, ordered::Direction::kAscending);
+    ordered::AppendInt(key, int64_t(rng.Below(oldest_product_ + kProducts)));
+    return key;
+  }
+
+  void Check(SimCluster& cluster, const VersionModel& /*model*/) override {
+    SqlAnswer values;
+    SqlAnswer orphans;
+    const Status read = cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) -> Status {
+      SqlClient client(env);
+      RETURN_IF_ERROR(client.Run(kReadAll, values));
+      return client.Run("SELECT product::text FROM orders EXCEPT SELECT id::text FROM products", orphans);
+    });
+    if (!read.ok()) return report_.Violate("the tables can be read when all is quiet", read.ToString());
+    for (const std::string& product : orphans.rows) report_.Violate(kParentRule, "product " + product + " is missing");
+    for (size_t id = 0; id < kPrices; ++id) {
+      const Price& price = prices_.at(id);
+      const int64_t value = std::stoll(values.rows.at(id));
+      if (value < price.committed || value > price.committed + price.unknown)
+        report_.Violate(kPriceRule, Describe(id, value, price.committed));
+    }
+  }
+
+ private:
+  static constexpr size_t kPrices = 6;
+  static constexpr uint64_t kProducts = 5;  // at a time; no number is used twice, so an orphan stays one
+  static constexpr const char* kReadAll = "SELECT n::text FROM prices ORDER BY id";
+  static constexpr std::array<const char*, 3> kLevels{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"};
+
+  struct Price {
+    int64_t committed = 0;
+    int64_t unknown = 0;
+    int64_t known = 0;  // the highest value that a client has read, or has counted up to
+  };
+
+  static std::string Describe(size_t id, int64_t value, int64_t expected) {
+    return "price " + std::to_string(id) + " is " + std::to_string(value) + " after " + std::to_string(expected);
+  }
+
+  static Status Think(ClientEnv& env) {
+    const Duration pause = env.rng.Percent(25) ? env.rng.Between(100ms, 600ms) : env.rng.Between(0ms, 20ms);
+    return env.context.runtime().scheduler().SleepFor(env.context, pause);
+  }
+
+  Status ReadPrices(ClientEnv& env, SqlClient& client) {
+    const std::array<Price, kPrices> before = prices_;
+    const bool scans = env.rng.Percent(40);
+    const size_t first = scans ? 0 : env.rng.Below(kPrices);
+    const std::string query = scans ? kReadAll : "SELECT n::text FROM prices WHERE id = " + std::to_string(first);
+    const bool in_block = env.rng.Percent(40);
+    const size_t level = in_block ? env.rng.Below(kLevels.size()) : 0;
+    if (in_block) RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(level)));
+    SqlAnswer values;
+    RETURN_IF_ERROR(client.Run(query, values));
+    // T49: a regional snapshot relies on the distance between regions, and this checker has none.
+    const bool is_fresh = clocks_ == ClockPromise::kWithinBound && (level == 0 || !has_regional_snapshots_);
+    for (size_t i = 0; i < values.rows.size() && is_fresh; ++i) {
+      const int64_t value = std::stoll(values.rows[i]);
+      const int64_t expected = before.at(first + i).known;
+      if (value < expected) report_.Violate(kFreshReadRule, Describe(first + i, value, expected));
+      prices_.at(first + i).known = std::max(prices_.at(first + i).known, value);
+    }
+    if (level == 0) return OkStatus();
+    RETURN_IF_ERROR(Think(env));
+    SqlAnswer again;
+    RETURN_IF_ERROR(client.Run(query, again));
+    if (again.rows != values.rows) report_.Violate(kStableReadRule, query + " gave two results in one snapshot");
+    return client.Run("COMMIT");
+  }
+
+  Status RaisePrice(ClientEnv& env, SqlClient& client) {
+    const size_t id = env.rng.Below(kPrices);
+    std::string commit = "UPDATE prices SET n = n + 1 WHERE id = " + std::to_string(id);
+    if (env.rng.Percent(30)) {  // the cursor turns the write into an intent
+      RETURN_IF_ERROR(client.Run("BEGIN; " + commit + "; DECLARE c CURSOR FOR SELECT FROM prices; FETCH c"));
+      RETURN_IF_ERROR(Think(env));
+      commit = "COMMIT";
+    }
+    Price& price = prices_.at(id);
+    ++price.unknown;
+    Status status = client.Run(commit);
+    if (env.life->fenced || (!status.ok() && status.sqlstate() != "40001")) return status;
+    --price.unknown;
+    if (status.ok()) price.known = std::max(price.known, ++price.committed);
+    return status;
+  }
+
+  std::string SomeProduct(ClientEnv& env) const { return std::to_string(oldest_product_ + env.rng.Below(kProducts)); }
+
+  Status Order(ClientEnv& env, SqlClient& client) {
+    const auto insert = [&](const std::string& product) {
+      return "INSERT INTO orders VALUES (" + std::to_string(++last_order_) + ", " + product + ")";
+    };
+    const std::string product = SomeProduct(env);
+    if (env.rng.Percent(20)) return client.Run(insert(product));
+    const std::string others[] = {
+        insert(SomeProduct(env)),
+        "SAVEPOINT s; " + insert(SomeProduct(env)) + "; ROLLBACK TO s",
+        "DECLARE c CURSOR FOR SELECT FROM orders; FETCH c; CLOSE c",
+        "UPDATE products SET name = 'sold' WHERE id = " + product,
+        "SAVEPOINT s; UPDATE products SET name = 'sold' WHERE id = " + product + "; ROLLBACK TO s"};
+    RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(env.rng.Below(kLevels.size()))));
+    RETURN_IF_ERROR(client.Run(insert(product)));
+    if (env.rng.Percent(40)) RETURN_IF_ERROR(client.Run(others[env.rng.Below(std::size(others))]));
+    RETURN_IF_ERROR(Think(env));
+    return client.Run("COMMIT");
+  }
+
+  Status ChangeProducts(ClientEnv& env, SqlClient& client) {
+    const std::string oldest = std::to_string(oldest_product_);
+    const std::string next = std::to_string(oldest_product_++ + kProducts);
+    RETURN_IF_ERROR(client.Run("INSERT INTO products VALUES (" + next + ", " + next + ")"));
+    RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(env.rng.Below(kLevels.size()))));
+    if (env.rng.Percent(50)) RETURN_IF_ERROR(client.Run("DELETE FROM orders WHERE product = " + oldest));
+    RETURN_IF_ERROR(client.Run("DELETE FROM products WHERE id = " + oldest));
+    return client.Run("COMMIT");
+  }
+
+  RunReport& report_;
+  const ClockPromise clocks_;
+  Rng rng_;
+  bool has_regional_snapshots_ = false;
+  std::vector<DescriptorId> tables_;
+  std::array<Price, kPrices> prices_;
+  uint64_t oldest_product_ = 0;
+  uint64_t last_order_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks) {
+  return std::make_unique<RegionsWorkload>(cluster, clocks);
+}
+
+}  // namespace orrery::cli

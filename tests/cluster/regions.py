@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""A shop in three regions: local work stays local, global tables are never stale, and a region may be cut off."""
+
+import itertools
+import os
+
+from harness import run as run_module
+from harness import suite
+from harness.regions import KEYS_OF_REGION, ORDER, REGIONS, RegionalCluster, create_shop, distant_requests
+from harness.run import check
+from harness.zones import expect
+
+LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
+ORDERS = itertools.count()
+
+
+def order_of(region):
+    values = {"region": region, "key": REGIONS.index(region) * KEYS_OF_REGION + 1, "order": next(ORDERS)}
+    return [statement.format(**values) for statement in ORDER]
+
+
+def place_order(session, region, level):
+    for statement in f"BEGIN ISOLATION LEVEL {level}", *order_of(region), "COMMIT":
+        session.query(statement)
+
+
+def distant_requests_of_order(session, region, level):
+    """As one statement, so that the count includes the snapshot and the commit."""
+    _, order, items, customer = order_of(region)
+    session.query(f"SET default_transaction_isolation = '{level}'")
+    count = distant_requests(session, f"WITH o AS ({order}), i AS ({items}) {customer}")
+    session.query("RESET default_transaction_isolation")
+    return count
+
+
+def stays_local(run, cluster):
+    """The first statements of a node fetch descriptors and locations, and a lease can lapse on a busy machine."""
+    for number in cluster.nodes:
+        region = cluster.region_of(number)
+        email = f"{REGIONS.index(region) * KEYS_OF_REGION}@example.com"
+        with cluster.session(number) as session:
+            expect(session, "SHOW orrery.gateway_region", region)
+            for level in LEVELS:
+                run.wait_until(lambda: distant_requests_of_order(session, region, level) == 0, 30,
+                               f"an order at {level} through node {number} stays in {region}")
+            for query in ("SELECT sum(price) FROM products", "SELECT id FROM products WHERE name = 'p7'",
+                          f"SELECT id FROM customers WHERE email = '{email}' LIMIT 1",
+                          f"SELECT * FROM orders WHERE region = '{region}' FOR UPDATE"):
+                run.wait_until(lambda: distant_requests(session, query) == 0, 30, f"{query} stays in {region}")
+            check(distant_requests(session, "SELECT count(*) FROM customers") > 0, "distant requests are not counted")
+
+
+def never_stale(sessions):
+    for price, writer in enumerate(sessions * 2):
+        writer.query(f"UPDATE products SET price = {price} WHERE id = 5")
+        for reader, level in zip(sessions, LEVELS[price % 3:] + LEVELS):
+            reader.query(f"BEGIN ISOLATION LEVEL {level}")
+            expect(reader, "SELECT price FROM products WHERE id = 5", str(price))
+            reader.query("COMMIT")
+
+
+def deleted_parent(buyer, seller):
+    """A local check takes no lock, so the order gives way to the deletion."""
+    _, order, _, _ = order_of("eu")
+    item = f"INSERT INTO items VALUES ('eu', {next(ORDERS) - 1}, 999)"
+    buyer.query(f"BEGIN; {order}; {item}")
+    seller.query("DELETE FROM products WHERE id = 999")
+    expect(buyer, "COMMIT", "40001")
+    expect(buyer, f"{order}; {item}", "23503")
+    # The transaction's own deletion is not a loss.
+    buyer.query(f"BEGIN; {order}; {item.replace('999', '998')}; DELETE FROM items WHERE product = 998;"
+                "DELETE FROM products WHERE id = 998; COMMIT")
+
+
+def cut_off(cluster, sessions):
+    """The region that holds the lease of the products is the hardest one to lose."""
+    holder = sessions[0].rows("SELECT leaseholder FROM orrery.ranges WHERE 'products'::regclass = ANY (relations)")
+    lost = cluster.region_of(int(holder[0][0]))
+    others = [(session, region) for session, region in zip(sessions, REGIONS) if region != lost]
+    cluster.relay.command(f"cut {lost}")
+    for level, (session, region) in itertools.product(LEVELS * 3, others):
+        place_order(session, region, level)
+    others[0][0].query("UPDATE products SET price = 77 WHERE id = 5")
+    for level, (session, region) in itertools.product(LEVELS * 3, others):
+        place_order(session, region, level)
+    cluster.relay.command("heal")
+    expect(sessions[REGIONS.index(lost)], "SELECT price FROM products WHERE id = 5", "77")
+
+
+def planted(run):
+    for bug, anomaly in ("stale-global-reads", "not linearizable"), ("trusts-local-checks", "has its product"):
+        os.environ["DBSERVER_TEST_PLANT"] = bug
+        report = suite.dbctl(run, suite.FAILED, "faults", "run", "--nodes=3", "--workloads=global", "--faults=pause",
+                             "--duration=20", "--seed", run.seed)
+        check(anomaly in str(report), f"{bug} is not found: {report}")
+
+
+def test(run):
+    if run.options.planted:
+        return planted(run)
+    cluster = RegionalCluster(run, delay_ms=10)
+    with cluster.session(1) as session:
+        expect(session, "ALTER DATABASE postgres SET orrery.survive = 'planet'", "22023")
+        expect(session, "CREATE TABLE t () WITH (global = perhaps)", "22023")
+        create_shop(session, is_placed=True)
+    sessions = cluster.survive("zone")
+    stays_local(run, cluster)
+    never_stale(sessions)
+    deleted_parent(sessions[0], sessions[1])
+    for session, region in zip(sessions, REGIONS):
+        place_order(session, region, LEVELS[0])
+    cut_off(cluster, sessions)
+    expect(sessions[0], "SELECT sum(orders) * 3 = (SELECT count(*) FROM items) FROM customers", "t")
+    cluster.stop(*cluster.nodes)
+
+
+run_module.main(test, "regions", deadline=400, add_options=lambda parser: parser.add_argument(
+    "--planted", action="store_true", help="check that the fault suite finds the planted bugs"))
