@@ -74,9 +74,9 @@ def text(session: Any, options: Any) -> Figures:
         yield f"search {title}", median_ms(session, (f"{ranked}{n}" for n in range(5, 26)))
 
 
-def vectors(session: Any, options: Any) -> Iterator[str]:
+def vectors(session: Any, options: Any, build_memory: str = "1GB") -> Iterator[str]:
     """1,000 clusters, whose points vary as much as their centres. The targets are further points."""
-    session.query("CREATE EXTENSION vector; SET maintenance_work_mem = '1GB'")
+    session.query(f"CREATE EXTENSION vector; SET maintenance_work_mem = '{build_memory}'")
     session.query("CREATE TABLE items (id int PRIMARY KEY, kind int, v vector(384)); CREATE TABLE bases AS SELECT c, "
                   "array_agg(hashint4(c * 384 + i) / CASE WHEN c < 1000 THEN 2.1e9 ELSE 3.6e9::float8 END ORDER BY i)"
                   "::vector AS v FROM generate_series(0, 5095) c, generate_series(1, 384) i GROUP BY c; ANALYZE bases")
@@ -107,7 +107,7 @@ def pgvector(run: Any) -> Iterator[str]:
     side = Postgres(run, 1, "pgvector")
     side.start()
     with side.session() as session:
-        yield from vectors(session, run.options)
+        yield from vectors(session, run.options, "4GB")  # a graph of a million vectors must fit, or it takes hours
         yield session.value("SELECT extversion || ' on ' || version() FROM pg_extension WHERE extname = 'vector'")
     side.stop()
 
