@@ -12,6 +12,7 @@ import { History } from "./pages/History";
 import { Backups, Jobs } from "./pages/Jobs";
 import { Capacity, NodePage } from "./pages/Nodes";
 import { Overview } from "./pages/Overview";
+import { Regions } from "./pages/Regions";
 import { Replication } from "./pages/Replication";
 import { Standby } from "./pages/Standby";
 import { Statements } from "./pages/Statements";
@@ -34,6 +35,7 @@ const ROUTES: Route[] = [
   { name: "sql", title: "SQL editor", group: "Workload", page: lazy(() => import("./pages/Editor")) },
   { name: "tables", title: "Tables", group: "Data", page: Tables },
   { name: "ranges", title: "Ranges", group: "Data", page: Ranges },
+  { name: "regions", title: "Regions", group: "Data", page: Regions },
   { name: "heat", title: "Heat map", group: "Data", page: HeatMap },
   { name: "jobs", title: "Jobs", group: "Data", page: Jobs },
   { name: "verification", title: "Verification", group: "Data", page: Verification },

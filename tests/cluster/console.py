@@ -10,6 +10,7 @@ from selenium.webdriver.common.keys import Keys
 from harness import servers
 from harness.browser import Browser, add_screenshots_option
 from harness.run import LONG, check, check_seconds, main
+from harness.zones import ZonedCluster
 
 MARKUP = "<img src=x onerror=alert(1)>"
 TABLE = f'"{MARKUP}"'
@@ -29,6 +30,7 @@ PAGES = {
     "sql": ("Ctrl+Enter", "Ctrl+Enter"),
     "tables": ("has no tables", MARKUP),
     "ranges": ("(start)", f"{MARKUP}/secret"),
+    "regions": ("No node has a region", "No node has a region"),
     "jobs": ("No jobs", MARKUP),
     "verification": ("There are no tables", MARKUP),
     "backups": ("No backup is scheduled", MARKUP),
@@ -127,6 +129,19 @@ def grow(run, browser, session):
             browser.expect(f"many{'0/' if page == 'ranges' else ''}{count - 1}")
 
 
+def regions(run, browser):
+    cluster = ZonedCluster(run, "regions")
+    for region in "eu", "us", "ap":
+        cluster.add(f"--locality=region={region},zone=a")
+    with cluster.session(1) as session:
+        session.query("CREATE TABLE shop (id int PRIMARY KEY) WITH (lease_region = 'us')")
+    browser.log_in(f"http://127.0.0.1:{cluster.nodes[1].port + 200}")
+    browser.open("regions", "Round trip to us", "lease_region=us", "ap, eu, us")
+    run.wait_until(lambda: "–" not in browser.text(), 30, "all latencies are shown", 0.5)
+    browser.inspect("regions")
+    cluster.stop(*cluster.nodes)
+
+
 def test(run):
     cluster = servers.make(run)
     cluster.up()
@@ -165,6 +180,7 @@ def test(run):
         browser.inspect("failing-quorum")
         cluster.kill(1)
         visit(browser, "failing", lambda _: "This node does not respond", may_fail=True)
+        regions(run, browser)
 
 
 def add_options(parser):
