@@ -10,6 +10,9 @@ CASES = (
     ("", r"DEFAULT '\D'", "1\t\\D\t1\n2\t\\\\D\t2\n", ["(1,none,1)", '(2,"\\\\D",2)']),
     ("", "FORMAT csv, DEFAULT 'D'", '1,D,1\n2,"D",2\n', ["(1,none,1)", "(2,D,2)"]),
     ("", "DEFAULT 'D'", "D\tx\t1\n", "22P04"),
+    ("", "DEFAULT 'D'", "1\tx\tD\n", "22P04"),
+    ("", "DEFAULT 'D', ON_ERROR ignore", "1\tx\tD\n", "22P04"),
+    ("", "DEFAULT 'D', ON_ERROR ignore", "1\tD\t-1\n2\tD\t2\n", ["(2,none,2)"]),
     ("", "FORMAT csv, FORCE_NULL *", '1,"",""\n', ["(1,,)"]),
     ("(a, b)", "FORMAT csv, FORCE_NOT_NULL *", "1,\n", ['(1,"",)']),
     ("(a, p)", "ON_ERROR ignore, LOG_VERBOSITY verbose", "1\t1\nx\t1\n2\t-1\n3\t3\n", ["(1,none,1)", "(3,none,3)"]),
@@ -33,6 +36,9 @@ def test(run):
                 found = error.sqlstate
             check(found == expected, f"{options}: expected {expected}, got {found}")
             session.query("DELETE FROM t")
+        session.query("ALTER DOMAIN positive SET DEFAULT 4")
+        session.copy_in("COPY t FROM STDIN (DEFAULT 'D', ON_ERROR ignore)", [b"1\tD\tD\n"])
+        check(session.value("SELECT t::text FROM t") == "(1,none,4)", "the default of the domain is not stored")
     cluster.down()
 
 

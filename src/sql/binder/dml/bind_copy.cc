@@ -231,9 +231,18 @@ class CopyOptionReader {
   CopyOptions out_;
 };
 
-// The value of a copied column, or its default where the input has the marker of the option DEFAULT.
+StatusOr<bool> HasOwnOrDomainDefault(BindContext& context, const ColumnDescriptor& column) {
+  if (column.default_sql || column.is_identity()) return true;
+  if (column.type < kFirstUserOid) return false;
+  ASSIGN_OR_RETURN(const AccessPtr access, context.options().catalog.FindAccess(context.runtime_context()));
+  const TypeDescriptor* const type = access->FindType(DescriptorId(column.type));
+  return type != nullptr && type->default_sql.has_value();
+}
+
+// The value of a copied column, or its default where the input has the marker of the option DEFAULT. `fallback` is null
+// if the column has no default.
 ExprPtr ValueOrDefault(const RelationColumn& marker, const ColumnDescriptor& column, ExprPtr value, ExprPtr fallback) {
-  if (!column.default_sql && !column.is_identity() && IsConstant(*fallback) && fallback->value.is_null()) {
+  if (!fallback) {
     const auto error = New(Expr::Kind::kRaise, value->type, -1);
     error->error = Status(Code::kInvalidArgument, "22P04", "unexpected default marker in COPY data")
                        .WithDetail("Column \"" + column.name + "\" has no default value.");
@@ -259,7 +268,9 @@ StatusOr<BoundInsert> DmlBinder::CopyInsert(const ParsedCopy& copy, const TableP
     ASSIGN_OR_RETURN(ExprPtr value, coercer_.Ruled(MakeColumn(column.id, column.type, column.name)));
     if (has_markers) {
       rows->columns.push_back({context_.NewColumn(), "default", {oid::kBool}});
-      value = ValueOrDefault(rows->columns.back(), table->columns()[columns[i]], value, exprs[columns[i]]);
+      const ColumnDescriptor& target = table->columns()[columns[i]];
+      ASSIGN_OR_RETURN(const bool has_default, HasOwnOrDomainDefault(context_, target));
+      value = ValueOrDefault(rows->columns.back(), target, value, has_default ? exprs[columns[i]] : nullptr);
     }
     exprs[columns[i]] = std::move(value);
   }
