@@ -69,6 +69,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
   for (const AddForeignKeyCommand& key : command.foreign_keys)
     RETURN_IF_ERROR(ForeignKeyDdl(ddl_).AddForeignKey(key, schema, descriptor, nullptr));
   RETURN_IF_ERROR(HierarchyDdl(ddl_).LinkNew(command, schema, descriptor));
+  RETURN_IF_ERROR(CheckCollationsOfNewKeys(nullptr, descriptor));
   descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
   ASSIGN_OR_RETURN(ddl_.result.made, writer_.Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   for (const CopiedComments& copied : command.comments)

@@ -70,24 +70,35 @@ Status CheckSameShape(const Table& parent, const Table& child, Dialect dialect) 
   return OkStatus();
 }
 
+bool IsEnforcedKey(const IndexDescriptor& index) {
+  return index.unique || index.is_deferrable() || index.is_exclusion();
+}
+
+uint32_t DeclaredCollation(const TableDescriptor& table, const IndexPart& part) {
+  if (part.collation != 0) return part.collation;
+  const ColumnDescriptor& column = *std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id);
+  if (column.collation != 0) return column.collation;
+  return BaseTypeOf(column.type) == oid::kName ? kCCollation : kDefaultCollation;
+}
+
+enum class KeyCollations : uint8_t { kIgnored, kCompared };
+
 // Each partition enforces a constraint by itself, so rows that conflict must have the same partition key.
-Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index) {
+Status CheckUniqueKey(const TableDescriptor& table, const IndexDescriptor& index, KeyCollations collations) {
   const std::string kind = index.constraint == IndexConstraint::kPrimaryKey ? "PRIMARY KEY"
                            : index.is_exclusion()                           ? "EXCLUDE"
                                                                             : "UNIQUE";
-  const auto collation_of = [&](const IndexPart& part) -> uint32_t {
-    if (part.collation != 0) return part.collation;
-    const uint32_t own = std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->collation;
-    return own != 0 ? own : kDefaultCollation;
-  };
   for (const IndexPart& part : table.partition_key) {
     if (part.column_id == 0) {
       return LinkError("0A000", "unsupported " + kind + " constraint with partition key definition")
           .WithDetail(kind + " constraints cannot be used when partition keys include expressions.");
     }
     const std::string column = InQuotes(std::ranges::find(table.columns, part.column_id, &ColumnDescriptor::id)->name);
-    if (const auto own = std::ranges::find(index.parts, part.column_id, &IndexPart::column_id);
-        own != index.parts.end() && (part.collation == 0 || part.collation == collation_of(*own))) {
+    const auto matches = [&](const IndexPart& own) {
+      return own.column_id == part.column_id &&
+             (collations == KeyCollations::kIgnored || DeclaredCollation(table, own) == DeclaredCollation(table, part));
+    };
+    if (const auto own = std::ranges::find_if(index.parts, matches); own != index.parts.end()) {
       if (!index.is_exclusion() || own->exclusion_operator == "=") continue;
       return LinkError("0A000", "cannot match partition key to index on column " + column +
                                     " using non-equal operator " + InQuotes(own->exclusion_operator));
@@ -117,6 +128,17 @@ bool NeedsPartitionsVersion(const TableDescriptor& table) {
          std::ranges::any_of(table.indexes, is_new);
 }
 
+Status CheckCollationsOfNewKeys(const Table* before, const TableDescriptor& table) {
+  if (!table.is_partitioned()) return OkStatus();
+  const TablePtr made = MakeTable(table, "");
+  for (const Table::Index& index : ShownIndexes(*made)) {
+    const bool is_new = before == nullptr || before->FindIndex(index.descriptor.id) == nullptr;
+    if (is_new && IsEnforcedKey(index.descriptor))
+      RETURN_IF_ERROR(CheckUniqueKey(table, index.descriptor, KeyCollations::kCompared));
+  }
+  return OkStatus();
+}
+
 Status CheckPartitionedTable(const TableDescriptor& table) {
   if (!table.is_partitioned()) return OkStatus();
   const TablePtr made = MakeTable(table, "");
@@ -124,8 +146,8 @@ Status CheckPartitionedTable(const TableDescriptor& table) {
     if (part.column_id != 0 && made->OrdinalOfId(part.column_id) < 0)
       return LinkError("42P16", "cannot drop a column of the partition key of " + InQuotes(table.name));
   for (const Table::Index& index : ShownIndexes(*made)) {
-    if (index.descriptor.unique || index.descriptor.is_deferrable() || index.descriptor.is_exclusion())
-      RETURN_IF_ERROR(CheckUniqueKey(table, index.descriptor));
+    if (IsEnforcedKey(index.descriptor))
+      RETURN_IF_ERROR(CheckUniqueKey(table, index.descriptor, KeyCollations::kIgnored));
   }
   if (std::ranges::any_of(table.checks, &CheckDescriptor::no_inherit))
     return LinkError("42P16", "cannot add NO INHERIT constraint to partitioned table " + InQuotes(table.name));

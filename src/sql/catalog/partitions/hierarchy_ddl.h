@@ -35,6 +35,9 @@ class HierarchyDdl {
 
 // The rules for the constraints, indexes and triggers of a partitioned table.
 Status CheckPartitionedTable(const TableDescriptor& table);
+// A key must have the collations of the partition key, or PostgreSQL could not load a dump. Older releases accepted
+// others, which are still unique, so existing and restored keys are exempt. `before` is null for a new table.
+Status CheckCollationsOfNewKeys(const Table* before, const TableDescriptor& table);
 // Whether the descriptor needs cluster version 19.
 bool NeedsPartitionsVersion(const TableDescriptor& table);
 

@@ -231,6 +231,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(SettleKeyCollations(before ? &before->descriptor : nullptr, after));
   RETURN_IF_ERROR(CheckClusterVersion(after));
   RETURN_IF_ERROR(CheckPartitionedTable(after));
+  if (before) RETURN_IF_ERROR(CheckCollationsOfNewKeys(before.get(), after));
   if (after.of_type != 0 && !after.parents.empty())
     return Status(Code::kInvalidArgument, "42809", "cannot change inheritance of typed table");
   RETURN_IF_ERROR(ddl_.privileges.CheckMayUseTypes(ddl_.context, before ? &before->descriptor : nullptr, after));
