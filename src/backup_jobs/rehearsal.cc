@@ -7,10 +7,12 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/quoting.h"
+#include "orrery/sql/catalog/restore.h"
 
 namespace orrery::backup_jobs {
 
 using runtime::Context;
+using sql::kRehearsalPrefix;
 
 namespace {
 

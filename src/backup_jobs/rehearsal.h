@@ -13,8 +13,6 @@
 namespace orrery::backup_jobs {
 
 // Of a rehearsal's database: the job's number stands behind it.
-inline constexpr std::string_view kRehearsalPrefix = "orrery_rehearsal_";
-
 class Rehearsal {
  public:
   // Whether a job still works, wherever it does.

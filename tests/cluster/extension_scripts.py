@@ -112,6 +112,9 @@ def restored_files(run: Run, node: BackupNode) -> None:
         session.query("CREATE EXTENSION notes CASCADE")
         expect(session, MEMBERS, VERSION_2)
     with BackupNode(run, "single") as single:
+        single.dbctl("backup", "rehearse", place, "--database", "noted")
+        expect(Session(single.cluster.base_port, timeout=60),
+               "SELECT count(*) FROM pg_available_extensions WHERE name = 'notes'", "0")
         single.dbctl("restore", "--from", place, "--database", "noted")
         single.sql("CREATE DATABASE fresh")
         session = Session(single.cluster.base_port, database="fresh", timeout=60)

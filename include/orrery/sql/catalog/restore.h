@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,9 @@ namespace orrery::sql {
 struct CatalogImage {
   KvBlock records;  // keys and values of catalog.md's tables 2, 3, 6, 7 and 8
 };
+
+// The name of a rehearsal's temporary database begins with this. Its restore adds no extension files to the cluster.
+inline constexpr std::string_view kRehearsalPrefix = "orrery_rehearsal_";
 
 struct RestoreResult;
 

@@ -62,7 +62,7 @@ Status DatabaseRestore::MakeDatabase() {
   copy.rights().SettleGrants(made.grants);
   ASSIGN_OR_RETURN(made.id, copy.AllocateIds());
   RETURN_IF_ERROR(copy.WriteSchemas());
-  RETURN_IF_ERROR(CopyExtensionFiles(*source, *access));
+  if (!made.name.starts_with(kRehearsalPrefix)) RETURN_IF_ERROR(CopyExtensionFiles(*source, *access));
   return copy.Register(made, [&](std::vector<RoleDescriptor>& roles) { CopyRoleSettings(*source, made.id, roles); });
 }
 
