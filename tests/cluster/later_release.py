@@ -135,6 +135,33 @@ def switch_obstacles(port: int) -> None:
         session.query(change)
 
 
+def switch_with_checks(port: int) -> None:
+    Session(port, timeout=60).query("CREATE DATABASE booked")
+    Session(port, database="booked", timeout=60).query("""CREATE TABLE stays (starts timestamp, ends timestamp,
+        CONSTRAINT short CHECK (ends - starts < '30 days'), nights int CHECK (nights * 2 > 0))""")
+    words = [f"{BIN}/psql", "-Xc", "ALTER DATABASE booked SET orrery.postgres_version = 15", url(port, "booked")]
+    said = subprocess.run(words, capture_output=True, text=True, check=True).stderr
+    check("WARNING" in said and "short on table public.stays" in said and "nights" not in said, said)
+
+
+def switch_with_cron_jobs(port: int) -> None:
+    admin = Session(port, timeout=60)
+    admin.query("CREATE DATABASE scheduled POSTGRES_VERSION 15")
+    admin.query("CREATE EXTENSION pg_cron")
+    schedule = "SELECT cron.schedule_in_database('nightly', '0 0 1 1 *', '{}', '{}')"
+    forward = "ALTER DATABASE scheduled SET orrery.postgres_version = 17"
+    switched = Session(port, database="scheduled", timeout=60)
+    for command in ("SELECT system_user FROM t", "SELECT a FROM t AS system_user",
+                    "SELECT daticulocale FROM pg_database", "SELECT " + "1" * 40000):
+        admin.query(schedule.format(command, "scheduled"))
+        expect(admin, forward, "55000")
+        expect(switched, forward, "55000")
+    admin.query(schedule.format('SELECT "system_user" FROM t', "scheduled"))
+    admin.query("SELECT cron.schedule('0 0 1 1 *', 'SELECT system_user')")  # in another database
+    switched.query(forward)
+    admin.query("DROP EXTENSION pg_cron")
+
+
 def restricted_membership(run: Run, port: int) -> None:
     query = "SELECT count(*) FROM pg_auth_members WHERE member = 'limited'::regrole"
     admin = Session(port, timeout=60)
@@ -273,6 +300,8 @@ def test(run: Run) -> None:
             logic_files(run, port)
             switch(port)
             switch_obstacles(port)
+            switch_with_checks(port)
+            switch_with_cron_jobs(port)
             restricted_membership(run, port)
             copied_index(port)
             statistics(run, port)

@@ -28,6 +28,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
+#include "sql/catalog/extensions/cron_commands.h"
 #include "sql/catalog/writers/access_changes.h"
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -153,11 +154,20 @@ class SwitchObstacles {
     if (routine.language == RoutineLanguage::kSql && routine.statements.empty())
       Note(name, changed_.FindIn(absl::AsciiStrToLower(routine.body)));
     for (const std::string& sql : routine.statements) Note(name, changed_.FindIn(sql));
-    for (const std::string& word : hidden_)
-      if (ContainsWord(absl::AsciiStrToLower(routine.body), word) && !absl::StrContains(routine.body, '"' + word + '"'))
-        Note(name, word);
+    CheckHiddenNames(name, routine.body);
     Note(name, changed_.FindRowType(routine.result));
     for (const RoutineParameter& parameter : routine.parameters) Note(name, changed_.FindRowType(parameter.type));
+  }
+
+  void Check(const CronCommand& job) {
+    const std::string name = "cron job " + std::to_string(job.id);
+    if (!job.text) return Note(name, "a command that is too long to be checked");
+    Note(name, FindChangedMeaning(*job.text));
+    if (const auto parsed = Parse(*job.text, {}, to_);
+        !parsed.ok() && Parse(*job.text, {}, to_ == Dialect::k17 ? Dialect::k15 : Dialect::k17).ok())
+      Note(name, "syntax that would fail: " + std::string(parsed.status().message()));
+    Note(name, changed_.FindIn(absl::AsciiStrToLower(*job.text)));
+    CheckHiddenNames(name, *job.text);
   }
 
   void Check(const Table& table) {
@@ -167,21 +177,25 @@ class SwitchObstacles {
     for (const ColumnDescriptor& column : descriptor.columns) {
       CheckCollation(name, column.collation);
       if (column.generated == Generated::kStored)
-        CheckInfiniteIntervals(name, descriptor, column.default_sql.value_or(""));
+        Note(name, FindInfiniteIntervals(descriptor, column.default_sql.value_or("")));
       Note(name, changed_.FindRowType(column.type));
       // A dump could not restore these: only 17 shares an identity, and only 15 attaches a table that has one.
       if (descriptor.is_partition && column.is_identity() && column.inherits_identity == (to_ == Dialect::k15))
         Note(name, column.inherits_identity ? "the identity of its parent" : "an identity of its own");
     }
-    for (const CheckDescriptor& check : descriptor.checks) CheckInfiniteIntervals(name, descriptor, check.sql);
+    // Nothing stored depends on the result of a check, so a row for which it fails can be corrected or deleted.
+    for (const CheckDescriptor& check : descriptor.checks) {
+      if (doubtful_checks_.size() < kListedMax && !FindInfiniteIntervals(descriptor, check.sql).empty())
+        doubtful_checks_.push_back(check.name + " on " + name);
+    }
     std::vector<IndexPart> parts = descriptor.partition_key;
     for (const IndexDescriptor& index : descriptor.indexes) {
       parts.insert(parts.end(), index.parts.begin(), index.parts.end());
-      CheckInfiniteIntervals(name, descriptor, index.predicate_sql);
+      Note(name, FindInfiniteIntervals(descriptor, index.predicate_sql));
       CheckStoredResult(name, index.predicate_sql);
     }
     for (const IndexPart& part : parts) {
-      CheckInfiniteIntervals(name, descriptor, part.expression_sql);
+      Note(name, FindInfiniteIntervals(descriptor, part.expression_sql));
       CheckCollation(name, part.collation);
       CheckStoredResult(name, part.expression_sql);
     }
@@ -215,21 +229,28 @@ class SwitchObstacles {
     if (to_ == Dialect::k17) hidden_.insert(name);
   }
   const std::vector<std::string>& lines() const { return lines_; }
+  const std::vector<std::string>& doubtful_checks() const { return doubtful_checks_; }
 
  private:
+  static constexpr size_t kListedMax = 100;
+
   std::string Qualified(std::string_view kind, DescriptorId schema, const std::string& name) const {
     return std::string(kind) + " " + access_.FindSchema(schema)->name + "." + name;
   }
   void Note(const std::string& object, const std::string& use) {
-    constexpr size_t kListedMax = 100;
     if (!use.empty() && lines_.size() < kListedMax) lines_.push_back(object + " uses " + use);
+  }
+  void CheckHiddenNames(const std::string& object, const std::string& text) {
+    for (const std::string& word : hidden_)
+      if (ContainsWord(absl::AsciiStrToLower(text), word) && !absl::StrContains(text, '"' + word + '"'))
+        Note(object, word);
   }
   void CheckCollation(const std::string& object, Oid collation) {
     const auto later = std::ranges::find(LaterCollations(), collation, &Collation::oid);
     if (to_ == Dialect::k15 && later != LaterCollations().end()) Note(object, "collation " + later->name);
   }
   // Under 15, infinite timestamps have no difference, and an interval cannot be multiplied by infinity.
-  void CheckInfiniteIntervals(const std::string& object, const TableDescriptor& table, const std::string& sql) {
+  std::string FindInfiniteIntervals(const TableDescriptor& table, const std::string& sql) const {
     const auto may_be_time = [&](const ColumnDescriptor& column) {
       const Oid base = BaseTypeOf(column.type),
                 type = ElementTypeOf(base) == oid::kInvalid ? base : ElementTypeOf(base);
@@ -237,12 +258,12 @@ class SwitchObstacles {
               IsRangeOrMultirange(type) || type >= kFirstUserOid) &&
              UsesColumn(sql, column.name);
     };
-    if (to_ != Dialect::k15 || sql.empty()) return;
+    if (to_ != Dialect::k15 || sql.empty()) return {};
     if (!absl::StrContains(sql, "timestamp") && !absl::StrContains(sql, "interval") &&
         std::ranges::none_of(table.columns, may_be_time))
-      return;
-    if (absl::StrContains(sql, " - ")) Note(object, "the operator -");
-    if (absl::StrContains(sql, " * ")) Note(object, "the operator *");
+      return {};
+    if (absl::StrContains(sql, " - ")) return "the operator -";
+    return absl::StrContains(sql, " * ") ? "the operator *" : "";
   }
   // If the result of a key's expression changed, its stored entries would no longer be found.
   void CheckStoredResult(const std::string& object, const std::string& expression) {
@@ -269,6 +290,7 @@ class SwitchObstacles {
   const Dialect to_;
   std::set<std::string> hidden_;
   std::vector<std::string> lines_;
+  std::vector<std::string> doubtful_checks_;
 };
 
 Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::vector<TablePtr>& tables,
@@ -294,7 +316,13 @@ Status CheckDefinitions(const DdlContext& ddl, const Access& access, const std::
     for (const DescriptorId parent : table->descriptor.parents)
       if (by_id.contains(parent)) found.CheckChild(*by_id[parent], *table);
   }
+  ASSIGN_OR_RETURN(const std::vector<CronCommand> jobs, ListCronCommands(ddl, database.name));
+  for (const CronCommand& job : jobs) found.Check(job);
   const std::vector<std::string>& obstacles = found.lines();
+  if (obstacles.empty() && !found.doubtful_checks().empty()) {
+    ddl.Warn("01000", "under PostgreSQL 15, these checks may fail for a row with an infinite value: " +
+                          absl::StrJoin(found.doubtful_checks(), ", "));
+  }
   if (obstacles.empty()) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000",
                 "cannot switch database \"" + database.name + "\" to PostgreSQL " + std::string(DialectName(to)) +
