@@ -139,11 +139,24 @@ void AdaptAddedConstraint(AdaptedDefinition& out) {
   }
 }
 
+// An identity requires NOT NULL, which may have become a check.
+void RequireNotNullOfIdentity(AdaptedDefinition& out) {
+  constexpr std::string_view kAlter = "ALTER TABLE ";
+  const size_t add = OutlineOfStatement(out.text).find(" ADD GENERATED ");
+  if (add == kAbsent) return;
+  const std::string column = out.text.substr(kAlter.size(), add - kAlter.size());
+  out.text =
+      absl::StrCat("ALTER TABLE ", column.starts_with("ONLY ") ? "" : "ONLY ", column, " SET NOT NULL; ", out.text);
+}
+
 }  // namespace
 
 AdaptedDefinition AdaptDefinition(const std::string& statement) {
   AdaptedDefinition out{statement};
-  if (statement.starts_with("ALTER TABLE ")) AdaptAddedConstraint(out);
+  if (statement.starts_with("ALTER TABLE ")) {
+    AdaptAddedConstraint(out);
+    RequireNotNullOfIdentity(out);
+  }
   if (statement.starts_with("CREATE MATERIALIZED VIEW ")) OmitLaterOptions(out);
   if (!statement.starts_with("CREATE TABLE ") && !statement.starts_with("CREATE UNLOGGED TABLE ")) return out;
   OmitLaterOptions(out);

@@ -244,6 +244,18 @@ Status CreateRoles(Migration& migration) {
   return CopyMemberships(migration, is_new);
 }
 
+// An identity column keeps its NOT NULL despite NO INHERIT, so the tables created after it have inherited that.
+Status AllowNullsInHeirs(Migration& migration) {
+  if (migration.source.version() < kPostgres18) return OkStatus();
+  return migration.target.RunGenerated(
+      migration.source,
+      "WITH RECURSIVE heirs (id, name) AS (SELECT inhrelid, attname FROM pg_inherits JOIN pg_attribute "
+      "ON attrelid = inhparent WHERE attidentity <> '' UNION SELECT inhrelid, name FROM pg_inherits JOIN heirs "
+      "ON inhparent = id) SELECT format('ALTER TABLE IF EXISTS ONLY %s.%I ALTER %I DROP NOT NULL', "
+      "relnamespace::regnamespace, relname, name) FROM heirs JOIN pg_class c ON c.oid = id JOIN pg_attribute "
+      "ON attrelid = id AND attname = name WHERE NOT attnotnull AND relpersistence <> 't'");
+}
+
 Status RunDefinitions(Migration& migration, const std::string& dump) {
   std::istringstream in(dump);
   DumpReader reader(in);
@@ -262,7 +274,7 @@ Status RunDefinitions(Migration& migration, const std::string& dump) {
     ReportStep(absl::StrCat(refusal, "\n", statement->text.substr(0, statement->text.find('\n'))));
     ++refused;
   }
-  if (refused == 0) return OkStatus();
+  if (refused == 0) return AllowNullsInHeirs(migration);
   return FailedPreconditionError(absl::StrCat("the target refused ", refused, " of the definitions, and is unchanged"))
       .WithHint("Load an adapted schema yourself (see dbctl check-schema), and then use --no-schema.");
 }
