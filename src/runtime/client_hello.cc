@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 
 namespace orrery::runtime {
 namespace {
@@ -9,6 +10,9 @@ namespace {
 constexpr uint8_t kHandshakeRecord = 22;
 constexpr uint8_t kClientHello = 1;
 constexpr size_t kProtocolsExtension = 16;
+constexpr size_t kMessageHeaderBytes = 4;
+constexpr size_t kHelloRecordsMax = 256;
+constexpr size_t kJoinedHelloBytesMax = size_t{64} << 10;
 
 // Takes bytes from the front; what is not there reads as empty.
 class Fields {
@@ -35,18 +39,40 @@ class Fields {
   std::string_view bytes_;
 };
 
+struct JoinedHello {
+  std::string message;  // as far as it has been received
+  size_t needed = 0;    // bytes of the stream
+};
+
+// Stops at the end of the first message, at a record of another kind, and at the limits.
+JoinedHello JoinRecords(std::string_view received) {
+  JoinedHello out;
+  for (size_t count = 0; count < kHelloRecordsMax && out.message.size() < kJoinedHelloBytesMax; ++count) {
+    Fields record(received.substr(out.needed));
+    if (record.Number(1) != kHandshakeRecord && received.size() > out.needed) break;
+    out.needed += kTlsHeaderBytes;
+    if (received.size() < out.needed) break;
+    record.Bytes(2);  // a version that says nothing
+    const size_t size = record.Number(2);
+    out.needed += size;
+    if (received.size() < out.needed) break;
+    out.message += record.Bytes(size);
+    Fields header(out.message);
+    header.Bytes(1);
+    if (out.message.size() >= kMessageHeaderBytes + header.Number(3)) break;
+  }
+  return out;
+}
+
 }  // namespace
 
-size_t HelloBytes(std::string_view header) {
-  Fields fields(header);
-  if (header.size() < kTlsHeaderBytes || fields.Number(1) != kHandshakeRecord) return 0;
-  fields.Bytes(2);  // a version that says nothing
-  return kTlsHeaderBytes + fields.Number(2);
+size_t HelloBytes(std::string_view received) {
+  return received.size() < kTlsHeaderBytes ? 0 : JoinRecords(received).needed;
 }
 
 bool OffersProtocol(std::string_view hello, std::string_view protocol) {
-  if (HelloBytes(hello) == 0) return false;
-  Fields record(hello.substr(kTlsHeaderBytes));
+  const std::string message = JoinRecords(hello).message;
+  Fields record(message);
   if (record.Number(1) != kClientHello) return false;
   Fields body(record.Counted(3));
   body.Bytes(2 + 32);  // version, random bytes

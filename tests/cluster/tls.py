@@ -2,6 +2,7 @@
 """TLS on every wire: a running cluster turns to it node by node; strangers, foreign authorities and old certificates
 are refused, and the log says why; certificates are renewed while pgbench runs."""
 
+import contextlib
 import json
 import os
 import signal
@@ -152,6 +153,30 @@ def direct_tls(cluster, certificates):
         check(wanted in str(found), f"direct TLS with the protocols {protocols}: {found}")
 
 
+def hello_in_several_records(cluster, certificates):
+    node = cluster.nodes[1]
+    for port, protocol in (node.port, "postgresql"), (node.port + 100, "h2"):
+        for size in 2, 200:
+            context = ssl.create_default_context(cafile=certificates.path("ca") / "ca.crt")
+            context.set_alpn_protocols([protocol])
+            received, written = ssl.MemoryBIO(), ssl.MemoryBIO()
+            client = context.wrap_bio(received, written, server_hostname="localhost")
+            with contextlib.suppress(ssl.SSLWantReadError):
+                client.do_handshake()
+            hello = written.read()
+            with socket.create_connection(("127.0.0.1", port), 60) as raw:
+                for part in hello[5:5 + size], hello[5 + size:]:
+                    raw.sendall(hello[:3] + len(part).to_bytes(2, "big") + part)
+                while client.version() is None:
+                    data = raw.recv(1 << 16)
+                    check(data, f"{protocol}: the connection ended after a first record of {size} bytes")
+                    received.write(data)
+                    with contextlib.suppress(ssl.SSLWantReadError):
+                        client.do_handshake()
+                    raw.sendall(written.read())
+            check(client.selected_alpn_protocol() == protocol, f"{protocol} is not served after {size} bytes")
+
+
 def serves_clients(run, cluster, certificates):
     authority, admin = certificates.path("ca") / "ca.crt", certificates.path("admin")
     foreign = run.folder / "foreign"
@@ -248,6 +273,7 @@ def test(run):
     refuses(run, cluster, certificates)
     serves_clients(run, cluster, certificates)
     direct_tls(cluster, certificates)
+    hello_in_several_records(cluster, certificates)
     renews(run, cluster, certificates)
     joins_by_token(run, cluster, certificates)
 

@@ -8,10 +8,10 @@
 namespace orrery::runtime {
 
 inline constexpr size_t kTlsHeaderBytes = 5;  // of a record
-// How long the record is that begins with these bytes, with its header; 0: they are no handshake of TLS.
-size_t HelloBytes(std::string_view header);
-// Whether a ClientHello (RFC 8446, section 4.1.2), its record's header in front, offers that protocol (RFC 7301). One
-// in several records, or a broken one, offers nothing.
+// How many bytes must have been received before a ClientHello that begins with these can be complete. It may span
+// several records, so the result can grow as more arrives; it is bounded. 0 if the bytes begin no TLS handshake.
+size_t HelloBytes(std::string_view received);
+// Whether a ClientHello (RFC 8446, section 4.1.2), with the headers of its records, offers that protocol (RFC 7301).
 bool OffersProtocol(std::string_view hello, std::string_view protocol);
 
 }  // namespace orrery::runtime

@@ -72,9 +72,13 @@ bool SpeaksHttp2(const Context& context, int fd) {
            ::recv(fd, hello.data(), hello.size(), MSG_PEEK | MSG_DONTWAIT) == ssize_t(hello.size());
   };
   bool offers = false;
-  if (peek()) {
-    hello.resize(std::min(HelloBytes(hello), kHelloBytesMax));
-    offers = !hello.empty() && peek() && OffersProtocol(hello, "h2");
+  while (peek()) {
+    const size_t needed = std::min(HelloBytes(hello), kHelloBytesMax);
+    if (needed <= hello.size()) {
+      offers = OffersProtocol(hello, "h2");
+      break;
+    }
+    hello.resize(needed);
   }
   const int any = 1;
   ::setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &any, sizeof any);
