@@ -76,10 +76,11 @@ bool IsSecret(const Table& table) {
 bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr && !table.is_sequence(); }
 
 // Returns the OID of the system catalog whose privileges apply, or 0. Stored relations stand in for two catalogs.
+// The server creates them for the first role, in a schema whose name is reserved.
 Oid CatalogShownBy(const Table& table) {
   constexpr Oid kLargeObjects = 2613, kLargeObjectMetadata = 2995;
   if (IsSystemCatalog(table)) return Oid(table.id().value());
-  if (table.schema_name != kLargeObjectSchema) return 0;
+  if (table.schema_name != kLargeObjectSchema || OwnerOf(table.descriptor) != kRoleOid) return 0;
   if (table.name() == "pg_largeobject") return kLargeObjects;
   return table.name() == "pg_largeobject_metadata" ? kLargeObjectMetadata : 0;
 }
