@@ -12,8 +12,7 @@ namespace {
 
 class UnreadProjections {
  public:
-  // Returns false if the query changes data, whose expressions are not in the tree. Likewise if it locks rows and
-  // has a security barrier, whose whole rows PostgreSQL then reads.
+  // Returns false if the query changes data, whose expressions are not in the tree.
   bool Find(const Relation& root) {
     AddQuery(root);
     while (!relations_.empty() || !exprs_.empty()) {
@@ -27,8 +26,10 @@ class UnreadProjections {
         if (expr->query) AddQuery(*expr->query);
         for (const ExprPtr& arg : expr->args) exprs_.push_back(arg.get());
       }
+      // In a query that locks rows, PostgreSQL reads the whole row of each security barrier.
+      for (; has_lock_ && !barriers_.empty(); barriers_.pop_back()) AddQuery(*barriers_.back());
     }
-    return !(has_lock_ && has_barrier_);
+    return true;
   }
 
   void RemoveSubqueries(Requirements& required) const {
@@ -53,7 +54,7 @@ class UnreadProjections {
   void AddRelation(const Relation& relation) {
     using Kind = Relation::Kind;
     has_lock_ = has_lock_ || relation.kind == Kind::kLock;
-    has_barrier_ = has_barrier_ || (relation.offset && relation.offset->guards);
+    if (relation.offset && relation.offset->guards) barriers_.push_back(&relation);
     if (relation.kind != Kind::kProject) VisitExprs(relation, [this](const ExprPtr& e) { exprs_.push_back(e.get()); });
     for (size_t i = 0; relation.kind == Kind::kProject && i < relation.exprs.size(); ++i) {
       const ExprPtr& expr = relation.exprs[i];
@@ -78,8 +79,8 @@ class UnreadProjections {
   absl::flat_hash_set<const Relation*> visited_;
   std::set<ColumnId> read_;
   std::multimap<ColumnId, const ExprPtr*> unread_;
+  std::vector<const Relation*> barriers_;
   bool has_lock_ = false;
-  bool has_barrier_ = false;
 };
 
 }  // namespace
