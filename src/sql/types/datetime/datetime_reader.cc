@@ -381,7 +381,7 @@ class Reader {
     const auto local = LocalFromUtc(context_.transaction_time, *context_.time_zone);
     const int64_t now = local.ok() ? *local : 0;
     const auto whole = [&](DateInput::Special s) {
-      given = kSpecial;
+      given = context_.dialect == Dialect::k17 ? kDate | kTime | kZone : kSpecial;  // 15 ignores other fields
       out_.special = s;
       return is_time_ ? DateFault::kSyntax : DateFault::kNone;
     };
@@ -436,6 +436,7 @@ class Reader {
   }
 
   DateFault Finish() {
+    if (context_.dialect == Dialect::k17 && out_.special != DateInput::Special::kNone) return DateFault::kNone;
     const DateFault fault = CheckDate();
     if (fault != DateFault::kNone) return fault;
     if (half_of_day_) {
