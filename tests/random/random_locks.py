@@ -5,6 +5,7 @@ statement, OrreryDB and PostgreSQL must agree on who waits, who fails and what i
 PostgreSQL runs first and determines the schedule. Manual: docs/tests/random_sql.md.
 """
 
+import functools
 import random
 import select
 import sys
@@ -12,6 +13,7 @@ import time
 from typing import NamedTuple
 
 import client
+import known
 import options as option
 from compare import Answer, answer, values
 from findings import Findings
@@ -186,6 +188,10 @@ def is_late_start(postgres: Server, steps: list[Step], rows: str, met: dict[str,
     return any(follow(postgres, steps, rows, 0, late) == met for late in waiters)
 
 
+def holds(postgres: Server, steps: list[Step], rows: str, met: dict[str, str], condition: str) -> bool:
+    return condition == known.LATE and is_late_start(postgres, steps, rows, met)
+
+
 def main() -> int:
     chosen = option.parser(__doc__ or "", statements=20).parse_args()
     with option.servers(chosen, "random_locks") as pair:
@@ -204,7 +210,7 @@ def main() -> int:
                     again = follow(ours, steps, rows, SETTLE_SECONDS)
                     if again or is_late_start(postgres, steps, rows, met):
                         met = again
-                if met and (entry := findings.known.find(met)):
+                if met and (entry := findings.known.find(met, functools.partial(holds, postgres, steps, rows, met))):
                     entry.met += 1
                 elif met:
                     findings.looks[met["look"]] += 1
