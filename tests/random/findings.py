@@ -51,10 +51,13 @@ class Findings:
         self.shown: list[dict[str, object]] = []
         self._small: set[str] = set()
 
+    def is_early_17(self) -> bool:
+        return 170000 <= int(self.pair.ask("SHOW server_version_num")[0][0]) <= 170010
+
     def find_known(self, texts: dict[str, str]) -> Optional[Entry]:
         def holds(condition: str) -> bool:
             if condition == EARLY_17:
-                return 170000 <= int(self.pair.ask("SHOW server_version_num")[0][0]) <= 170010
+                return self.is_early_17()
             return plan_explains(condition, texts, self.pair.ask)
 
         return self.known.find(texts, holds)

@@ -186,7 +186,13 @@ class Driver:
                 self.send("Query", Prepared("", Statement(change), []), client.query(change))
             else:
                 old = self.rng.choice(cache)
-                self.send(*(("Describe", old, old.describe()) if choice < 0.5 else ("Execute", old, old.execute(True))))
+                describes = choice < 0.5 and not self.crashes_if_described(old)
+                self.send(*(("Describe", old, old.describe()) if describes else ("Execute", old, old.execute(True))))
+
+    def crashes_if_described(self, prepared: Prepared) -> bool:
+        """PostgreSQL 17.10 has a segmentation fault if the cursor of a prepared FETCH has been closed."""
+        return (prepared.statement.text.startswith("FETCH") and self.findings.is_early_17()
+                and not self.pair.ask("SELECT name FROM pg_cursors WHERE name = 'c'"))
 
     def run_generated(self, calls: list[Call], count: int) -> None:
         """Uses the statements of random_sql that succeed with their literals."""

@@ -132,6 +132,15 @@ def texts(script: Sequence[Step], ours: list[str], theirs: list[str]) -> dict[st
     }
 
 
+def rewritten(step: Step, pattern: str, replacement: str) -> Step:
+    """The step with the replacement in the text of its Query and Parse messages."""
+    data, rest = b"", step.data
+    while len(rest) >= 5 and 5 <= (end := 1 + int.from_bytes(rest[1:5], "big")) <= len(rest):
+        letter, body, rest = rest[:1].decode("latin-1"), rest[5:end], rest[end:]
+        data += client.packet(letter, re.sub(pattern.encode(), replacement.encode(), body) if letter in "QP" else body)
+    return Step(step.text, data + rest)
+
+
 class Protocol:
     def __init__(self, pair: Pair, findings: Findings) -> None:
         self.pair, self.findings = pair, findings
@@ -142,6 +151,10 @@ class Protocol:
             return
         met = texts(script, ours, theirs)
         look, entry = met["look"], self.findings.known.find(met)
+        for candidate in self.findings.known.to_replay(met) if not entry and not small else ():
+            equivalent = [rewritten(step, *candidate.equivalent) for step in script]
+            if equivalent != script and talk(self.pair, [equivalent]) == [(ours, ours)]:
+                entry = candidate
         if entry:
             entry.met += 1
             return

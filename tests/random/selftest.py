@@ -83,6 +83,13 @@ class Conditions(unittest.TestCase):
                 findings.add("rows", statement, ours, theirs, Case(1, [], [], (statement,)))
             self.assertEqual(bool(findings.looks), is_finding)
 
+    def test_only_a_range_that_can_be_empty_or_unbounded_is_replayed(self) -> None:
+        listed = Findings(mock.Mock(Pair), self.chosen).known
+        for test, is_replayed in (("a <@ 'empty'::numrange", True),
+                                  ("('[1,5)'::int4range * '[7,)'::int4range) @> a", True),
+                                  ("'[1,5)'::int4range @> a", False), ("a <@ '(,3)'::int4range", False)):
+            self.assertEqual(bool(listed.to_replay({"kind": "rows", "statement": f"SELECT {test}"})), is_replayed)
+
     def test_only_a_release_without_the_check_of_hidden_rows_is_excused(self) -> None:
         texts = {"kind": "sqlstate", "look": "", "statement": "INSERT INTO rp_view1 VALUES (1) ON CONFLICT DO UPDATE",
                  "ours": "ERROR 55000: conflicting row is not visible through view", "theirs": "ERROR 44000"}
