@@ -11,6 +11,10 @@
 namespace orrery::kv {
 namespace {
 
+// T14. Readers wait for a STAGING record and cannot move it, so its writes must not wait long for a lock: the holder
+// may be one of these readers. They are withdrawn instead, and wait as ordinary intents.
+constexpr Duration kStagedLockWait = 100ms;
+
 // The node dies at this moment, as far as the transaction is concerned (N23): its locks are left to others.
 bool Dies(const runtime::Context& context, std::string_view when) {
   auto& probes = context.runtime().probes();
@@ -52,12 +56,17 @@ void TxnCoordinator::SendStaged(const runtime::Context& context, BatchResponse& 
   env_.sender.NoteStaged();
   BeginCommit();
   txn().status = TxnStatus::kStaging;
+  const uint64_t lock_timeout_ns = request_.header.lock_timeout_ns;
+  if (env_.Has(Feature::kLockRecovery) && (lock_timeout_ns == 0 || lock_timeout_ns > uint64_t(kStagedLockWait.count())))
+    request_.header.lock_timeout_ns = kStagedLockWait.count();
   response = env_.sender.Route(context, request_, DistSender::Pieces::kMany);
+  request_.header.lock_timeout_ns = lock_timeout_ns;
   txn().status = TxnStatus::kPending;
   TakeTxn(response);
 }
 
-// request_ has the writes. Unless they came from the buffer, it has them afterwards.
+// request_ has the writes. Unless they came from the buffer, it has them afterwards, and a LockConflictError that
+// leaves the transaction open means that they have to be sent again.
 Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchResponse& response) {
   for (Request& request : request_.requests) {  // what was locked in memory is to last as long as the intents beside it
     auto* get = std::get_if<GetRequest>(&request);
@@ -89,12 +98,15 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
     state_ = State::kFinished;
     return AmbiguousError("the coordinator has died");
   }
-  const Status failure = response.error ? ToStatus(*response.error) : OkStatus();
-  if (!failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || checks_.HaveExpired(failure)) &&
-      WithdrawCommit(context)) {
+  Status failure = response.error ? ToStatus(*response.error) : OkStatus();
+  const bool is_blocked = GetError<LockConflictError>(failure) != nullptr && env_.Has(Feature::kLockRecovery);
+  const bool may_pass =
+      !failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || checks_.HaveExpired(failure));
+  if ((is_blocked || may_pass) && WithdrawCommit(context)) {
     VoidRequests();
-    return CommitInTwoPhases(context);
+    return buffer_.has_unsent() ? CommitInTwoPhases(context) : failure;
   }
+  if (is_blocked) failure = AmbiguousError("a staged commit has met a lock");
   std::vector<Request> sent;
   sent.swap(request_.requests);
   sent.pop_back();
@@ -102,7 +114,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   const EndTxnResponse* end = response.error ? nullptr : EndOf(response);
   const bool is_staged = end && end->is_staged != 0;
   if (!end) {
-    status = response.error ? ToStatus(*response.error) : AmbiguousError("malformed answer to a commit");
+    status = response.error ? failure : AmbiguousError("malformed answer to a commit");
   } else if (is_staged && txn().meta.write_ts <= end->commit_ts) {
     commit_ts_ = end->commit_ts;
     txn().meta.write_ts = end->commit_ts;
@@ -112,7 +124,9 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   } else {
     ORRERY_PROBE(context.runtime(), "client: a staged commit is made explicit at a later timestamp");
     // All writes stand, but not all at or below the staged timestamp: it is committed at a later one, by its record.
-    status = CommitWrites(context);
+    // Local checks may then have to wait for locks.
+    const bool may_go_on = !is_staged || checks_.empty() || WithdrawCommit(context);
+    status = may_go_on ? CommitWrites(context) : AmbiguousError("a staged commit could not be withdrawn");
   }
   const bool is_known = status.ok() || state_ == State::kFinished || (end && !is_staged);
   if (!is_known) status = ResolveAmbiguity(context, status);
@@ -133,6 +147,11 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, Batch& 
   const Status status = CommitInParallel(context, response);
   request_.requests.resize(request_count);
   request_.requests.swap(batch.requests);
+  if (state_ == State::kOpen && GetError<LockConflictError>(status) != nullptr) {
+    ORRERY_PROBE(context.runtime(), "client: a staged commit gives way to a lock");
+    RETURN_IF_ERROR(Run(context, batch));
+    return Commit(context);
+  }
   const auto* failed = GetError<ConditionFailedError>(status);
   if (failed && !failed->actual && buffer_.Confirms(failed->key)) return LostLock(status, txn().meta);
   if (!status.ok()) return status;
