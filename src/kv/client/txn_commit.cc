@@ -5,6 +5,7 @@
 #include "kv/client/large_batch.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 
 namespace orrery::kv {
@@ -380,6 +381,14 @@ void TxnCoordinator::Release(const runtime::Context& context, TxnStatus status, 
     env_.background.Enqueue(context, std::move(work));
   }
   locks_.Clear();
+  // T49. A hybrid clock can be ahead of the physical one, as after a failover, and other regions would not know.
+  const bool has_regional_readers =
+      survey_scope_ == ClockSurvey::Scope::kRegion || (is_prepared_ && env_.options.routing.is_distant);
+  if (status != TxnStatus::kCommitted || !has_regional_readers || Planted(PlantedBug::kStaleSnapshots)) return;
+  const Duration ahead(commit_ts_.wall_ns - env_.clock.PhysicalNowNs());
+  if (ahead <= Duration(0)) return;
+  IgnoreError(context.runtime().scheduler().SleepFor(context.Detached(), std::min(ahead, env_.clock.max_offset())),
+              "only the end of the node interrupts it");
 }
 
 Status TxnCoordinator::Rollback(const runtime::Context& context) {
