@@ -70,11 +70,11 @@ class Run {
     if (options_.workload == WorkloadKind::kCache) return NewCacheWorkload(cluster_, clocks);
     if (options_.workload == WorkloadKind::kSql) return NewSqlWorkload(cluster_, options_.sql, clocks);
     if (options_.workload == WorkloadKind::kReports) return NewReportsWorkload(cluster_, clocks);
-    if (options_.workload == WorkloadKind::kRegions) return NewRegionsWorkload(cluster_, clocks);
+    const Faults faults = result_.faults.ToString() == FaultPlan().ToString() ? Faults::kNone : Faults::kSome;
+    if (options_.workload == WorkloadKind::kRegions) return NewRegionsWorkload(cluster_, clocks, faults);
     if (options_.workload == WorkloadKind::kMixed) return NewMixedWorkload(cluster_, clocks, NodesInMajority());
     if (options_.workload == WorkloadKind::kCounters)
-      return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId(),
-                                 result_.faults.ToString() == FaultPlan().ToString() ? Faults::kNone : Faults::kSome);
+      return NewCountersWorkload(cluster_, clocks, result_.faults.other_node ? kBystander : NodeId(), faults);
     return NewRegisterWorkload(cluster_, clocks);
   }
 

@@ -3,6 +3,7 @@
 
 import itertools
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import run as run_module
 from harness import suite
@@ -72,6 +73,23 @@ def deleted_parent(buyer, seller):
                 "DELETE FROM products WHERE id = 998; COMMIT")
 
 
+def waits_for_parent(run, cluster):
+    """FOR UPDATE keeps new references out, and the statement that waits for it holds up no reader."""
+    holder, buyer = cluster.session(1), cluster.session(2)
+    holder.query("CREATE TABLE notes (id int PRIMARY KEY, product int REFERENCES products, shelf int) "
+                 "WITH (lease_region = 'us'); CREATE TABLE shelves (id int PRIMARY KEY) WITH (lease_region = 'eu');"
+                 "INSERT INTO shelves VALUES (1); ALTER TABLE notes ADD FOREIGN KEY (shelf) REFERENCES shelves")
+    cluster.await_placement(holder)
+    for table, row in ("products", "1, 1, NULL"), ("shelves", "2, NULL, 1"):
+        holder.query(f"DELETE FROM notes; COMMIT; BEGIN; SELECT FROM {table} WHERE id = 1 FOR UPDATE")
+        with ThreadPoolExecutor(1) as pool:
+            insert = pool.submit(buyer.query, f"INSERT INTO notes VALUES ({row})")
+            run.wait_until(lambda: holder.rows("SELECT FROM pg_locks WHERE NOT granted"), 30, f"{table} is awaited")
+            expect(holder, "SELECT count(*) FROM notes", "0")
+            holder.query("COMMIT")
+            insert.result()
+
+
 def cut_off(cluster, sessions):
     """The region that holds the lease of the products is the hardest one to lose."""
     holder = sessions[0].rows("SELECT leaseholder FROM orrery.ranges WHERE 'products'::regclass = ANY (relations)")
@@ -107,6 +125,7 @@ def test(run):
     stays_local(run, cluster)
     never_stale(sessions)
     deleted_parent(sessions[0], sessions[1])
+    waits_for_parent(run, cluster)
     for session, region in zip(sessions, REGIONS):
         place_order(session, region, LEVELS[0])
     cut_off(cluster, sessions)

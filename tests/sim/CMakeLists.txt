@@ -31,6 +31,7 @@ sim_test(ledger 1..15 30 --workload=ledger)
 # Clients that do not retry.
 sim_test(counters 1..10 500 --workload=counters)
 sim_test(regions 1..8 500 --workload=regions)
+sim_test(regions_calm 1..4 200 --workload=regions --nemesis=none)
 sim_test(region_lost 1..3 200 --workload=regions --nodes=6 --nemesis=zone,split,merge,lease-transfer,clock)
 sim_test(no_retries 1..10 500 --workload=counters --nemesis=other-node,split,merge,lease-transfer,clock)
 sim_test(mixed 1..10 200 --workload=mixed)

@@ -12,11 +12,13 @@ namespace {
 
 constexpr size_t kCheckedAtOnceMax = 1000;
 
-// Returns the responses if all of the keys have a value under a standing lease, and nothing otherwise.
+// Returns the responses if all of the keys have a value under a standing lease, and no lock that would hold up a
+// foreign key check. Otherwise it returns nothing.
 std::vector<Response> FindUnderLease(const runtime::Context& context, DistSender& sender, BatchRequest read,
                                      std::span<const std::string_view> keys) {
   read.header.read_from = ReadFrom::kStandingLease;
-  for (const std::string_view key : keys) read.requests.emplace_back(GetRequest{.key = std::string(key)});
+  for (const std::string_view key : keys)
+    read.requests.emplace_back(GetRequest{.key = std::string(key), .durability = LockDurability::kConfirmed});
   BatchResponse response = sender.Route(context, read, DistSender::Pieces::kMany);
   if (response.error) IgnoreError(ToStatus(*response.error), "the leaseholder is asked instead");
   const auto has_value = [](const Response& one) {
@@ -51,6 +53,7 @@ Status TxnCoordinator::RunChecks(const runtime::Context& context, Batch& batch) 
   if (!keys.empty()) found = FindUnderLease(context, env_.sender, {.header = {.txn = txn()}}, keys);
   if (found.empty()) return RunConfirmed(context, batch);
   ORRERY_PROBE(context.runtime(), "client: a foreign key is checked under a standing lease");
+  checks_.set_lock_timeout(batch.lock_timeout);
   ++last_sequence_;
   for (const std::string_view key : keys) checks_.Add(key, last_sequence_);
   if (!rest.requests.empty()) RETURN_IF_ERROR(RunConfirmed(context, rest));
@@ -78,11 +81,17 @@ Status TxnCoordinator::KeepChecks(const runtime::Context& context, Checks how) {
   for (size_t first = 0; first < keys.size(); first += kCheckedAtOnceMax) {
     ORRERY_PROBE(context.runtime(), "client: a local check is replaced by a lock");
     Batch locks;
+    locks.lock_timeout = checks_.lock_timeout();
     for (const std::string_view key : part_at(first)) {
       locks.Get(key, LockStrength::kKeyShared, LockDurability::kReplicated);
       std::get<GetRequest>(locks.requests.back()).mode = GetMode::kMustExist;
     }
-    RETURN_IF_ERROR(LostLock(Send(context, locks), txn().meta));
+    const Status locked = Send(context, locks);
+    if (GetError<ConditionFailedError>(locked) != nullptr) {
+      return RetryError(RetryReason::kWriteTooOld, txn().meta, txn().meta.write_ts.Next(),
+                        "A referenced row of a global table has been deleted.");
+    }
+    RETURN_IF_ERROR(locked);
   }
   checks_.NoteLocked(last_sequence_);
   return OkStatus();

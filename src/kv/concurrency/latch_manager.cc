@@ -113,6 +113,14 @@ bool LatchManager::IsWritten(absl::FunctionRef<bool(const SpanRef&)> is_wanted) 
          std::any_of(points_.begin(), points_.end(), [&](const auto& point) { return writes(point.second); });
 }
 
+void LatchManager::VisitWriteLatches(absl::FunctionRef<void(const LatchSpan&)> visit) const {
+  const auto note = [&](const Admission::Latch* latch) {
+    if (latch->span->access == Access::kWrite) visit(*latch->span);
+  };
+  for (const auto& point : points_) note(point.second);
+  std::for_each(spans_.begin(), spans_.end(), note);
+}
+
 Timestamp LatchManager::OldestWrite(std::string_view start) const {
   Timestamp oldest = Timestamp::Max();
   const auto note = [&](const Admission::Latch* latch) {

@@ -15,12 +15,17 @@ namespace {
 constexpr std::string_view kFreshReadRule = "I26 a read of a global table misses no acknowledged write";
 constexpr std::string_view kStableReadRule = "I26 no write to a global table lands below a read";
 constexpr std::string_view kParentRule = "T48 every order has its product";
+constexpr std::string_view kProgressRule = "T21 without faults, no transaction waits for ever";
 constexpr std::string_view kPriceRule = "T41 a price equals the number of its committed increments";
 
 class RegionsWorkload final : public Workload {
  public:
-  RegionsWorkload(SimCluster& cluster, ClockPromise clocks)
-      : report_(cluster.report()), clocks_(clocks), rng_(cluster.options().seed, "regions") {}
+  RegionsWorkload(SimCluster& cluster, ClockPromise clocks, Faults faults)
+      : report_(cluster.report()),
+        clocks_(clocks),
+        faults_(faults),
+        clocks_may_differ_(cluster.options().clocks_may_fail),
+        rng_(cluster.options().seed, "regions") {}
 
   Status Setup(ClientEnv& env) override {
     const std::string action = rng_.Percent(70) ? "CASCADE" : "NO ACTION";
@@ -28,7 +33,8 @@ class RegionsWorkload final : public Workload {
     has_regional_snapshots_ = rng_.Percent(50);
     std::string sql = "DROP TABLE IF EXISTS prices, products, orders;";
     sql += "CREATE TABLE prices (id int PRIMARY KEY, n int) WITH (global = on);";
-    sql += "CREATE TABLE products (id int PRIMARY KEY, code int UNIQUE, name text) WITH (global = on);";
+    sql += "CREATE TABLE products (id int PRIMARY KEY, code int UNIQUE, name text) WITH (";
+    sql += rng_.Percent(75) ? "global = on);" : "lease_region = 'r2');";
     sql += "CREATE TABLE orders (id int PRIMARY KEY, product int REFERENCES products (" + key + ") ON DELETE " + action;
     sql += ") WITH (lease_region = 'r1'); CREATE INDEX ON orders (product);";
     sql += "INSERT INTO prices SELECT g, 0 FROM generate_series(0, " + std::to_string(kPrices - 1) + ") g;";
@@ -53,6 +59,7 @@ class RegionsWorkload final : public Workload {
                           : choice < 92 ? Order(env, client)
                                         : ChangeProducts(env, client);
     if (env.life->fenced) return;
+    if (faults_ == Faults::kNone && status.sqlstate() == "57014") report_.Violate(kProgressRule, status.ToString());
     report_.Count(status.ok() ? "operations committed"
                               : "operations that ended with " + std::string(status.sqlstate()));
   }
@@ -114,8 +121,9 @@ class RegionsWorkload final : public Workload {
     if (in_block) RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(level)));
     SqlAnswer values;
     RETURN_IF_ERROR(client.Run(query, values));
-    // T49: a regional snapshot relies on the distance between regions, and this checker has none.
-    const bool is_fresh = clocks_ == ClockPromise::kWithinBound && (level == 0 || !has_regional_snapshots_);
+    // T49: a regional snapshot covers differences of clocks only by distance, and this checker has none.
+    const bool is_fresh =
+        clocks_ == ClockPromise::kWithinBound && (level == 0 || !has_regional_snapshots_ || !clocks_may_differ_);
     for (size_t i = 0; i < values.rows.size() && is_fresh; ++i) {
       const int64_t value = std::stoll(values.rows[i]);
       const int64_t expected = before.at(first + i).known;
@@ -173,6 +181,10 @@ class RegionsWorkload final : public Workload {
     const std::string next = std::to_string(oldest_product_++ + kProducts);
     RETURN_IF_ERROR(client.Run("INSERT INTO products VALUES (" + next + ", " + next + ")"));
     RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(env.rng.Below(kLevels.size()))));
+    if (env.rng.Percent(30)) {
+      RETURN_IF_ERROR(client.Run("SELECT FROM products WHERE id = " + oldest + " FOR UPDATE"));
+      RETURN_IF_ERROR(Think(env));
+    }
     if (env.rng.Percent(50)) RETURN_IF_ERROR(client.Run("DELETE FROM orders WHERE product = " + oldest));
     RETURN_IF_ERROR(client.Run("DELETE FROM products WHERE id = " + oldest));
     return client.Run("COMMIT");
@@ -180,6 +192,8 @@ class RegionsWorkload final : public Workload {
 
   RunReport& report_;
   const ClockPromise clocks_;
+  const Faults faults_;
+  const bool clocks_may_differ_;
   Rng rng_;
   bool has_regional_snapshots_ = false;
   std::vector<DescriptorId> tables_;
@@ -190,8 +204,8 @@ class RegionsWorkload final : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks) {
-  return std::make_unique<RegionsWorkload>(cluster, clocks);
+std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks, Faults faults) {
+  return std::make_unique<RegionsWorkload>(cluster, clocks, faults);
 }
 
 }  // namespace orrery::cli

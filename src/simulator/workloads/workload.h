@@ -54,7 +54,7 @@ std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise 
 // The clients of the nodes `in_majority` must be served, and get only the errors that PostgreSQL would give.
 std::unique_ptr<Workload> NewMixedWorkload(SimCluster& cluster, ClockPromise clocks, std::set<NodeId> in_majority);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
-std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks);
+std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks, Faults faults);
 std::unique_ptr<Workload> NewSpansWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewFeedWorkload(SimCluster& cluster);

@@ -119,6 +119,7 @@ class ConcurrencyManager {
   void ImportLocks(const LockHandover& handed_over);
   // Whether a request that holds latches or waits for them may change values in a span for which `is_wanted` is true.
   bool IsWritten(absl::FunctionRef<bool(const SpanRef&)> is_wanted) const { return latches_.IsWritten(is_wanted); }
+  void VisitWriteLatches(absl::FunctionRef<void(const LatchSpan&)> visit) const { latches_.VisitWriteLatches(visit); }
   Timestamp OldestWrite(std::string_view start) const { return latches_.OldestWrite(start); }
   // No request holds latches or waits for them.
   bool idle() const { return latches_.empty(); }

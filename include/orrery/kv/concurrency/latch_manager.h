@@ -30,6 +30,8 @@ class LatchManager {
   bool WouldWait(std::string_view key, Timestamp ts) const;
   // Whether a request here, granted its latches or not, may change values in a span for which `is_wanted` is true.
   bool IsWritten(absl::FunctionRef<bool(const SpanRef&)> is_wanted) const;
+  // Visits every latch to write or lock, granted or not.
+  void VisitWriteLatches(absl::FunctionRef<void(const LatchSpan&)> visit) const;
   // Moves a request that was granted latches, all of them to read, up to the latest timestamp at which it has to wait
   // for nobody: below all that others here may write in its spans, and at most to `limit`.
   void RaiseReads(Admission& request, Timestamp limit) const;

@@ -39,6 +39,10 @@ class LocalChecks {
   // All of them are locked.
   void NoteLocked(uint32_t sequence);
 
+  // That of the latest check, for the locks that may replace them.
+  Duration lock_timeout() const { return lock_timeout_; }
+  void set_lock_timeout(Duration timeout) { lock_timeout_ = timeout; }
+
   // The commit timestamp must be below this.
   Timestamp confirmed_until() const { return confirmed_until_; }
   // Whether a commit has failed for that reason.
@@ -53,6 +57,7 @@ class LocalChecks {
 
   std::map<std::string, Check, std::less<>> checks_;
   uint32_t last_sequence_ = 0;  // the highest in checks_, so that most rollbacks need not visit them
+  Duration lock_timeout_{0};
   Timestamp confirmed_until_ = Timestamp::Max();
 };
 

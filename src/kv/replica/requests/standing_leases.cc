@@ -38,6 +38,16 @@ class ExcludedSpans {
   bool is_joined_ = false;
 };
 
+// A read with LockDurability::kConfirmed stands for the lock of a foreign key check, and must not pass its rivals.
+Status CheckMayRefer(const storage::Reader& reader, const BatchRequest& batch, const TxnMeta* txn) {
+  for (const Request& request : batch.requests) {
+    const auto* const get = std::get_if<GetRequest>(&request);
+    if (get != nullptr && get->durability == LockDurability::kConfirmed)
+      RETURN_IF_ERROR(storage::MvccCheckForConflicts(reader, get->key, txn, LockStrength::kKeyShared));
+  }
+  return OkStatus();
+}
+
 Timestamp LaterBy(Timestamp ts, Duration by) { return {ts.wall_ns + by.count(), 0}; }
 
 }  // namespace
@@ -52,9 +62,8 @@ std::optional<ReadLoan> StandingLeases::Grant(const StateLock& lock, NodeId hold
   const Timestamp read_max{std::min(last.wall_ns, range_lease.promised_ns() - 1), 0};
   if (read_max.wall_ns <= 0) return std::nullopt;
   ExcludedSpans excluded(*lock->descriptor);
-  sequencer_.concurrency(lock).IsWritten([&](const SpanRef& span) {
-    excluded.Add(span);
-    return false;
+  sequencer_.concurrency(lock).VisitWriteLatches([&](const LatchSpan& latch) {
+    if (latch.use != WriteUse::kResolve) excluded.Add(latch.span);
   });
   holders_(lock)[holder].Extend({until, read_max});
   host_.counters().loans_made.fetch_add(1, std::memory_order_relaxed);
@@ -100,6 +109,9 @@ Status StandingLeases::Exclude(const runtime::Context& context, const PendingReq
     // A resolution needs no exclusion, because a holder that meets an intent does not serve the read.
     for (const LatchSpan& latch : write.spec().latches) {
       if (latch.MayChangeValues() && latch.use != WriteUse::kResolve) excluded.Add(latch.span);
+    }
+    for (const LockSpan& locked : write.spec().locks) {  // FOR UPDATE keeps new references out
+      if (locked.strength == LockStrength::kExclusive) excluded.Add(locked.span);
     }
     spans = excluded.Take();
   }
@@ -209,7 +221,9 @@ bool StandingLeases::Read(const BatchRequest& batch, BatchResponse& response) {
   if (header.txn) evaluation.txn = &txn;
   if (named.IsZero()) evaluation.uncertainty_limit = host_.clock().UncertaintyLimit(ts);
   size_t failed = 0;
-  if (const Status status = eval::EvaluateBatch(evaluation, batch, failed); !status.ok()) {
+  Status status = CheckMayRefer(*snapshot, batch, evaluation.txn);
+  if (status.ok()) status = eval::EvaluateBatch(evaluation, batch, failed);
+  if (!status.ok()) {
     IgnoreError(status, "the leaseholder handles intents and uncertain values, and reports errors");
     return false;
   }
