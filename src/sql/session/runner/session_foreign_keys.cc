@@ -16,6 +16,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/null_test.h"
+#include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
@@ -308,9 +309,19 @@ class ForeignKeyEnforcer::Round {
                              {.as_server = true, .foreign_keys = &changes_}, sink);
   }
 
+  // The transaction may have changed the parent or its partitions since a deferred check was noted.
+  StatusOr<ForeignKeyUse> WithPresentParent(ForeignKeyUse use) {
+    if (!transaction_.catalog || !transaction_.catalog->has_changes()) return use;
+    ASSIGN_OR_RETURN(const TableUse present, transaction_.catalog->FindTableById(state_.context, use.parent->id()));
+    if (!present.table || present.table->descriptor.version == use.parent->descriptor.version) return use;
+    use.parent = present.table;
+    if (use.parent_partitions) use.parent_partitions = std::make_shared<PartitionMap>(use.parent->descriptor);
+    return use;
+  }
+
   // The keys are of the child, or of a parent that was.
   StatusOr<std::vector<bool>> HaveParents(const ForeignKeyWork& work, Changes changes) {
-    const ForeignKeyUse& use = work.use;
+    ASSIGN_OR_RETURN(const ForeignKeyUse use, WithPresentParent(work.use));
     const bool of_child = work.kind == WorkKind::kChildWritten;
     if (of_child ? ParentsHaveKeys(use) : !use.parent->descriptor.is_partitioned()) {
       MemoryAccount memory = state_.NewStatementMemory();
