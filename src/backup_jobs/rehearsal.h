@@ -12,7 +12,6 @@
 
 namespace orrery::backup_jobs {
 
-// Of a rehearsal's database: the job's number stands behind it.
 class Rehearsal {
  public:
   // Whether a job still works, wherever it does.

@@ -45,8 +45,9 @@ Status SetPlacementValue(std::string_view name, std::string_view value, Placemen
   }
   if (name == "global") {
     const std::string word = absl::AsciiStrToLower(absl::string_view(value.data(), value.size()));
-    rule.is_global = word == "on" || word == "true" || word == "yes" || word == "1";
-    const bool is_off = word == "off" || word == "false" || word == "no" || word == "0";
+    const auto abbreviates = [&](std::string_view whole) { return !word.empty() && whole.starts_with(word); };
+    rule.is_global = word == "on" || word == "1" || abbreviates("true") || abbreviates("yes");
+    const bool is_off = word == "off" || word == "of" || word == "0" || abbreviates("false") || abbreviates("no");
     return rule.is_global || is_off ? OkStatus() : invalid("Valid values are \"on\" and \"off\".");
   }
   std::vector<std::string> locations = kv::SplitLocations(value.substr(0, kLocationsBytesMax));
@@ -138,15 +139,16 @@ bool IsPlacementSetting(std::string_view setting) {
   return name == "survive" || (name != "global" && IsPlacementOption(name));
 }
 
-std::string_view HomeRegionOf(const TableDescriptor& table) {
+std::string_view HomeRegionOf(const TableFamily& family, uint32_t member) {
   constexpr std::string_view kOption = "lease_region=";
   constexpr std::string_view kTier = "region=";
+  const TableDescriptor& table = family.members[member].table->descriptor;
   for (std::string_view option : table.options) {
     if (!option.starts_with(kOption)) continue;
     option.remove_prefix(kOption.size());
     return option.substr(option.starts_with(kTier) ? kTier.size() : 0);
   }
-  return {};
+  return member != 0 && table.is_partition ? HomeRegionOf(family, family.by_id.at(table.parents[0])) : "";
 }
 
 bool HasPlacement(const Table* table, const Access& names) {

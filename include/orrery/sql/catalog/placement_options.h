@@ -8,6 +8,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/catalog/table_family.h"
 
 namespace orrery::sql {
 
@@ -15,8 +16,8 @@ namespace orrery::sql {
 bool IsPlacementOption(std::string_view option);
 bool IsPlacementSetting(std::string_view setting);
 
-// The table's own `lease_region`; empty if it has none.
-std::string_view HomeRegionOf(const TableDescriptor& table);
+// The `lease_region` of a member, which it may inherit within the family; empty if it has none.
+std::string_view HomeRegionOf(const TableFamily& family, uint32_t member);
 
 // Whether the table, which may be null, or any database has a rule.
 bool HasPlacement(const Table* table, const Access& names);

@@ -43,7 +43,7 @@ class PrunedAppend final : public RowOperator {
     // A query that stops early then stays in its region. Statements that lock rows must do so in one order everywhere.
     if (!state.env.region.empty() && state.plan.read_only && node_.order.empty()) {
       std::ranges::stable_partition(members, [&](uint32_t member) {
-        return HomeRegionOf(node_.pruning->family->members[member].table->descriptor) == state.env.region;
+        return HomeRegionOf(*node_.pruning->family, member) == state.env.region;
       });
     }
     for (const uint32_t member : members) {

@@ -160,9 +160,7 @@ Candidates Planner::PlanFamilyScan(const RelationPtr& scan, const Conjuncts& con
   context_.profiles().AddFamily(*scan, pruning->planned);
   const bool is_pruned = std::ranges::all_of(pruning->values, [](const ExprPtr& e) { return IsConstant(*e); });
   // An append that may stop early chooses its inputs at run time too, so that it can begin in the gateway's region.
-  const auto has_home = [&](uint32_t member) {
-    return !HomeRegionOf(pruning->family->members[member].table->descriptor).empty();
-  };
+  const auto has_home = [&](uint32_t member) { return !HomeRegionOf(*pruning->family, member).empty(); };
   if (is_pruned && !(goal.wants_startup && std::ranges::any_of(pruning->planned, has_home))) return out;
   const bool selects_one =
       !is_pruned &&
