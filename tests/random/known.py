@@ -33,8 +33,9 @@ UNUSED_NUMBERS = "a statement on several rows has failed, and only the last valu
 FINAL_ROWS = "the final rows are those of a serial order of what has not failed"
 SEEN_VERSIONS = "each row is that of an earlier or a later start, and nothing else differs"
 EARLY_17 = "PostgreSQL is 17.10 or an earlier release of 17"
+TRAILING_ZEROS = "the rows differ only by trailing zeros of fractions"
 CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, FINAL_ROWS, SEEN_VERSIONS, NOT_SCANNED, SUBQUERY_REMOVED,
-              NULL_CONSTANT, UNUSED_NUMBERS, EARLY_17)
+              NULL_CONSTANT, UNUSED_NUMBERS, EARLY_17, TRAILING_ZEROS)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")

@@ -13,6 +13,7 @@ import time
 from typing import Sequence
 
 import client
+import known
 import options as option
 from client import Message, Reply
 from compare import columns, fields, values
@@ -132,6 +133,10 @@ def texts(script: Sequence[Step], ours: list[str], theirs: list[str]) -> dict[st
     }
 
 
+def without_zeros(messages: list[str]) -> list[str]:
+    return [re.sub(r"('-?\d+\.\d+?)0+'", r"\1'", one) if one.startswith("DataRow") else one for one in messages]
+
+
 def rewritten(step: Step, pattern: str, replacement: str) -> Step:
     """The step with the replacement in the text of its Query and Parse messages."""
     data, rest = b"", step.data
@@ -150,7 +155,9 @@ class Protocol:
         if difference(ours, theirs) < 0:
             return
         met = texts(script, ours, theirs)
-        look, entry = met["look"], self.findings.known.find(met)
+        look = met["look"]
+        entry = self.findings.known.find(
+            met, lambda condition: condition == known.TRAILING_ZEROS and without_zeros(ours) == without_zeros(theirs))
         for candidate in self.findings.known.to_replay(met) if not entry and not small else ():
             equivalent = [rewritten(step, *candidate.equivalent) for step in script]
             if equivalent != script and talk(self.pair, [equivalent]) == [(ours, ours)]:
