@@ -527,6 +527,16 @@ namespace {
 bool ReadsAnyColumn(const ExprPtr& expr) {
   return expr->kind == Expr::Kind::kColumn || std::ranges::any_of(expr->args, ReadsAnyColumn);
 }
+// PostgreSQL compares each column of an IN list by itself. One type for all items gives the same only in these cases.
+bool CompareAlike(const ExprPtr& value, const std::vector<ExprPtr>& elements) {
+  const auto family = [](Oid type) {
+    return type == oid::kInt2 || type == oid::kInt4 ? oid::kInt8 : type == oid::kVarchar ? oid::kText : type;
+  };
+  return std::ranges::all_of(elements, [&](const ExprPtr& element) {
+    return element->type.oid == oid::kUnknown || family(element->type.oid) == family(value->type.oid);
+  });
+}
+
 }  // namespace
 
 // IN as PostgreSQL stores it: the elements that read no column form an array, and the others are compared one by one.
@@ -570,9 +580,21 @@ StatusOr<ExprPtr> ExpressionBinder::In(const ParsedExpr& expr, const Scope& scop
       }
       elements.push_back(std::move(element));
     }
+    std::vector<bool> reads_column;
+    for (const ExprPtr& element : elements) reads_column.push_back(ReadsAnyColumn(element));
+    const bool has_columns = std::ranges::count(reads_column, true) > 0;
+    if (has_columns && elements.size() > 1 && context_.mode().notes) {
+      ASSIGN_OR_RETURN(const ParsedExpr* const tests, context_.mode().notes->SplitList(expr, reads_column));
+      return Bind(*tests, scope);
+    }
     // QueryWriter adds the array of a view's varchar list.
     const bool is_stored = !context_.mode().folds && !(context_.mode().notes && value->type.oid == oid::kVarchar);
     if (is_stored) return StoredIn(expr, value, std::move(elements));
+    if (has_columns && !CompareAlike(value, elements)) {
+      const SharedOperand shared(context_.mode(), value);
+      ASSIGN_OR_RETURN(ExprPtr tests, StoredIn(expr, value, std::move(elements)));
+      return shared.Around(std::move(tests));
+    }
     // One type for all, if there is one: then it is a plain membership test.
     std::vector<Oid> types{value->type.oid};
     for (const ExprPtr& element : elements) types.push_back(element->type.oid);

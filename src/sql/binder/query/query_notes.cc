@@ -196,6 +196,29 @@ const ParsedExpr& QueryNotes::Respell(const ParsedExpr& written, ParsedExprPtr m
   return *meanings_.try_emplace(&written, std::move(meaning)).first->second;
 }
 
+StatusOr<const ParsedExpr*> QueryNotes::SplitList(const ParsedExpr& in, const std::vector<bool>& reads_column) {
+  const auto text_of = [&](size_t i) { return "(" + ExpressionText(*in.args[i], {.kept = true}) + ")"; };
+  const std::string value = text_of(0);
+  const bool keeps_list = std::ranges::count(reads_column, false) > 1;
+  std::string list;
+  std::string tests;
+  for (size_t i = 1; i < in.args.size(); ++i) {
+    const std::string item = text_of(i);
+    copied_bytes_ += item.size();
+    if (keeps_list && !reads_column[i - 1]) {
+      list += (list.empty() ? "" : ", ") + item;
+      continue;
+    }
+    copied_bytes_ += value.size();
+    if (copied_bytes_ > kCopiedBytesMax) return Status{Code::kResourceExhausted, "54001", "statement too complex"};
+    if (keeps_list || i > 1) tests += in.negated ? " AND " : " OR ";
+    tests.append(value).append(in.negated ? " <> " : " = ").append(item);
+  }
+  if (keeps_list) tests.insert(0, value + (in.negated ? " NOT IN (" : " IN (") + list + ")");
+  ASSIGN_OR_RETURN(ParsedExprPtr meaning, ParseExpression(tests));
+  return &Respell(in, std::move(meaning));
+}
+
 void QueryNotes::Coerced(const ExprPtr& from, const ExprPtr& to) {
   if (from == to) return;
   const auto origin = origins_.find(from.get());

@@ -41,6 +41,8 @@ class QueryNotes {
   void CalledType(const ParsedExpr& call) { type_calls_.insert(&call); }    // type(value)
   // `written` is stored as `meaning`, such as t.f as f(t.*). Returns the expression to bind.
   const ParsedExpr& Respell(const ParsedExpr& written, ParsedExprPtr meaning);
+  // Respells IN as PostgreSQL stores it: each item that reads a column gets a comparison of its own.
+  StatusOr<const ParsedExpr*> SplitList(const ParsedExpr& in, const std::vector<bool>& reads_column);
   // (record).* includes this field. Precondition: `record` has just been bound.
   void RecordField(const ParsedExpr& record, const std::string& name) { notes_[&record].fields.push_back(name); }
   // The query needs the column, whether or not it says so.
