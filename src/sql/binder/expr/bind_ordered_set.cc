@@ -18,15 +18,15 @@ StatusOr<ExprPtr> ExpressionBinder::WithinGroup(const ParsedExpr& expr, const Sc
   const std::string& name = expr.names.back();
   AggregateCall call;
   std::vector<Oid> types;
+  Scope inner = scope;
+  inner.in_aggregate = true;
   for (const ParsedExprPtr& arg : expr.args) {
-    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, scope));
+    ASSIGN_OR_RETURN(ExprPtr bound, Bind(*arg, inner));
     types.push_back(bound->type.oid);
     call.args.push_back(std::move(bound));
   }
-  Scope order = scope;
-  order.in_aggregate = true;
   for (const ParsedSortItem& item : expr.order_by) {
-    ASSIGN_OR_RETURN(ExprPtr key, Bind(*item.expr, order));
+    ASSIGN_OR_RETURN(ExprPtr key, Bind(*item.expr, inner));
     types.push_back(key->type.oid);
     call.order_by.push_back({std::move(key), DirectionOf(item), NullsOf(item)});
   }

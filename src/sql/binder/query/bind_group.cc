@@ -1,7 +1,9 @@
 // Grouping: expressions over input columns become expressions over groups and aggregates.
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
+#include <set>
 
 #include "orrery/sql/types/ordered_set.h"
 #include "orrery/sql/types/record.h"
@@ -93,8 +95,6 @@ class Grouping {
   }
   // Columns of other queries and the results of aggregates may stand as they are.
   bool Allows(ColumnId id) const { return !IsInput(id) || IsGroup(id) || IsDependent(id); }
-
- private:
   bool IsInAllSets(ColumnId id) const {
     const auto is_it = [&](uint32_t group) {
       return groups_[group]->kind == Expr::Kind::kColumn && groups_[group]->column == id;
@@ -102,6 +102,8 @@ class Grouping {
     return std::all_of(sets_.begin(), sets_.end(),
                        [&](const auto& set) { return std::any_of(set.begin(), set.end(), is_it); });
   }
+
+ private:
   // A table whose whole primary key is grouped by: its other columns depend on it (SQL's T301).
   void AddDependent(const ScopeTable& table) {
     if (!table.table || !table.table->has_primary_key()) return;
@@ -122,6 +124,12 @@ class Grouping {
   std::vector<ColumnId> dependent_;
   bool has_subqueries_ = false;  // in the groups
 };
+
+// A whole row, or the test whether it is NULL.
+bool IsOfWholeRow(const Expr& expr) {
+  return (expr.function == &RecordConstructor() || expr.function == &WholeRow() || IsRowTest(expr)) &&
+         !expr.name.empty();
+}
 
 // The columns of both rows of `(a, b) < (c, d)`, which is bound as a < c OR (a = c AND b < d). Empty: something else.
 struct RowSides {
@@ -162,9 +170,7 @@ class UngroupedSearch {
     if (!expr || found_) return;
     if (!in_subquery && (grouping_.GroupLike(*expr) || grouping_.RowGroupOf(*expr))) return;
     if (expr->kind == Expr::Kind::kColumn) return Column(*expr, in_subquery);
-    // A whole row, or the test whether it is NULL.
-    const bool is_row = expr->function == &RecordConstructor() || expr->function == &WholeRow() || IsRowTest(*expr);
-    if (is_row && !expr->name.empty()) return Row(*expr, in_subquery);
+    if (IsOfWholeRow(*expr)) return Row(*expr, in_subquery);
     if (const RowSides sides = SidesOf(expr); !sides.left.empty()) {
       for (const ExprPtr& column : sides.left) Look(column, in_subquery);
       for (const ExprPtr& column : sides.right) Look(column, in_subquery);
@@ -232,9 +238,9 @@ class UngroupedSearch {
 // Expressions over input columns become expressions over groups and aggregates.
 class GroupRewriter {
  public:
-  GroupRewriter(const Scope& scope, std::vector<ExprPtr>& groups, const Grouping::Sets& sets,
+  GroupRewriter(BindContext& context, const Scope& scope, std::vector<ExprPtr>& groups, const Grouping::Sets& sets,
                 std::vector<RelationColumn>& outputs)
-      : scope_(scope), grouping_(scope, groups, sets), groups_(groups), outputs_(outputs) {}
+      : context_(context), scope_(scope), grouping_(scope, groups, sets), groups_(groups), outputs_(outputs) {}
 
   ExprPtr Rewrite(const ExprPtr& expr) {
     if (const ExprPtr* const group = grouping_.GroupLike(*expr)) {
@@ -255,6 +261,7 @@ class GroupRewriter {
       AddGroup(expr->column);
       return expr;
     }
+    if (IsOfWholeRow(*expr) && context_.mode().notes == nullptr) return RewriteFields(expr);
     ExprPtr rewritten = MapChildren(expr, [this](const ExprPtr& child) { return Rewrite(child); });
     if (!expr->query) return rewritten;
     if (expr->index == kComparesRow) rewritten = RewriteComparison(*rewritten);
@@ -265,6 +272,20 @@ class GroupRewriter {
   }
 
  private:
+  // A whole row depends on the table's key, so it keeps the fields that a grouping set leaves out.
+  ExprPtr RewriteFields(const ExprPtr& expr) {
+    if (expr->kind != Expr::Kind::kColumn)
+      return MapChildren(expr, [this](const ExprPtr& child) { return RewriteFields(child); });
+    if (!grouping_.IsDependent(expr->column) || !grouping_.IsGroup(expr->column) || added_.contains(expr->column) ||
+        grouping_.IsInAllSets(expr->column))
+      return Rewrite(expr);
+    const auto [copy, is_new] = copies_.try_emplace(expr->column, outputs_.size());
+    if (is_new) {
+      groups_.push_back(expr);
+      outputs_.push_back({context_.NewColumn(), expr->name, expr->type});
+    }
+    return MakeColumn(outputs_[copy->second].id, expr->type, expr->name);
+  }
   ExprPtr RewriteComparison(const Expr& subquery) {
     auto query = std::make_shared<Relation>(*subquery.query);
     for (ExprPtr& test : query->exprs) test = Rewrite(test);
@@ -279,12 +300,16 @@ class GroupRewriter {
         std::find_if(scope_.columns.begin(), scope_.columns.end(), [&](const ScopeColumn& c) { return c.id == id; });
     groups_.push_back(MakeColumn(id, column->type, column->name));
     outputs_.push_back({id, column->name, column->type});
+    added_.insert(id);
   }
 
+  BindContext& context_;
   const Scope& scope_;
   const Grouping grouping_;
   std::vector<ExprPtr>& groups_;
   std::vector<RelationColumn>& outputs_;
+  std::set<ColumnId> added_;           // by AddGroup, and so in all sets
+  std::map<ColumnId, size_t> copies_;  // the positions of the groups that RewriteFields has added
 };
 
 }  // namespace
@@ -339,7 +364,7 @@ Status QueryBinder::ApplyGroups(Block& block) {
                                           [&](const RelationColumn& column) { return column.id == group->column; });
     outputs.push_back({own ? group->column : context_.NewColumn(), plain ? group->name : "?column?", group->type});
   }
-  GroupRewriter rewriter(block.scope, block.groups, block.grouping_sets, outputs);
+  GroupRewriter rewriter(context_, block.scope, block.groups, block.grouping_sets, outputs);
   for (Target& target : block.targets) target.expr = rewriter.Rewrite(target.expr);
   if (block.having) block.having = rewriter.Rewrite(block.having);
   for (QueryState::Window& window : block.query.windows) {
