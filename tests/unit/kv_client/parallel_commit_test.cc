@@ -94,6 +94,31 @@ TEST_F(ParallelCommitTest, ASingleBatchCommitsOnlyIfAllOfItHasArrived) {
   }
 }
 
+// T14: the lock's holder may be a reader that waits for as long as the record is STAGING.
+TEST_F(ParallelCommitTest, AStagedWriteGivesWayToALock) {
+  const auto holder = db_->Begin({});
+  ASSERT_TRUE(Put(*holder, "y", "2").ok());
+  Batch scan;  // sends the buffered write
+  scan.Scan({K("y"), K("z")}, Direction::kForward, LockStrength::kKeyShared);
+  ASSERT_TRUE(holder->Run(context_, scan).ok());
+  ASSERT_EQ(cluster_.intent_count(), 1u);
+  cluster_.fate = [&](const BatchRequest& batch) {
+    const bool is_staged = batch.header.txn && batch.header.txn->status == TxnStatus::kStaging;
+    if (is_staged && std::holds_alternative<PutRequest>(batch.requests[0])) {
+      EXPECT_NE(batch.header.lock_timeout_ns, 0u);
+    }
+    const auto* heartbeat = std::get_if<HeartbeatTxnRequest>(&batch.requests[0]);
+    if (heartbeat && heartbeat->withdraws != 0) {
+      EXPECT_TRUE(holder->Rollback(context_).ok());
+    }
+    return Fate::kDeliver;
+  };
+  ASSERT_TRUE(AutoCommit({{"b", "1"}, {"y", "1"}}).ok());
+  cluster_.fate = {};
+  EXPECT_EQ(Committed("b") + Committed("y"), "11");
+  EXPECT_EQ(cluster_.intent_count(), 0u);
+}
+
 // Of the key that the statement inserts, and not "the transaction was aborted".
 TEST_F(ParallelCommitTest, AFailedConditionIsTold) {
   auto txn = db_->Begin({});
