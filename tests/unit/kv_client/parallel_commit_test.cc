@@ -153,5 +153,18 @@ TEST_F(ParallelCommitTest, AWriteAboveTheStagedTimestampIsCommittedByTheRecord) 
   }
 }
 
+// T49: other regions compare physical clocks, and the hybrid clock can be ahead of this node's.
+TEST_F(ParallelCommitTest, OnlyARegionalCommitWaitsForThePhysicalClock) {
+  for (const bool is_regional : {false, true}) {
+    ASSERT_TRUE(clock_.Update({clock_.PhysicalNowNs() + 200'000'000, 0}).ok());
+    TxnOptions options;
+    options.is_regional = is_regional;
+    const auto txn = db_->Begin(options);
+    ASSERT_TRUE(Put(*txn, "a", "1").ok());
+    ASSERT_TRUE(txn->Commit(context_).ok());
+    EXPECT_EQ(clock_.PhysicalNowNs() >= txn->commit_timestamp().wall_ns, is_regional);
+  }
+}
+
 }  // namespace
 }  // namespace orrery::kv
