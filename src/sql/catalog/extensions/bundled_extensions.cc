@@ -45,6 +45,7 @@ END $$;
 )sql";
 
 // The functions run with the caller's privileges, and row security confines a role to the jobs that run as itself.
+// A role with BYPASSRLS is confined by the trigger check_owner, because it could otherwise run commands as a superuser.
 // services/cron_scheduler.cc reads these tables.
 constexpr std::string_view kCronScript = R"sql(
 CREATE SCHEMA cron;
@@ -114,6 +115,22 @@ REVOKE ALL ON FUNCTION cron.plan_next_run() FROM PUBLIC;
 CREATE TRIGGER plan_next_run AFTER INSERT OR UPDATE OR DELETE ON cron.job
   FOR EACH ROW EXECUTE FUNCTION cron.plan_next_run();
 ALTER TABLE cron.job ENABLE ALWAYS TRIGGER plan_next_run;
+
+CREATE FUNCTION cron.check_owner() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  IF (OLD.username <> current_user OR NEW.username <> current_user)
+     AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
+    RAISE insufficient_privilege USING MESSAGE = 'must be superuser to change a job of another role';
+  END IF;
+  RETURN NULL;
+END $$;
+REVOKE ALL ON FUNCTION cron.check_owner() FROM PUBLIC;
+CREATE TRIGGER check_owner AFTER INSERT OR UPDATE OR DELETE ON cron.job
+  FOR EACH ROW EXECUTE FUNCTION cron.check_owner();
+CREATE TRIGGER check_owner AFTER INSERT OR UPDATE ON cron.job_run_details
+  FOR EACH ROW EXECUTE FUNCTION cron.check_owner();
+ALTER TABLE cron.job ENABLE ALWAYS TRIGGER check_owner;
+ALTER TABLE cron.job_run_details ENABLE ALWAYS TRIGGER check_owner;
 
 CREATE FUNCTION cron.check_job(database text, username text) RETURNS void LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp AS $$
