@@ -62,7 +62,7 @@ const TypeForms* FindForms(Oid type) {
     case kXmlType: return &kXmlForms;
     default:
       if (IsCollated(type)) return &kCollatedForms;
-      if (form >= IsnTypeOid(0) && form < kFirstIsnFunction) return FindIsnForms(form);
+      if (IsIsnType(form)) return FindIsnForms(form);
       return IsGeometricOrXml(form) ? FindShapeForms(form) : FindRangeForms(form);
   }
 }

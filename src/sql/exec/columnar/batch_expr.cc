@@ -7,6 +7,7 @@
 #include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/isn_oids.h"
 #include "orrery/sql/types/text_search.h"
 #include "sql/exec/columnar/kernels.h"
 #include "sql/exec/columnar/text_kernels.h"
@@ -49,6 +50,7 @@ bool IsDetachableCall(const Expr& e) {
         IsConstant(*arg) && arg->value.kind() == Datum::Kind::kInt && arg->value.as_int() < kUnaccentDictionary;
     return IsSearchObjectType(BaseTypeOf(arg->type.oid)) && !is_built_in;
   };
+  if (IsIsnType(BaseTypeOf(e.type.oid))) return false;  // only the session knows isn.weak
   if (IsSearchObjectType(e.type.oid) || std::ranges::any_of(e.args, may_be_defined)) return false;
   if (CallsUserCode(e) || needs_catalog(e.type.oid) || any_argument(needs_catalog)) return false;
   if (OwnVolatility(e) != Volatility::kStable) return OwnVolatility(e) == Volatility::kImmutable;

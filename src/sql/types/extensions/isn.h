@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include "orrery/sql/types/isn_oids.h"
 #include "sql/types/type_forms.h"
 
 namespace orrery::sql {
@@ -27,9 +28,6 @@ inline constexpr std::array<IsnType, 8> kIsnTypes = {{{"ean13", IsnKind::kEan, f
                                                       {"ismn", IsnKind::kIsmn, true},
                                                       {"issn", IsnKind::kIssn, true},
                                                       {"upc", IsnKind::kUpc, true}}};
-// By the position in kIsnTypes. The next OID is that of the array.
-constexpr Oid IsnTypeOid(size_t position) { return Oid(16000 + 2 * position); }
-inline constexpr Oid kFirstIsnFunction = 16020;
 
 // Null for any other type.
 const TypeForms* FindIsnForms(Oid type);
