@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/binder/varying_input.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/optimizer/alternatives.h"
 #include "sql/optimizer/virtual_keys.h"
@@ -539,7 +540,7 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
     if (joined != expr) return Translate(joined, slots);
   }
   if (expr->function && expr->function->volatility == Volatility::kVolatile) ++volatile_parts_;
-  if (OwnVolatility(*expr) != Volatility::kImmutable) plan_.is_immutable = false;
+  if (OwnVolatility(*expr) != Volatility::kImmutable || VaryingJsonType(*expr)) plan_.is_immutable = false;
   Status failed;
   ExprPtr mapped = MapChildren(expr, [&](const ExprPtr& child) -> ExprPtr {
     auto translated = Translate(child, slots);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/varying_input.h"
 #include "orrery/sql/catalog/column_tuning.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/routine_calls.h"
@@ -226,8 +227,18 @@ StatusOr<std::string> DefinitionBinder::ConditionAgain(const std::string& sql, c
   return StoredSql(condition);
 }
 
+// A deletion computes the row's index entries again, and would miss one that other settings have made.
+static Status CheckInputIsFixed(const Expr& expr, std::string_view place) {
+  if (const auto type = VaryingJsonType(expr)) {
+    return UnsupportedError("an " + std::string(place) + " with type " + FormatType(*type) + " in an SQL/JSON call")
+        .WithHint("Index a generated column that has this expression.");
+  }
+  for (const ExprPtr& arg : expr.args) RETURN_IF_ERROR(arg ? CheckInputIsFixed(*arg, place) : OkStatus());
+  return OkStatus();
+}
+
 Status DefinitionBinder::CheckImmutable(const Expr& expr, const StoredKind& kind) const {
-  if (IsImmutableDefinition(expr)) return OkStatus();
+  if (IsImmutableDefinition(expr)) return CheckInputIsFixed(expr, kind.name);
   return context_.Error("42P17", "functions in " + std::string(kind.name) + " must be marked IMMUTABLE");
 }
 
