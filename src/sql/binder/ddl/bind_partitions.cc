@@ -92,6 +92,9 @@ Status DdlBinder::AddOwnColumn(ColumnDescriptor& column, CreateTableCommand& com
   if (has_value && !overrides && inherited->generated == Generated::kStored)
     return context_.Error("42611",
                           "column \"" + column.name + "\" inherits from generated column but specifies default");
+  if (overrides && inherited->generated != Generated::kStored)
+    return context_.Error("42611", "child column \"" + column.name + "\" specifies generation expression")
+        .WithHint("A child table column cannot be generated unless its parent column is.");
   column.id = inherited->id;
   column.not_null |= inherited->not_null;
   if (!has_value) {

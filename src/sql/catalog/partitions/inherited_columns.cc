@@ -38,6 +38,25 @@ Status CheckNotPartitionKey(const TableDescriptor& table, const std::string& col
                         "\" because it is part of the partition key of relation \"" + table.name + "\"");
 }
 
+// A foreign key to a partitioned table is checked again only if that table itself is altered.
+Status CheckNotReferencedAbove(const DdlContext& ddl, const TableDescriptor& partition, const std::string& column) {
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> ancestors, LoadAncestors(ddl, partition));
+  for (const TablePtr& ancestor : ancestors) {
+    const int ordinal = ancestor->FindColumn(column);
+    if (ordinal < 0) continue;
+    const uint32_t id = ancestor->descriptor.columns[size_t(ordinal)].id;
+    for (const ReferenceDescriptor& reference : ancestor->descriptor.referenced_by) {
+      ASSIGN_OR_RETURN(const TablePtr child, LoadRelative(ddl, reference.child));
+      for (const ForeignKeyDescriptor& key : child->descriptor.foreign_keys) {
+        if (key.id != reference.foreign_key || std::ranges::count(key.parent_columns, id) == 0) continue;
+        return HierarchyError("cannot change column \"" + column + "\" in a partition of table \"" + ancestor->name() +
+                                  "\" because constraint \"" + key.name + "\" references it", "2BP01");
+      }
+    }
+  }
+  return OkStatus();
+}
+
 class AlterRules {
  public:
   AlterRules(const DdlContext& ddl, const TablePtr& table, const AlterTableCommand& command)
@@ -74,6 +93,7 @@ class AlterRules {
       if (skips_children_ || CountInheritedColumn(parents, action.name) > 0)
         return UnsupportedError("a generation expression that differs from the parent's under PostgreSQL 15");
     }
+    if (action.kind == kSetExpression) return CheckNotReferencedAbove(ddl_, own_, action.name);
     if (action.kind == kDropExpression)
       return CheckColumnIsOwn(ddl_, table_, action.name, "drop generation expression from");
     if (action.kind != kDropNotNull) return OkStatus();
