@@ -78,7 +78,8 @@ StatusOr<std::unique_ptr<sql::ClientSession>> OpenBookkeeping(const runtime::Con
                        sql::NodeSessionStart({.role = sql::kRoleOid,
                                               .database = home.database,
                                               .purpose = "pg_cron scheduler",
-                                              .settings = {{"default_transaction_isolation", "read committed"}}}));
+                                              .settings = {{"default_transaction_isolation", "read committed"},
+                                                           {"default_transaction_read_only", "off"}}}));
 }
 
 // The session is like that of a client with the job's role, whose right to log in and connect is checked.

@@ -14,7 +14,7 @@ from harness.backup_node import BackupNode
 from harness.pgbench import BIN
 from harness.replicated import await_true, start_postgres
 from harness.run import ROOT, Run, check, main
-from harness.wire import NotConnected, Session
+from harness.wire import NotConnected, Session, ServerError
 from harness.zones import expect
 
 PROGRAMS = {version: ROOT / "build" / f"postgresql-{version}" / "bin" for version in (17, 18)}
@@ -162,6 +162,15 @@ def switch_with_cron_jobs(port: int) -> None:
     admin.query("DROP EXTENSION pg_cron")
 
 
+def cron_in_read_only_database(run: Run, port: int) -> None:
+    Session(port, timeout=60).query("CREATE DATABASE frozen")
+    session = Session(port, database="frozen", timeout=60)
+    session.query("ALTER DATABASE frozen SET default_transaction_read_only = on")
+    session.query("CREATE EXTENSION pg_cron; SELECT cron.schedule('1 second', 'SELECT 1')")
+    await_true(run, session, "SELECT count(*) > 0 FROM cron.job_run_details WHERE status = 'succeeded'")
+    session.query("DROP EXTENSION pg_cron")
+
+
 def restricted_membership(run: Run, port: int) -> None:
     query = "SELECT count(*) FROM pg_auth_members WHERE member = 'limited'::regrole"
     admin = Session(port, timeout=60)
@@ -200,6 +209,32 @@ def copied_index(port: int) -> None:
     copy = Session(port, database="reindexed", timeout=60)
     copy.query("CREATE INDEX CONCURRENTLY ON t (quote_ident(a))")
     expect(copy, "SELECT count(*) FROM orrery.index_faults", "0")
+
+
+def referenced_expression(port: int) -> None:
+    """SET EXPRESSION leaves no row without its parent, whichever level of a partitioned table it names."""
+    session = Session(port, timeout=60)
+    session.query("""CREATE TABLE bins (k int, g int GENERATED ALWAYS AS (k) STORED, UNIQUE (k, g),
+        other int GENERATED ALWAYS AS (k) STORED) PARTITION BY LIST (k); CREATE TABLE bin PARTITION OF bins DEFAULT;
+        CREATE TABLE labels (k int, g int, FOREIGN KEY (k, g) REFERENCES bins (k, g));
+        INSERT INTO bins VALUES (1); INSERT INTO labels VALUES (1, 1)""")
+    for table, expected in ("bin", "2BP01"), ("bins", "23503"):
+        try:
+            session.query(f"ALTER TABLE {table} ALTER g SET EXPRESSION AS (k + 1)")
+        except ServerError as error:
+            check(error.sqlstate == expected, f"{table}: {error}")
+        expect(session, "SELECT count(*) FROM labels JOIN bins USING (k, g)", "1")
+    session.query("ALTER TABLE bin ALTER other SET EXPRESSION AS (k + 1); DROP TABLE labels, bins")
+
+
+def varying_result(port: int) -> None:
+    """JSON_VALUE counts as immutable, but the result cache must not keep the time."""
+    session = Session(port, timeout=60)
+    session.query("""CREATE TABLE moments AS SELECT jsonb '"now"' AS j FROM generate_series(1, 15000)""")
+    session.query("ANALYZE moments; SET orrery.result_cache = on")
+    times = [session.value("SELECT max(JSON_VALUE(j, '$' RETURNING timestamptz)) FROM moments") for _ in range(5)]
+    check(len(set(times)) == len(times), f"a time is repeated: {times}")
+    session.query("DROP TABLE moments")
 
 
 def login_trigger(port: int) -> None:
@@ -302,8 +337,11 @@ def test(run: Run) -> None:
             switch_obstacles(port)
             switch_with_checks(port)
             switch_with_cron_jobs(port)
+            cron_in_read_only_database(run, port)
             restricted_membership(run, port)
             copied_index(port)
+            referenced_expression(port)
+            varying_result(port)
             statistics(run, port)
             login_trigger(port)
 
