@@ -74,12 +74,11 @@ class LastTagSink final : public sql::NoAnswer {
 
 StatusOr<std::unique_ptr<sql::ClientSession>> OpenBookkeeping(const runtime::Context& context,
                                                               sql::SessionFactory& sessions, const CronHome& home) {
-  return sessions.Open(context,
-                       sql::NodeSessionStart({.role = sql::kRoleOid,
-                                              .database = home.database,
-                                              .purpose = "pg_cron scheduler",
-                                              .settings = {{"default_transaction_isolation", "read committed"},
-                                                           {"default_transaction_read_only", "off"}}}));
+  return sessions.Open(context, sql::NodeSessionStart({.role = sql::kRoleOid,
+                                                       .database = home.database,
+                                                       .purpose = "pg_cron scheduler",
+                                                       .settings = {{"default_transaction_isolation", "read committed"},
+                                                                    {"default_transaction_read_only", "off"}}}));
 }
 
 // The session is like that of a client with the job's role, whose right to log in and connect is checked.

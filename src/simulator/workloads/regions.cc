@@ -164,8 +164,7 @@ class RegionsWorkload final : public Workload {
     const std::string product = SomeProduct(env);
     if (env.rng.Percent(20)) return client.Run(insert(product));
     const std::string others[] = {
-        insert(SomeProduct(env)),
-        "SAVEPOINT s; " + insert(SomeProduct(env)) + "; ROLLBACK TO s",
+        insert(SomeProduct(env)), "SAVEPOINT s; " + insert(SomeProduct(env)) + "; ROLLBACK TO s",
         "DECLARE c CURSOR FOR SELECT FROM orders; FETCH c; CLOSE c",
         "UPDATE products SET name = 'sold' WHERE id = " + product,
         "SAVEPOINT s; UPDATE products SET name = 'sold' WHERE id = " + product + "; ROLLBACK TO s"};

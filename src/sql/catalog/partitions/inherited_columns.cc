@@ -50,7 +50,8 @@ Status CheckNotReferencedAbove(const DdlContext& ddl, const TableDescriptor& par
       for (const ForeignKeyDescriptor& key : child->descriptor.foreign_keys) {
         if (key.id != reference.foreign_key || std::ranges::count(key.parent_columns, id) == 0) continue;
         return HierarchyError("cannot change column \"" + column + "\" in a partition of table \"" + ancestor->name() +
-                                  "\" because constraint \"" + key.name + "\" references it", "2BP01");
+                                  "\" because constraint \"" + key.name + "\" references it",
+                              "2BP01");
       }
     }
   }

@@ -252,9 +252,7 @@ bool IsThere(const kv::Response& response) {
   return get != nullptr && get->value.has_value();
 }
 
-bool RefersToIndex(const ForeignKeyUse& use) {
-  return ReferencedIndex(use) != ReferencedTable(use).indexes.data();
-}
+bool RefersToIndex(const ForeignKeyUse& use) { return ReferencedIndex(use) != ReferencedTable(use).indexes.data(); }
 
 // Runs a batch of AskForParents without waiting. False: another transaction is in the way.
 StatusOr<bool> TryLockParents(const runtime::Context& context, ExecEnv& env, const Table& parent, kv::Batch& batch) {

@@ -42,7 +42,7 @@ class PrunedAppend final : public RowOperator {
     std::vector<uint32_t> members = node_.pruning->Select(evaluate);
     // A query that stops early then stays in its region. Statements that lock rows must do so in one order everywhere.
     if (!state.env.region.empty() && state.plan.read_only && node_.order.empty()) {
-      std::ranges::stable_partition(members, [&](uint32_t member) {
+      std::stable_partition(members.begin(), members.end(), [&](uint32_t member) {
         return HomeRegionOf(*node_.pruning->family, member) == state.env.region;
       });
     }

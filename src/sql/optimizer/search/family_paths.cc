@@ -163,9 +163,8 @@ Candidates Planner::PlanFamilyScan(const RelationPtr& scan, const Conjuncts& con
   const auto has_home = [&](uint32_t member) { return !HomeRegionOf(*pruning->family, member).empty(); };
   if (is_pruned && !(goal.wants_startup && std::ranges::any_of(pruning->planned, has_home))) return out;
   const bool selects_one =
-      !is_pruned &&
-      std::ranges::count(pruning->tests[0].args, PartitionTest::Kind::kEqual, &PartitionTest::kind) >=
-      ptrdiff_t(scan->table->descriptor.partition_key.size());
+      !is_pruned && std::ranges::count(pruning->tests[0].args, PartitionTest::Kind::kEqual, &PartitionTest::kind) >=
+                        ptrdiff_t(scan->table->descriptor.partition_key.size());
   const double part =
       selects_one ? 1 / double(std::min(append->inputs.size(), scan->table->descriptor.children.size())) : 1;
   for (Candidate& candidate : out) {
