@@ -13,28 +13,6 @@ std::string Crypted(const FileCipher& cipher, uint64_t offset, std::string_view 
   return out;
 }
 
-class EncryptedTemporary final : public TemporaryFile {
- public:
-  explicit EncryptedTemporary(std::unique_ptr<TemporaryFile> file) : file_(std::move(file)) {}
-
-  Status Append(std::string_view bytes) override {
-    if (failure_.ok()) failure_ = file_->Append(Crypted(cipher_, size_, bytes));
-    size_ += bytes.size();
-    return failure_;
-  }
-  Status Read(uint64_t offset, size_t size, std::string& out) override {
-    RETURN_IF_ERROR(file_->Read(offset, size, out));
-    cipher_.Apply(offset, out, out.data());
-    return OkStatus();
-  }
-
- private:
-  const std::unique_ptr<TemporaryFile> file_;
-  const FileCipher cipher_ = FileCipher::Ephemeral();
-  uint64_t size_ = 0;
-  Status failure_;  // another attempt would reuse the key stream
-};
-
 class EncryptingFiles final : public FileSystem, public DisposableFiles {
  public:
   EncryptingFiles(FileSystem& base, std::shared_ptr<const StoreKeys> keys) : base_(base), keys_(std::move(keys)) {}
@@ -76,8 +54,7 @@ class EncryptingFiles final : public FileSystem, public DisposableFiles {
     return base_.Remove(path);
   }
   StatusOr<std::unique_ptr<TemporaryFile>> CreateTemporary(std::string_view directory) override {
-    ASSIGN_OR_RETURN(auto file, base_.CreateTemporary(directory));
-    return std::unique_ptr<TemporaryFile>(std::make_unique<EncryptedTemporary>(std::move(file)));
+    return base_.CreateTemporary(directory);  // these are always encrypted
   }
   Status CreateFolder(std::string_view path) override { return base_.CreateFolder(path); }
   StatusOr<std::vector<std::string>> List(std::string_view path) override { return base_.List(path); }

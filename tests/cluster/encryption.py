@@ -82,7 +82,8 @@ def test(run):
     for _ in range(3):
         cluster.add()
     cluster.session(1).query(f"CREATE TABLE {MARKER} (k text PRIMARY KEY, v text); " + INSERT % (1, 20000))
-    check(revealing(cluster.folder.glob("n?/engine/*")) and spills_reveal(cluster), "the search finds no plain text")
+    check(revealing(cluster.folder.glob("n?/engine/*")), "the search finds no plain text")
+    check(not spills_reveal(cluster), "a temporary file has plain text")
     build_column_files(run, cluster)
     check(revealing(cluster.folder.glob("n?/columns/*")), "no column file has plain text")
 
@@ -100,7 +101,6 @@ def test(run):
         check("orrery_node_encrypted 1" in cluster.http(number, "/metrics"), "the metric shows no encryption")
     run.wait_until(lambda: cluster.http(1, "/api/nodes").count('"encryption_key"') == 3, 60, "all show their key")
     check('"unencrypted"' not in cluster.http(1, "/api/nodes"), "the condition outlasts the conversion")
-    check(not spills_reveal(cluster), "a spill file is readable")
 
     session = cluster.session(1)
     for text, event in (("nonsense", "the encryption key was not rotated"),

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "orrery/runtime/store_keys.h"
 #include "runtime/threads/fd.h"
 
 namespace orrery::runtime {
@@ -64,14 +65,18 @@ Status WriteAll(int fd, std::string_view bytes, uint64_t offset, const std::stri
   return OkStatus();
 }
 
+// Its key exists only in memory, so no disk ever has the rows, as strict residency requires (R17).
 class PosixTemporaryFile final : public TemporaryFile {
  public:
   explicit PosixTemporaryFile(OwnedFd fd) : fd_(std::move(fd)) {}
 
   Status Append(std::string_view bytes) override {
-    RETURN_IF_ERROR(WriteAll(fd_.get(), bytes, size_, "a temporary file"));
+    RETURN_IF_ERROR(failure_);
+    std::string encrypted(bytes.size(), '\0');
+    cipher_.Apply(size_, bytes, encrypted.data());
+    failure_ = WriteAll(fd_.get(), encrypted, size_, "a temporary file");
     size_ += bytes.size();
-    return OkStatus();
+    return failure_;
   }
   Status Read(uint64_t offset, size_t size, std::string& out) override {
     out.resize(size);
@@ -81,12 +86,15 @@ class PosixTemporaryFile final : public TemporaryFile {
       if (n <= 0) return ErrnoError(n < 0 ? errno : EIO, "reading", "a temporary file");
       done += size_t(n);
     }
+    cipher_.Apply(offset, out, out.data());
     return OkStatus();
   }
 
  private:
   OwnedFd fd_;
+  const FileCipher cipher_ = FileCipher::Ephemeral();
   uint64_t size_ = 0;
+  Status failure_;  // another attempt would reuse the key stream
 };
 
 class PosixFileLock final : public FileLock {
