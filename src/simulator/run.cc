@@ -57,6 +57,7 @@ class Run {
       case WorkloadKind::kRedisJobs: return NewRedisJobsWorkload(cluster_);
       case WorkloadKind::kMigration: return NewMigrationWorkload(cluster_);
       case WorkloadKind::kSpans: return NewSpansWorkload(cluster_);
+      case WorkloadKind::kResidency: return NewResidencyWorkload(cluster_);
       case WorkloadKind::kReports:
       case WorkloadKind::kCounters:
       case WorkloadKind::kMixed:
@@ -118,8 +119,8 @@ class Run {
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;
     cluster.has_twins = faults.twin;
-    cluster.has_zones =
-        (faults.zones || options.workload == WorkloadKind::kRegions) && options.stack == NodeStack::kServer;
+    const bool uses_regions = options.workload == WorkloadKind::kRegions || options.workload == WorkloadKind::kResidency;
+    cluster.has_zones = (faults.zones || uses_regions) && options.stack == NodeStack::kServer;
     if (faults.bad_blocks) {
       cluster.version_cache_bytes = 4 << 10;  // nearly all is read from the store
       cluster.store.audit_interval = Rng(options.seed, "audits").Between(200ms, 5s);

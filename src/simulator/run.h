@@ -32,6 +32,7 @@ enum class WorkloadKind : uint8_t {
   kSpans,
   kMixed,
   kRegions,
+  kResidency,
   kSql
 };
 

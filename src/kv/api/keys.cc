@@ -1,5 +1,7 @@
 #include "orrery/kv/api/keys.h"
 
+#include "orrery/kv/api/residence.h"
+
 namespace orrery::kv {
 
 bool Span::Overlaps(const Span& other) const {
@@ -8,7 +10,7 @@ bool Span::Overlaps(const Span& other) const {
   return start < other.end && other.start < end;
 }
 
-std::string MetaKey(std::string_view end_key) { return std::string(kMetaPrefix).append(end_key); }
+std::string MetaKey(std::string_view end_key) { return StoredIn(LocatorOf(end_key), kMetaPrefix).append(end_key); }
 
 std::string ClusterKey(std::string_view name) { return std::string(kClusterPrefix).append(name); }
 

@@ -100,6 +100,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kSkipsVoidDeletions, "skips-void-deletions"},
     {PlantedBug::kStaleGlobalReads, "stale-global-reads"},
     {PlantedBug::kTrustsLocalChecks, "trusts-local-checks"},
+    {PlantedBug::kAnchorsOnValues, "anchors-on-values"},
 };
 
 }  // namespace

@@ -10,7 +10,9 @@
 #include "orrery/base/containment.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/overload.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/runtime/activity.h"
 
 namespace orrery::kv {
@@ -31,6 +33,35 @@ bool IsOverloaded(const BatchResponse& response) {
 // The request has not reached a replica that would take it; the range has to be looked up again.
 bool NeedsNewRoute(const BatchResponse& response) {
   return ErrorOf<RangeKeyMismatchError>(response) || ErrorOf<RangeNotFoundError>(response);
+}
+
+const ScanResponse* ScanIn(const BatchResponse& response) {
+  return response.error || response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
+}
+
+// The ranges that overlap the span, among those whose meta records are in `locator`.
+StatusOr<std::vector<RangeDescriptor>> ListLocatedBy(const runtime::Context& context, DistSender& sender,
+                                                     ResidenceId locator, const Span& span) {
+  std::vector<RangeDescriptor> out;
+  BatchRequest request;
+  request.requests.emplace_back(ScanRequest{.span = MetaRecordsAfter(locator, span.start)});
+  // Each attempt starts over, so that the result is that of one moment.
+  constexpr uint64_t kGrowth = 16;
+  for (request.header.max_keys = span.end >= kMaxKey ? 0 : kGrowth;;) {
+    out.clear();
+    const BatchResponse response = sender.Route(context, request, DistSender::Pieces::kOne);
+    if (response.error) return ToStatus(*response.error);
+    const ScanResponse* const scan = ScanIn(response);
+    if (!scan) return DataLossError("malformed answer of the meta range");
+    for (auto cursor = scan->rows.Begin(); cursor.Next();) {
+      RangeDescriptor descriptor;
+      RETURN_IF_ERROR(wire::Decode(cursor.value(), descriptor));
+      if (!Span{descriptor.start, descriptor.end}.Overlaps(span)) return out;
+      out.push_back(std::move(descriptor));
+    }
+    if (!scan->resume) return out;
+    request.header.max_keys = out.size() < request.header.max_keys ? 0 : request.header.max_keys * kGrowth;
+  }
 }
 
 }  // namespace
@@ -184,15 +215,24 @@ StatusOr<RangeLocation> DistSender::Locate(const runtime::Context& context, std:
   }
   if (key >= kMaxKey) return InvalidArgumentError("key " + Printable(key) + " lies above the key space");
   const runtime::ScopedSpan span(context, "range lookup", [] { return "not in the range cache"; });
-  BatchRequest look_up;
-  look_up.header.max_keys = options_.meta_prefetch;
-  // A split under way has locked the records. Asking what became of it would need the place of its transaction
-  // record, which is such a look-up again; a range that has split meanwhile tells its new borders itself.
-  look_up.header.wait = WaitPolicy::kReadCommitted;
-  look_up.requests.emplace_back(ScanRequest{.span = {MetaKey(key).append(1, '\0'), ordered::PrefixEnd(kMetaPrefix)}});
-  BatchResponse response = ReadMetaRecords(context, look_up);
-  if (response.error) return ToStatus(*response.error).Annotate("looking up the range of key " + Printable(key));
-  const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
+  const auto read = [&](ResidenceId locator) {
+    BatchRequest look_up;
+    look_up.header.max_keys = options_.meta_prefetch;
+    // A split under way has locked the records. Asking what became of it would need the place of its transaction
+    // record, which is such a look-up again; a range that has split meanwhile tells its new borders itself.
+    look_up.header.wait = WaitPolicy::kReadCommitted;
+    look_up.requests.emplace_back(ScanRequest{.span = MetaRecordsAfter(locator, key)});
+    return ReadMetaRecords(context, look_up);
+  };
+  const ResidenceId residence = ResidenceOfData(key);
+  BatchResponse response = read(residence);
+  // Range 1 locates the keys of a residence that does not exist yet.
+  if (residence && ScanIn(response) && ScanIn(response)->rows.empty()) response = read(ResidenceId());
+  if (response.error) {
+    return ToStatus(*response.error)
+        .Annotate("looking up the range of key " + Printable(residence ? IndexOfKey(key) : key));
+  }
+  const ScanResponse* const scan = ScanIn(response);
   if (!scan) return DataLossError("malformed answer of the meta range");
   std::optional<RangeDescriptor> found, above;
   for (auto cursor = scan->rows.Begin(); cursor.Next();) {
@@ -386,27 +426,25 @@ void DistSender::Learn(const BatchResponse& response) {
 }
 
 StatusOr<std::vector<RangeDescriptor>> DistSender::ListRanges(const runtime::Context& context, const Span& span) {
+  // The range before a residence's data locates that data, so the list must include it.
+  const ResidenceId first = ResidenceOfData(span.start);
+  const Span wider{first ? SpanOfResidence(first).start : span.start, span.is_point() ? span.start + '\0' : span.end};
+  ASSIGN_OR_RETURN(std::vector<RangeDescriptor> located, ListLocatedBy(context, *this, ResidenceId(), wider));
   std::vector<RangeDescriptor> out;
-  BatchRequest request;
-  request.requests.emplace_back(
-      ScanRequest{.span = {MetaKey(span.start).append(1, '\0'), ordered::PrefixEnd(kMetaPrefix)}});
-  // Each attempt starts over, so that the result is that of one moment.
-  constexpr uint64_t kGrowth = 16;
-  for (request.header.max_keys = span.end >= kMaxKey ? 0 : kGrowth;;) {
-    out.clear();
-    const BatchResponse response = Route(context, request, Pieces::kOne);
-    if (response.error) return ToStatus(*response.error);
-    const auto* scan = response.responses.empty() ? nullptr : std::get_if<ScanResponse>(&response.responses[0]);
-    if (!scan) return DataLossError("malformed answer of the meta range");
-    for (auto cursor = scan->rows.Begin(); cursor.Next();) {
-      RangeDescriptor descriptor;
-      RETURN_IF_ERROR(wire::Decode(cursor.value(), descriptor));
-      if (!Span{descriptor.start, descriptor.end}.Overlaps(span)) return out;
-      out.push_back(std::move(descriptor));
-    }
-    if (!scan->resume) return out;
-    request.header.max_keys = out.size() < request.header.max_keys ? 0 : request.header.max_keys * kGrowth;
+  for (size_t i = 0; i < located.size(); ++i) {
+    RangeDescriptor& range = located[i];
+    const ResidenceId residence = ResidenceOfData(range.end);
+    const bool locates = residence && range.end < wider.end &&
+                         (i + 1 == located.size() || located[i + 1].start != range.end);
+    // The loss of a region must not hide the other ranges, so one range then stands for its whole residence.
+    const bool is_lost = locates && quorum_silence_ && quorum_silence_(range) > kSilenceMax;
+    if (is_lost) range.end = SpanOfResidence(residence).end;
+    if (Span{range.start, range.end}.Overlaps(span)) out.push_back(std::move(range));
+    if (!locates || is_lost) continue;
+    ASSIGN_OR_RETURN(std::vector<RangeDescriptor> inner, ListLocatedBy(context, *this, residence, span));
+    std::ranges::move(inner, std::back_inserter(out));
   }
+  return out;
 }
 
 }  // namespace orrery::kv

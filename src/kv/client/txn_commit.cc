@@ -109,7 +109,7 @@ Status TxnCoordinator::RunAndCommit(const runtime::Context& context, Batch& batc
 Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& batch) {
   const bool had_locks = !locks_.empty();
   std::vector<Span> lock_spans = locks_.Normalised();
-  TrackLocks(batch);
+  TrackLocks(batch, had_locks ? LockScope::kAnyRanges : LockScope::kOnePhase);
   batch.responses.clear();
   EndTxnRequest end{.outcome = TxnStatus::kCommitted,
                     .lock_spans = WrittenKeys(batch.requests, request_.header),
@@ -150,7 +150,10 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
     ForgetLocks();
   }
   if (GetError<RangeKeyMismatchError>(status)) {  // more than one range's
-    if (env_.MayStage(batch.requests)) return CommitInParallel(context, batch);
+    std::vector<Request> confirmed;
+    buffer_.AppendConfirmed(confirmed);
+    if (env_.MayStage(request_.header, batch.requests) && env_.MayStage(request_.header, confirmed))
+      return CommitInParallel(context, batch);
     RETURN_IF_ERROR(Run(context, batch));
     return Commit(context);
   }
@@ -190,7 +193,8 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
   const auto commit_on_many_ranges = [&] {
     // A lock that is held already is not taken again: it proves nothing about what the commit has to confirm.
     const auto confirms = [](const Request& r) { return std::holds_alternative<GetRequest>(r); };
-    if (!env_.MayStage(request_.requests) || (left_locks_ && std::ranges::any_of(request_.requests, confirms)))
+    if (!env_.MayStage(request_.header, request_.requests) ||
+        (left_locks_ && std::ranges::any_of(request_.requests, confirms)))
       return CommitInTwoPhases(context);
     const Status status = CommitInParallel(context, response);
     return LostLock(status, txn().meta);

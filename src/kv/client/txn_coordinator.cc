@@ -8,7 +8,9 @@
 #include "kv/client/routing.h"
 #include "orrery/base/hash.h"
 #include "orrery/kv/api/change_block.h"
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/kv/api/txn_owner.h"
 
@@ -30,6 +32,11 @@ bool NeedsNewNumbers(const std::vector<Request>& requests) {
   // A backfill skips the keys that it has written.
   const auto backfills = [](const Request& request) { return std::holds_alternative<BackfillRequest>(request); };
   return requests.size() > 1 && std::ranges::any_of(requests, WritesRows) && std::ranges::none_of(requests, backfills);
+}
+
+// R17. Locks on other ranges store the anchor, so it must not contain the values of a strict table.
+std::string_view AnchorFor(std::string_view first_lock, LockScope scope) {
+  return scope == LockScope::kAnyRanges && ResidenceOfData(first_lock) ? IndexOfKey(first_lock) : first_lock;
 }
 
 Timestamp LockedAt(const Transaction& txn, const BatchResponse& response) {
@@ -182,9 +189,10 @@ void TxnCoordinator::NoteLocked(const Batch& batch, uint32_t sequence) {
   runs.Finish();
 }
 
-void TxnCoordinator::TrackLocks(const Batch& batch) {
+void TxnCoordinator::TrackLocks(const Batch& batch, LockScope scope) {
   TxnMeta& meta = txn().meta;
   bool writes = false;
+  if (Planted(PlantedBug::kAnchorsOnValues)) scope = LockScope::kOnePhase;
   if (!LocksWhatItFinds(batch)) NoteLocked(batch, last_sequence_ + 1);
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
@@ -199,7 +207,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch) {
       left_locks_ = true;
       replicated_sequence_ = last_sequence_ + 1;
     }
-    if (meta.anchor_key.empty()) meta.anchor_key = KeySpanOf(request, request_.header).start;
+    if (meta.anchor_key.empty()) meta.anchor_key = AnchorFor(KeySpanOf(request, request_.header).start, scope);
   }
   if (writes) {
     write_sequences_.push_back(last_sequence_ + 1);

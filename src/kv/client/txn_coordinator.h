@@ -51,11 +51,14 @@ struct CoordinatorEnv {
   bool Has(Feature feature) const { return !version || version->IsActive(feature); }
   bool Planted(PlantedBug bug) const { return options.routing.planted == bug; }
   // Whether these writes may leave together with a STAGING record.
-  bool MayStage(const std::vector<Request>& requests) const;
+  bool MayStage(const BatchHeader& header, const std::vector<Request>& requests) const;
   // The timestamp of a commit that was sent; zero if it never takes effect.
   StatusOr<Timestamp> FindOutcome(const runtime::Context& context, const Transaction& txn,
                                   const std::vector<Span>& locks) const;
 };
+
+// Where a transaction may leave locks. A commit in one phase leaves none outside the range of its anchor.
+enum class LockScope : uint8_t { kAnyRanges, kOnePhase };
 
 // The transaction has no record, and none can be made for it any more (T16).
 bool IsRecordGone(const Status& status);
@@ -142,7 +145,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   void Rename();
   Status Send(const runtime::Context& context, Batch& batch);
   Status FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status, BatchResponse& response);
-  void TrackLocks(const Batch& batch);
+  void TrackLocks(const Batch& batch, LockScope scope = LockScope::kAnyRanges);
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();
   void NumberRequests();

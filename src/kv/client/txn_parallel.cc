@@ -6,6 +6,7 @@
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/recovery.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
@@ -29,10 +30,17 @@ bool MayPassAsIntents(const Status& error) {
 
 }  // namespace
 
-bool CoordinatorEnv::MayStage(const std::vector<Request>& requests) const {
+bool CoordinatorEnv::MayStage(const BatchHeader& header, const std::vector<Request>& requests) const {
   if (!options.parallel_commits || !Has(Feature::kParallelCommits)) return false;
   if (options.is_overloaded != nullptr && *options.is_overloaded) return false;
-  return requests.size() <= Knob("client.staged_writes_max") && std::ranges::none_of(requests, BlockOf);
+  if (requests.size() > Knob("client.staged_writes_max") || std::ranges::any_of(requests, BlockOf)) return false;
+  // R17: the record lists the keys. A transaction without an anchor gets that of its first lock.
+  std::string_view anchor = header.txn->meta.anchor_key;
+  return std::ranges::all_of(requests, [&](const Request& request) {
+    const std::string_view key = KeySpanOf(request, header).start;
+    if (anchor.empty() && LocksRows(request)) anchor = key;
+    return !ResidenceOfData(key) || ResidenceOfData(key) == ResidenceAround(anchor);
+  });
 }
 
 // Names all that is written or locked: the record's range knows which of that it has itself.

@@ -7,6 +7,7 @@
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/prepared.h"
+#include "orrery/kv/api/residence.h"
 
 namespace orrery::kv {
 namespace {
@@ -63,6 +64,7 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
     RETURN_IF_ERROR(ReadWhereWritten(context));
     PreparedState state{.txn = txn(), .locks = locks_.Normalised()};
     state.txn.observed.clear();
+    WidenForeignSpans(ResidenceId(), state.locks);  // R17: a system table stores them
     RETURN_IF_ERROR(note(wire::Encode(state)));
     Status status = MakePrepared(context.Detached().WithTimeout(env_.options.routing.give_up_after));
     const auto* const retry = GetError<TxnRetryError>(status);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/placement/range_layout.h"
+#include "orrery/kv/api/residence.h"
 
 namespace orrery::kv {
 namespace {
@@ -91,6 +92,14 @@ bool CanSurviveDomain(std::vector<PlacementNode> nodes, size_t voters) {
   return RangeLayout(rule, nodes, range).FindCriticalDomain().empty();
 }
 
+// R17. To a range of a residence, the nodes outside it are like retired ones: they take no replica, and lose theirs.
+std::vector<PlacementNode> NodesFor(const RangeDescriptor& range, const PlacementRule& rule,
+                                    std::vector<PlacementNode> nodes) {
+  if (!ResidenceOfRange(range.start, range.end)) return nodes;
+  for (PlacementNode& node : nodes) node.retired = node.retired || !rule.Allows(node.locality);
+  return nodes;
+}
+
 }  // namespace
 
 size_t SystemVoters(const std::vector<PlacementNode>& nodes) {
@@ -131,7 +140,8 @@ PlacementAction DecidePlacement(const std::optional<PlacementRule>& rule, const 
 std::vector<PlacementViolation> FindViolations(const RuleMap& rules, const std::vector<PlacementNode>& nodes,
                                                const RangeDescriptor& descriptor, NodeId leaseholder) {
   if (rules.FindBorder(descriptor.start, descriptor.end)) return {{"it has data with different rules", ""}};
-  return RangeLayout(rules.Find(descriptor.start), nodes, descriptor).FindViolations(leaseholder);
+  const PlacementRule& rule = rules.Find(descriptor.start);
+  return RangeLayout(rule, NodesFor(descriptor, rule, nodes), descriptor).FindViolations(leaseholder);
 }
 
 bool LacksReplica(const PlacementRule& rule, const std::vector<PlacementNode>& nodes, const RangeDescriptor& range) {
@@ -210,7 +220,12 @@ PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
   }
   const RangeDescriptor& range = question.descriptor;
   std::optional<PlacementRule> rule;
-  if (const auto map = rules(); map && !map->FindBorder(range.start, range.end)) rule = map->Find(range.start);
+  const auto map = rules();
+  if (map && !map->FindBorder(range.start, range.end)) rule = map->Find(range.start);
+  if (ResidenceOfRange(range.start, range.end)) {
+    if (!map || map->Find(range.start).regions.empty()) return {};  // its locations are not known yet
+    nodes = NodesFor(range, map->Find(range.start), std::move(nodes));
+  }
   PlacementAction action = DecidePlacement(rule, nodes, membership_.self(), question);
   if (action.remove && action.remove->node == membership_.self()) return action;  // only the lease moves
   runtime::MutexLock lock(mutex_);
@@ -220,9 +235,22 @@ PlacementAction MembershipPlacement::Decide(const PlacementQuestion& question) {
 }
 
 void MembershipPlacement::SetRules(std::shared_ptr<const SpanRules> rules) {
-  auto map = std::make_shared<const RuleMap>(std::move(rules), SystemVoters(Nodes()));
+  const std::vector<PlacementNode> nodes = Nodes();
+  auto map = std::make_shared<const RuleMap>(std::move(rules), SystemVoters(nodes));
   const runtime::MutexLock lock(mutex_);
   rules_ = std::move(map);
+  localities_.clear();
+  for (const PlacementNode& node : nodes) localities_.emplace(node.node, node.locality);
+}
+
+// All rules within a residence have its locations, and no other rule reaches into it.
+NodeResidency MembershipPlacement::Residency(const RangeDescriptor& range, NodeId node) const {
+  const runtime::MutexLock lock(mutex_);
+  const auto locality = localities_.find(node);
+  if (!rules_ || locality == localities_.end()) return NodeResidency::kUnknown;
+  const PlacementRule& rule = rules_->Find(range.start);
+  if (rule.regions.empty()) return NodeResidency::kUnknown;
+  return rule.Allows(locality->second) ? NodeResidency::kInside : NodeResidency::kOutside;
 }
 
 std::shared_ptr<const RuleMap> MembershipPlacement::rules() const {
@@ -232,7 +260,8 @@ std::shared_ptr<const RuleMap> MembershipPlacement::rules() const {
 
 std::optional<std::string> MembershipPlacement::FindBorder(const RangeDescriptor& range) const {
   const auto map = rules();
-  return map ? map->FindBorder(range.start, range.end) : std::nullopt;
+  const std::optional<std::string> border = map ? map->FindBorder(range.start, range.end) : std::nullopt;
+  return border ? MissingBorder(range.start, range.end, *border).value_or(*border) : border;
 }
 
 }  // namespace orrery::kv

@@ -6,11 +6,13 @@
 #include "absl/cleanup/cleanup.h"
 #include "kv/replica/own_requests.h"
 #include "kv/store/range_changer.h"
+#include "kv/store/residence_rules.h"
 #include "kv/store/rest_survey.h"
 #include "kv/store/snapshot_transfer.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"
+#include "orrery/kv/api/residence.h"
 
 namespace orrery::kv {
 
@@ -176,6 +178,7 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
   // The range of the anchor answers for the whole index when the archive asks what has changed.
   if (IsColdKey(key)) return InvalidArgumentError("rows in cold storage cannot be split into ranges");
+  RETURN_IF_ERROR(CheckResidenceMaySplit(*descriptor, key));
   if (!descriptor->IsSettled()) return AbortedError("the range is changing its replicas");
   ASSIGN_OR_RETURN(const RangeId id, AllocateRangeId(context));
   SplitTrigger split{*descriptor, *descriptor};
@@ -184,7 +187,8 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
   split.right.range = id;
   split.right.start = key;
   split.right.generation = split.left.generation;
-  split.mergeable = boundary == Boundary::kMergeable && store().HasFeature(Feature::kRangeMerges);
+  split.mergeable =
+      boundary == Boundary::kMergeable && store().HasFeature(Feature::kRangeMerges) && !IsResidenceBorder(key);
   return RunAdminTxn(context, replica, *descriptor,
                      {{MetaKey(descriptor->end), wire::Encode(split.right), wire::Encode(*descriptor)},
                       {MetaKey(key), wire::Encode(split.left), std::nullopt}},
@@ -275,6 +279,7 @@ Status RangeChanger::AdminChangeReplicas(const runtime::Context& context, const 
   if (request.add) added.push_back(*request.add);
   if (request.remove) removed.push_back(*request.remove);
   if (second) (request.add ? added : removed).push_back(*second);
+  for (const ReplicaDescriptor& one : added) RETURN_IF_ERROR(CheckMayAddReplica(deps().placement, now, one.node));
   for (const ReplicaDescriptor& victim : removed) {
     const auto* found = now.FindNode(victim.node);
     if (!found) return InvalidArgumentError("the range has no replica on the node to remove");

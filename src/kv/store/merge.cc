@@ -10,6 +10,7 @@
 #include "kv/store/range_changer.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/residence.h"
 
 namespace orrery::kv {
 namespace {
@@ -17,13 +18,16 @@ namespace {
 Status CheckMergeable(const RangeDescriptor& left, const RangeDescriptor& right) {
   if (left.start < kTableDataStart) return InvalidArgumentError("the first range is never merged");
   if (left.end != right.start) return FailedPreconditionError("the ranges are not adjacent");
+  if (IsResidenceBorder(left.end)) return FailedPreconditionError("the ranges have different residency");
   const bool are_settled = left.IsSettled() && right.IsSettled();
   return are_settled && AreOnSameStores(left, right) ? OkStatus() : AbortedError("the ranges have different replicas");
 }
 
 }  // namespace
 
-std::string MergedRangeKey(RangeId range) { return ClusterKey("merged/" + ToString(range)); }
+std::string MergedRangeKey(RangeId range, std::string_view start) {
+  return StoredIn(ResidenceOfData(start), ClusterKey("merged/" + ToString(range)));
+}
 
 bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b) {
   return a.replicas.size() == b.replicas.size() && std::ranges::all_of(a.replicas, [&](const auto& replica) {
@@ -77,7 +81,7 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
           .status());
   std::vector<ConditionalPutRequest> puts = {{.key = MetaKey(lower.end), .expected = wire::Encode(lower), .deletes = 1},
                                              {MetaKey(upper.end), wire::Encode(merged), wire::Encode(upper)},
-                                             {MergedRangeKey(upper.range), wire::Encode(log), std::nullopt}};
+                                             {MergedRangeKey(upper.range, upper.start), wire::Encode(log), std::nullopt}};
   return RunAdminTxn(context, left, lower, std::move(puts), std::move(end), [&]() -> Status {
     RETURN_IF_ERROR(right->Freeze(context, freeze, upper.generation, lease.sequence));
     if (context.runtime().probes().Buggify("store: a merge stalls after its freeze", 200)) {
@@ -132,7 +136,8 @@ Status RangeChanger::ResolveFreeze(const runtime::Context& context, const Replic
   if (!freeze) return OkStatus();
   BatchRequest fence;
   fence.header.now = deps().clock.Peek();
-  fence.requests.emplace_back(ConditionalPutRequest{.key = MergedRangeKey(right->range()), .deletes = 1});
+  const std::string merged = MergedRangeKey(right->range(), right->descriptor()->start);
+  fence.requests.emplace_back(ConditionalPutRequest{.key = merged, .deletes = 1});
   const BatchResponse response = deps().sender.Send(context.WithTimeout(KnobTime("store.thaw_timeout")), fence);
   if (response.error) {
     replica_gc_.Suspect(right->range());

@@ -1,9 +1,10 @@
-// Changes to range 1 while no node runs on the store (recovery.cc).
+// Changes to the ranges with meta records while no node runs on the store (recovery.cc).
 #pragma once
 
 #include <map>
 
 #include "orrery/kv/api/descriptor.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/mvcc.h"
 
@@ -11,8 +12,10 @@ namespace orrery::kv {
 
 // Aborts the intents in the span.
 Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStats& stats);
-// Replaces all meta records with those of `ranges`, which are keyed by their start.
-Status RewriteIndex(storage::OverlayBatch& batch, const std::map<std::string, RangeDescriptor>& ranges, Timestamp ts,
-                    storage::MvccStats& stats);
+// Whether it is range 1, or the first range of a residence.
+bool HasMetaRecords(const RangeDescriptor& range);
+// Replaces the meta records in `locator` with those of `ranges`, which are keyed by their start.
+Status RewriteIndex(storage::OverlayBatch& batch, ResidenceId locator,
+                    const std::map<std::string, RangeDescriptor>& ranges, Timestamp ts, storage::MvccStats& stats);
 
 }  // namespace orrery::kv

@@ -8,6 +8,7 @@
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/mvcc/keys.h"
 
@@ -291,8 +292,13 @@ void ReplicaGcQueue::Run(const runtime::Context& context) {
 StatusOr<std::optional<RangeDescriptor>> StoreImpl::FindRangeOf(const runtime::Context& context, std::string_view key) {
   BatchHeader header = OwnHeader(*this);
   header.max_keys = 1;
-  const ScanRequest above{Span{MetaKey(key).append(1, '\0'), std::string(kClusterPrefix)}};
-  ASSIGN_OR_RETURN(const auto scan, SendOne<ScanResponse>(context, deps_.sender, header, above));
+  const auto read = [&](ResidenceId locator) {
+    return SendOne<ScanResponse>(context, deps_.sender, header, ScanRequest{MetaRecordsAfter(locator, key)});
+  };
+  ASSIGN_OR_RETURN(auto scan, read(ResidenceOfData(key)));
+  if (scan.rows.empty() && ResidenceOfData(key)) {  // the residence is still being created
+    ASSIGN_OR_RETURN(scan, read(ResidenceId()));
+  }
   auto row = scan.rows.Begin();
   if (!row.Next()) return std::optional<RangeDescriptor>();
   RangeDescriptor range;

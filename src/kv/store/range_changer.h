@@ -24,8 +24,9 @@ class RestSurvey;
 // A tombstone with this id bars every replica of a merged range.
 inline constexpr ReplicaId kNoMoreReplicas{~uint64_t{0}};
 
-// The record in range 1 that exists if and only if the range was merged away. It holds the range's CommittedTerms.
-std::string MergedRangeKey(RangeId range);
+// The record that exists if and only if the range with this first key was merged away. It holds the range's
+// CommittedTerms, and is stored beside its meta record.
+std::string MergedRangeKey(RangeId range, std::string_view start);
 bool AreOnSameStores(const RangeDescriptor& a, const RangeDescriptor& b);
 
 class RangeChanger : public StorePart {

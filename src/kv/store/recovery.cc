@@ -9,6 +9,7 @@
 #include "kv/store/offline_meta.h"
 #include "kv/store/range_state.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/raft/types.h"
 #include "orrery/storage/mvcc.h"
 #include "orrery/storage/store_records.h"
@@ -75,7 +76,26 @@ Status AcceptRemainingRows(storage::Engine& engine, RangeId range) {
   return engine.Write(batch, storage::SyncMode::kSync);
 }
 
+Status StageIndexOf(const storage::Engine& engine, const RangeDescriptor& holder,
+                    const std::map<std::string, RangeDescriptor>& ranges, storage::OverlayBatch& batch) {
+  const std::string key = local_keys::AppliedState(holder.range);
+  AppliedStateRecord state;
+  ASSIGN_OR_RETURN(const bool found, ReadRecord(engine, ColumnFamily::kState, key, state));
+  if (!found) return DataLossError("range " + ToString(holder.range) + " has lost its state");
+  ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(engine, storage::kHlcUpperBoundName));
+  // Above all that was written or read: nodes issue timestamps below the bound only, and wait for it when they start.
+  const Timestamp latest = std::max(state.write_ts_max, bound.value_or(Timestamp()));
+  state.write_ts_max = {latest.wall_ns + 1, 0};
+  RETURN_IF_ERROR(RewriteIndex(batch, ResidenceAround(holder.start), ranges, state.write_ts_max, state.stats));
+  batch.Put(ColumnFamily::kState, key, SealRecord(key, wire::Encode(state)));
+  return OkStatus();
+}
+
 }  // namespace
+
+bool HasMetaRecords(const RangeDescriptor& range) {
+  return range.start.empty() || (ResidenceAround(range.start) && !ResidenceOfData(range.start));
+}
 
 // Locks on the index are of changes that were under way; their outcome is what the stores have applied.
 Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStats& stats) {
@@ -92,14 +112,15 @@ Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStat
 }
 
 // The index is what the ranges are, and nothing else.
-Status RewriteIndex(storage::OverlayBatch& batch, const std::map<std::string, RangeDescriptor>& ranges, Timestamp ts,
-                    storage::MvccStats& stats) {
-  const Span index{std::string(kMetaPrefix), ordered::PrefixEnd(kMetaPrefix)};
+Status RewriteIndex(storage::OverlayBatch& batch, ResidenceId locator,
+                    const std::map<std::string, RangeDescriptor>& ranges, Timestamp ts, storage::MvccStats& stats) {
+  const Span index = MetaRecordsAfter(locator, kMinKey);
   RETURN_IF_ERROR(Unlock(batch, index, stats));
   storage::MvccWriteOptions options;
   options.stats = &stats;
   std::set<std::string> wanted;
   for (const auto& [start, range] : ranges) {
+    if (LocatorOf(range.end) != locator) continue;
     wanted.insert(MetaKey(range.end));
     RETURN_IF_ERROR(storage::MvccPut(batch, MetaKey(range.end), ts, wire::Encode(range), options).status());
   }
@@ -117,20 +138,11 @@ StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, Stor
   const RangeDescriptor& first = ranges.begin()->second;
   if (!first.ContainsKey(MetaKey(kMaxKey)))
     return Status(Code::kUnimplemented, "the index of ranges lies in several ranges");
-  AppliedStateRecord state;
-  ASSIGN_OR_RETURN(const bool found,
-                   ReadRecord(engine, ColumnFamily::kState, local_keys::AppliedState(first.range), state));
-  if (!found) return DataLossError("range " + ToString(first.range) + " has lost its state");
-  ASSIGN_OR_RETURN(const auto bound, storage::ReadBound(engine, storage::kHlcUpperBoundName));
-  // Above all that was written or read: nodes issue timestamps below the bound only, and wait for it when they start.
-  const Timestamp latest = std::max(state.write_ts_max, bound.value_or(Timestamp()));
-  const Timestamp ts{latest.wall_ns + 1, 0};
-
   storage::OverlayBatch overlay(engine);
-  RETURN_IF_ERROR(RewriteIndex(overlay, ranges, ts, state.stats));
-  state.write_ts_max = ts;
+  for (const auto& [start, range] : ranges) {
+    if (HasMetaRecords(range)) RETURN_IF_ERROR(StageIndexOf(engine, range, ranges, overlay));
+  }
   storage::WriteBatch batch = overlay.TakeBatch();
-  PutRecord(batch, ColumnFamily::kState, local_keys::AppliedState(first.range), state);
   for (const auto& [start, range] : ranges) {
     PutRecord(batch, ColumnFamily::kState, local_keys::Descriptor(range.range), range);
     PutRecord(batch, ColumnFamily::kState, local_keys::Membership(range.range), ConfStateOf(range));

@@ -1,6 +1,7 @@
 #include "orrery/kv/store/salvage.h"
 
 #include <algorithm>
+#include <set>
 
 #include "kv/replica/command_effects.h"
 #include "kv/replica/local_keys.h"
@@ -100,13 +101,15 @@ void StageRemovalOfReplicas(storage::WriteBatch& batch) {
   batch.DeleteRange(ColumnFamily::kRaft, local_keys::RaftPrefix(RangeId()), local_keys::RaftPrefix(last));
 }
 
-Status RewriteFirstRange(storage::Engine& engine, const std::vector<SalvagedRange>& plan, SalvagedRecords records,
-                         Timestamp ts) {
+// `locator` is zero for range 1, which also has the counters.
+Status RewriteRecords(storage::Engine& engine, ResidenceId locator, const std::vector<SalvagedRange>& plan,
+                      SalvagedRecords records, Timestamp ts) {
   storage::OverlayBatch batch(engine);
   storage::MvccStats unused;
   std::map<std::string, RangeDescriptor> ranges;
   for (const SalvagedRange& range : plan) ranges[range.descriptor.start] = range.descriptor;
-  RETURN_IF_ERROR(RewriteIndex(batch, ranges, ts, unused));
+  RETURN_IF_ERROR(RewriteIndex(batch, locator, ranges, ts, unused));
+  if (locator) return engine.Write(batch.TakeBatch(), storage::SyncMode::kNoSync);
   records.skipped_ids[std::string(kNextRangeId)] = plan.back().descriptor.range.value();
   for (const auto& [name, skipped] : records.skipped_ids) {
     RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, unused));
@@ -118,6 +121,15 @@ Status RewriteFirstRange(storage::Engine& engine, const std::vector<SalvagedRang
     RETURN_IF_ERROR(storage::MvccDelete(batch, ClusterKey(name), ts, {}).status());
   }
   return engine.Write(batch.TakeBatch(), storage::SyncMode::kNoSync);
+}
+
+// R17: a deletion stores its bounds, so a node that keeps nothing of a residence erases all of it at once.
+RangeDescriptor WithoutForeignBounds(RangeDescriptor range, const std::set<ResidenceId>& own) {
+  const ResidenceId residence = ResidenceOfRange(range.start, range.end);
+  if (!residence || own.contains(residence)) return range;
+  range.start = SpanOfResidence(residence).start;
+  range.end = SpanOfResidence(residence).end;
+  return range;
 }
 
 }  // namespace
@@ -156,6 +168,9 @@ Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<Salv
   std::map<RangeId, AppliedStateRecord> states;
   storage::WriteBatch batch;
   StageRemovalOfReplicas(batch);
+  std::set<ResidenceId> own_residences;
+  for (const SalvagedRange& range : plan)
+    if (range.descriptor.FindNode(node)) own_residences.insert(ResidenceAround(range.descriptor.start));
   for (const auto& [range, source, loss] : plan) {
     InitialRange initial{
         .descriptor = range, .self = ReplicaId(1), .lease = {.term = kInitialTerm, .start = ts}, .write_ts_max = ts};
@@ -164,15 +179,18 @@ Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<Salv
       if (!states.contains(old)) {
         ASSIGN_OR_RETURN(states[old], ReplayLog(engine, source, logs));
       }
-      if (range.start.empty()) RETURN_IF_ERROR(RewriteFirstRange(engine, plan, records, ts));
-      ASSIGN_OR_RETURN(initial.stats, storage::MvccComputeStats(engine, range.start, range.end));
       initial.gc_threshold = states[old].gc_threshold;
       initial.erased_at = states[old].erased_at;
       initial.mergeable = states[old].mergeable;
-    } else {
-      StageClearData(batch, range);
+    } else if (!range.FindNode(node) || !HasMetaRecords(range)) {
+      StageClearData(batch, WithoutForeignBounds(range, own_residences));
     }
-    if (range.FindNode(node)) StageInitialRange(batch, initial);
+    if (!range.FindNode(node)) continue;
+    if (HasMetaRecords(range)) RETURN_IF_ERROR(RewriteRecords(engine, ResidenceAround(range.start), plan, records, ts));
+    if (loss != RangeLoss::kEverything || HasMetaRecords(range)) {
+      ASSIGN_OR_RETURN(initial.stats, storage::MvccComputeStats(engine, range.start, range.end));
+    }
+    StageInitialRange(batch, initial);
   }
   return engine.Write(batch, storage::SyncMode::kSync);
 }

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/store/salvage.h"
 
 namespace orrery::kv {
@@ -53,9 +54,26 @@ void FillGaps(const SalvageSource& source, std::map<std::string, SalvagedRange>&
       start = next->first;
       continue;
     }
-    const std::string end = next == by_end.end() ? range.end : std::min(range.end, next->second.descriptor.start);
+    std::string end = next == by_end.end() ? range.end : std::min(range.end, next->second.descriptor.start);
+    // The borders of a residence decide where its meta records are, so a lost part is divided at them.
+    if (LocatorOf(end) || ResidenceOfData(start))
+      end = MissingBorder(start, end, ResidenceOfData(start) ? start : end).value_or(end);
     const ReplicaDescriptor only{source.store->node, source.store->store, ReplicaId(1)};
     by_end[end] = {{RangeId(), start, end, {only}, ReplicaId(2), RangeGeneration(1)}, *source.replica, source.loss};
+  }
+}
+
+// R17: the bounds and meta records of lost ranges contain values, so they go to a node that has some of the residence.
+void KeepLostRangesResident(std::map<std::string, SalvagedRange>& by_end) {
+  std::map<ResidenceId, std::vector<ReplicaDescriptor>> holders;
+  for (const auto& [end, range] : by_end) {
+    const RangeDescriptor& source = range.source.descriptor;
+    if (const ResidenceId residence = ResidenceOfRange(source.start, source.end))
+      holders[residence] = range.descriptor.replicas;
+  }
+  for (auto& [end, range] : by_end) {
+    const auto holder = holders.find(ResidenceOfRange(range.descriptor.start, end));
+    if (range.loss == RangeLoss::kEverything && holder != holders.end()) range.descriptor.replicas = holder->second;
   }
 }
 
@@ -66,6 +84,7 @@ std::vector<SalvagedRange> PlanSalvage(const std::vector<StoreSurvey>& survivors
   for (const SalvageSource& source : RankSources(survivors)) FillGaps(source, by_end);
   const SurvivingReplica nothing{{.end = std::string(kMaxKey)}};
   FillGaps({survivors.data(), &nothing, RangeLoss::kEverything}, by_end);
+  KeepLostRangesResident(by_end);
   uint64_t id = std::ranges::max_element(survivors, {}, &StoreSurvey::last_range_id)->last_range_id + kSkippedRangeIds;
   std::vector<SalvagedRange> plan;
   for (auto& [end, range] : by_end) {

@@ -85,7 +85,7 @@ Status SiblingFates::AskOtherStores(const runtime::Context& context, const Sibli
                    peers_.find_range(context.WithTimeout(KnobTime("store.sibling_lookup_timeout")), sibling.start));
   if (!now || now->range != sibling.range) {  // it was merged, and left a summary of its log
     const runtime::Context limited = context.WithTimeout(KnobTime("store.sibling_lookup_timeout"));
-    const GetRequest get{MergedRangeKey(sibling.range)};
+    const GetRequest get{MergedRangeKey(sibling.range, sibling.start)};
     ASSIGN_OR_RETURN(const auto record, SendOne<GetResponse>(limited, deps_.sender, {.now = deps_.clock.Peek()}, get));
     if (!record.value) return UnavailableError("the sibling's range is not known");
     ORRERY_PROBE(context.runtime(), "store: a part's sibling is in a merged range");

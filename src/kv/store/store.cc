@@ -4,6 +4,7 @@
 
 #include "kv/store/lease_drain.h"
 #include "kv/store/range_state.h"
+#include "kv/store/residence_rules.h"
 #include "kv/store/store_impl.h"
 #include "orrery/base/knobs.h"
 #include "orrery/storage/mvcc.h"
@@ -223,6 +224,10 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
 }
 
 BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request) {
+  if (LocksResidentRows(request) && replica.OwnsLease()) {
+    const Status allowed = CheckMayStoreResidentRows(deps_.placement, *replica.descriptor());
+    if (!allowed.ok()) return {.error = FromStatus(allowed), .now = deps_.clock.Peek()};
+  }
   const WriteAdmission::Ticket ticket(admission_, context, request);
   if (!ticket.status().ok()) return {.error = FromStatus(ticket.status()), .now = deps_.clock.Peek()};
   BatchResponse response = replica.Send(context, request);
@@ -241,7 +246,7 @@ BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& contex
 }
 
 BatchResponse StoreImpl::CommitTogether(const runtime::Context& context, const BatchRequest& request) {
-  return joint_commits_.Commit(context, request);
+  return joint_commits_.Commit(context, request, deps_.placement);
 }
 
 void StoreImpl::NoteCommit(const BatchRequest& request) {

@@ -5,6 +5,7 @@
 
 #include "kv/replica/commit_part.h"
 #include "kv/store/range_changer.h"
+#include "kv/store/residence_rules.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/overload.h"
 
@@ -129,9 +130,13 @@ std::vector<CommitPart> JointCommits::CutByRange(const BatchRequest& request) co
   return parts;
 }
 
-BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchRequest& request) {
+BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchRequest& request,
+                                   const PlacementPolicy* placement) {
   std::vector<CommitPart> parts = CutByRange(request);
-  if (parts.empty()) return Refused(NotTogether());
+  const auto is_misplaced = [&](const CommitPart& part) {
+    return LocksResidentRows(part.batch) && !CheckMayStoreResidentRows(placement, *part.descriptor).ok();
+  };
+  if (parts.empty() || std::ranges::any_of(parts, is_misplaced)) return Refused(NotTogether());
   const WriteAdmission::Ticket ticket(admission_, context, request);
   if (!ticket.status().ok())
     return Refused(ticket.status().sqlstate() == kStillQueuedState ? NotTogether() : ticket.status());

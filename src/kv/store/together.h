@@ -21,7 +21,7 @@ class JointCommits {
   JointCommits(const StoreOptions& options, ReplicaHost& host, const ReplicaMap& replicas, WriteAdmission& admission)
       : options_(options), host_(host), replicas_(replicas), admission_(admission) {}
 
-  BatchResponse Commit(const runtime::Context& context, const BatchRequest& request);
+  BatchResponse Commit(const runtime::Context& context, const BatchRequest& request, const PlacementPolicy* placement);
 
  private:
   bool MayBeJoint(const RangeDescriptor& range) const;

@@ -55,6 +55,8 @@ std::unique_ptr<Workload> NewCountersWorkload(SimCluster& cluster, ClockPromise 
 std::unique_ptr<Workload> NewMixedWorkload(SimCluster& cluster, ClockPromise clocks, std::set<NodeId> in_majority);
 std::unique_ptr<Workload> NewReportsWorkload(SimCluster& cluster, ClockPromise clocks);
 std::unique_ptr<Workload> NewRegionsWorkload(SimCluster& cluster, ClockPromise clocks, Faults faults);
+// It needs three nodes in any two regions, so at least six.
+std::unique_ptr<Workload> NewResidencyWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewSpansWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewMigrationWorkload(SimCluster& cluster);
 std::unique_ptr<Workload> NewFeedWorkload(SimCluster& cluster);

@@ -1,6 +1,6 @@
 // PlacementPolicy: what should happen to the replicas and the lease of one range. Implemented by kv/cluster
-// over its pure placement functions and the state of the nodes; asked by the store's replicate queue. Safety
-// never depends on its answers (R13): a change that does not fit is refused where it is applied.
+// over its pure placement functions and the state of the nodes; asked by the store's replicate queue. Only residency
+// depends on its answers (R13, R17): a change that does not fit is refused where it is applied.
 #pragma once
 
 #include <optional>
@@ -29,6 +29,8 @@ struct PlacementAction {
   bool empty() const { return !add && !remove && !lease_to; }
 };
 
+enum class NodeResidency : uint8_t { kUnknown, kInside, kOutside };
+
 // Thread-safe. Must not block.
 class PlacementPolicy {
  public:
@@ -39,6 +41,8 @@ class PlacementPolicy {
   // A key at which the range must split, because another placement rule begins there.
   virtual std::optional<std::string> FindBorder(const RangeDescriptor&) const { return std::nullopt; }
   virtual int64_t Closeness(NodeId, NodeId) const { return 0; }  // Locality::Closeness
+  // Whether the node is in the locations of the residence that contains the range (residence.h).
+  virtual NodeResidency Residency(const RangeDescriptor&, NodeId) const { return NodeResidency::kUnknown; }
 };
 
 }  // namespace orrery::kv

@@ -128,6 +128,7 @@ enum class PlantedBug : uint8_t {
   // Regions.
   kStaleGlobalReads,   // I26: a write does not exclude its keys from the standing leases
   kTrustsLocalChecks,  // T48: a commit does not confirm the foreign key checks that took no lock
+  kAnchorsOnValues,    // R17: the anchor of a transaction is a key of a strict table
 };
 
 struct PlantedBugName {

@@ -67,6 +67,7 @@ class MembershipPlacement : public PlacementPolicy {
   size_t VotersWanted() const override;
   std::optional<std::string> FindBorder(const RangeDescriptor& range) const override;
   int64_t Closeness(NodeId a, NodeId b) const override { return membership_.Closeness(a, b); }
+  NodeResidency Residency(const RangeDescriptor& range, NodeId node) const override;
 
   // Call it regularly, because the rule of the system ranges depends on the nodes. Needs Feature::kZones.
   void SetRules(std::shared_ptr<const SpanRules> rules);
@@ -81,6 +82,7 @@ class MembershipPlacement : public PlacementPolicy {
   const PlacementOptions options_;
   mutable runtime::Mutex mutex_{"placement"};
   std::shared_ptr<const RuleMap> rules_ ABSL_GUARDED_BY(mutex_);
+  std::map<NodeId, Locality> localities_ ABSL_GUARDED_BY(mutex_);  // as of the last SetRules
   std::multimap<RangeId, NodeId> added_ ABSL_GUARDED_BY(mutex_);  // where its last new replica was to be, until it is
   std::map<NodeId, MonoTime> doubted_until_ ABSL_GUARDED_BY(mutex_);
 };

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "kv/replica/eval/commands.h"
+#include "orrery/kv/api/residence.h"
 
 namespace orrery::kv::eval {
 namespace {
@@ -72,6 +73,9 @@ StatusOr<Response> Stage(Evaluation& e, const EndTxnRequest& request, const std:
     if (lock.durability == LockDurability::kReplicated) here.insert(lock.key);
   }
   for (const StagedWrite& write : request.staged) {
+    const ResidenceId residence = ResidenceOfData(write.key);
+    if (residence && residence != ResidenceAround(e.txn->anchor_key))
+      return InvalidArgumentError("R17: a staged record names a key of another residence");
     if (!here.contains(write.key)) elsewhere.staged.push_back(write);
   }
   const EndTxnResult result = StageTxn(record, e.view.record_mark(e.txn->id), txn, elsewhere, e.view.now);

@@ -9,6 +9,7 @@
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/get_limit.h"
 #include "orrery/kv/api/key_span.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/storage/engine/newest_entries.h"
 #include "orrery/storage/mvcc/keys.h"
 
@@ -257,9 +258,12 @@ void StageRecordChange(storage::OverlayBatch& batch, const TxnMeta& txn, const R
   const std::string key = local_keys::TxnRecordKey(txn.anchor_key, txn.id);
   switch (change.kind) {
     case RecordChange::Kind::kNone: break;
-    case RecordChange::Kind::kWrite:
-      batch.Put(ColumnFamily::kState, key, SealRecord(key, wire::Encode(change.record)));
+    case RecordChange::Kind::kWrite: {
+      TxnRecord record = change.record;
+      WidenForeignSpans(ResidenceAround(txn.anchor_key), record.lock_spans);  // R17
+      batch.Put(ColumnFamily::kState, key, SealRecord(key, wire::Encode(record)));
       break;
+    }
     case RecordChange::Kind::kErase: batch.Delete(ColumnFamily::kState, key); break;
   }
 }

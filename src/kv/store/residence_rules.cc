@@ -1,0 +1,45 @@
+#include "kv/store/residence_rules.h"
+
+#include <algorithm>
+#include <string>
+
+#include "orrery/kv/api/key_span.h"
+#include "orrery/kv/api/residence.h"
+
+namespace orrery::kv {
+
+bool LocksResidentRows(const BatchRequest& request) {
+  return std::ranges::any_of(request.requests, [&](const Request& one) {
+    return LocksRows(one) && bool(ResidenceOfData(KeySpanOf(one, request.header).start));
+  });
+}
+
+// Tables are created only in a residence that is in place, so this fails only after a salvage or a change of a
+// node's locality. A node that has not read the rules yet relies on that.
+Status CheckMayStoreResidentRows(const PlacementPolicy* placement, const RangeDescriptor& range) {
+  const auto is_outside = [&](const ReplicaDescriptor& replica) {
+    return placement != nullptr && placement->Residency(range, replica.node) == NodeResidency::kOutside;
+  };
+  if (ResidenceOfRange(range.start, range.end) && std::ranges::none_of(range.replicas, is_outside)) return OkStatus();
+  // The code proves to the coordinator that a commit had no effect.
+  return Status(Code::kInvalidArgument, "55000",
+                "range " + ToString(range.range) + " of a strict table has a replica outside the table's regions")
+      .WithHint("Writes resume when the replica has moved. See orrery.placement_violations.");
+}
+
+Status CheckMayAddReplica(const PlacementPolicy* placement, const RangeDescriptor& range, NodeId node) {
+  if (!ResidenceOfRange(range.start, range.end)) return OkStatus();
+  if (placement != nullptr && placement->Residency(range, node) == NodeResidency::kInside) return OkStatus();
+  return FailedPreconditionError("node " + ToString(node) + " is not known to be in the regions of strict range " +
+                                 ToString(range.range));
+}
+
+Status CheckResidenceMaySplit(const RangeDescriptor& range, std::string_view key) {
+  if (ResidenceAround(key) && !ResidenceOfData(key) && !IsResidenceBorder(key))
+    return InvalidArgumentError("the range that locates strict tables is never split");
+  const auto border = MissingBorder(range.start, range.end, key);
+  if (border && *border != key) return InvalidArgumentError("no strict table has this key");
+  return OkStatus();
+}
+
+}  // namespace orrery::kv

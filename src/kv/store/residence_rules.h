@@ -1,0 +1,20 @@
+// What a store refuses so that the keys of a residence stay on its nodes (R17, docs/design/residency.md).
+#pragma once
+
+#include <string_view>
+
+#include "orrery/base/status.h"
+#include "orrery/kv/api/batch.h"
+#include "orrery/kv/api/placement_policy.h"
+
+namespace orrery::kv {
+
+// Whether the batch locks or writes rows of a residence.
+bool LocksResidentRows(const BatchRequest& request);
+
+// `placement` may be null, which knows no node of any residence.
+Status CheckMayStoreResidentRows(const PlacementPolicy* placement, const RangeDescriptor& range);
+Status CheckMayAddReplica(const PlacementPolicy* placement, const RangeDescriptor& range, NodeId node);
+Status CheckResidenceMaySplit(const RangeDescriptor& range, std::string_view key);
+
+}  // namespace orrery::kv
