@@ -5,6 +5,7 @@
 
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/held_protection.h"
 
 namespace orrery::backup {
@@ -67,7 +68,13 @@ Status CheckOwner(const Context& context, kv::Txn& txn, const Work& work) {
 
 Status NotePortion(const Context& context, kv::Database& database, std::string_view id,
                    const FinishedPortion& portion) {
-  if (portion.spans.empty()) return OkStatus();
+  // R17: range 1 must not store the keys of a strict table, so a successor repeats such a portion.
+  const auto is_resident = [](const kv::Span& span) {
+    return kv::ResidenceOfData(span.start) || kv::ResidenceOfData(span.end);
+  };
+  if (portion.spans.empty() || std::ranges::any_of(portion.spans, is_resident) ||
+      std::ranges::any_of(portion.objects, is_resident, &DataObject::span))
+    return OkStatus();
   constexpr int kSendsMax = 5;  // the write is idempotent
   for (int sends = 1;; ++sends) {
     const Status status = database.RunTxn(context, "backup goes on", [&](kv::Txn& txn) {

@@ -143,6 +143,7 @@ Status ColdTables::AddLeaves(const runtime::Context& context, DescriptorId table
     if (found && found->descriptor.is_partitioned()) {
       for (const sql::ChildTable& child : found->descriptor.children) pending.push_back(child.id);
     } else if (found && kv::IsColdStorage(found->descriptor.storage) == spec.url.empty()) {
+      RETURN_IF_ERROR(CheckMayBecomeCold(*found));
       spec.tables.push_back(found->id());
     }
   }

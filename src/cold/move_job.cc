@@ -6,6 +6,7 @@
 #include "orrery/backup/restore_change.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/kv/client/range_checks.h"
@@ -86,6 +87,11 @@ Status MoveJob::ReleaseUnused(const runtime::Context& context) {
   return Save(context, {checkpoint_.done});
 }
 
+Status CheckMayBecomeCold(const sql::Table& table) {
+  if (!kv::ResidenceOf(table.descriptor.storage)) return OkStatus();
+  return UnsupportedError("moving the strict table " + services::QualifiedName(table) + " to object storage");
+}
+
 Status MoveJob::MoveNext() {
   kv::Database& database = sources_.database;
   const bool is_to_cold = !spec_.url.empty();
@@ -93,6 +99,7 @@ Status MoveJob::MoveNext() {
   ASSIGN_OR_RETURN(table_, services::ReadTable(context_, database, *access, spec_.tables[checkpoint_.done]));
   if (!table_ || kv::IsColdStorage(table_->descriptor.storage) == is_to_cold)
     return Save(context_, {checkpoint_.done + 1});
+  RETURN_IF_ERROR(CheckMayBecomeCold(*table_));
   const sql::SchemaDescriptor* const schema = access->FindSchema(table_->descriptor.schema);
   if (schema == nullptr || table_->descriptor.change)
     return AbortedError("the definition of " + services::QualifiedName(*table_) + " is being changed");

@@ -9,6 +9,9 @@
 
 namespace orrery::cold {
 
+// 0A000 for a strict table, whose rows must not leave its nodes.
+Status CheckMayBecomeCold(const sql::Table& table);
+
 class MoveJob {
  public:
   MoveJob(const services::DataSources& sources, ColdObjects& objects, jobs::Job& job)

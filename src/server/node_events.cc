@@ -7,6 +7,7 @@
 #include "orrery/sql/session/team_usage.h"
 #include "server/data_services.h"
 #include "server/node.h"
+#include "server/residence_provider.h"
 
 namespace orrery::server {
 
@@ -66,6 +67,11 @@ sql::ServerViews NodeImpl::MakeViews() {
   views.push_back(sql::ProvideTeamUsage(teams_));
   return {.ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
           .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
+          .provide_residence =
+              [this](const Context& c, const kv::Residence& wanted) {
+                return ResidenceProvider(client_->database(), client_->sender(), *placement_, *rule_keeper_)
+                    .Provide(c, wanted);
+              },
           .built_in_rules = ChooseBuiltInRules(),
           .provided = std::move(views)};
 }

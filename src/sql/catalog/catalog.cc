@@ -29,6 +29,7 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
     : runtime_(context.runtime()),
       db_(db),
       on_schema_change_(views.on_schema_change),
+      provide_residence_(views.provide_residence),
       version_(options.version),
       leases_(runtime_, db, options),
       sequences_(runtime_, db, options),

@@ -50,6 +50,9 @@ class CatalogImpl final : public Catalog {
     relations_.Forget();  // they have the names of their schemas
     access_.Announce(scope_.context, database);
   }
+  StatusOr<kv::ResidenceId> ProvideResidence(const runtime::Context& context, const kv::Residence& wanted) const {
+    return provide_residence_ ? provide_residence_(context, wanted) : UnsupportedError("strict residency");
+  }
   void AnnouncePlacement(bool has_placement) const {
     if (on_schema_change_) on_schema_change_(has_placement);
   }
@@ -134,6 +137,7 @@ class CatalogImpl final : public Catalog {
   runtime::Runtime& runtime_;
   kv::Database& db_;
   const std::function<void(bool)> on_schema_change_;
+  const decltype(ServerViews::provide_residence) provide_residence_;
   const kv::ClusterVersion* const version_;  // null: as in CatalogOptions
   LeaseManager leases_;
   SequenceRouter sequences_;

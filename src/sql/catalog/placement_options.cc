@@ -5,6 +5,9 @@
 
 #include "absl/strings/ascii.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/wire.h"
+#include "orrery/kv/api/cold_keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_set.h"
 #include "sql/catalog/records.h"
@@ -19,6 +22,7 @@ constexpr size_t kLocationsBytesMax = 1024;
 // A rule, and what else the options and settings say about it.
 struct Placement : kv::PlacementRule {
   bool survives_zone_only = false;
+  bool is_strict = false;
 
   kv::PlacementRule Resolve() const {
     kv::PlacementRule rule = *this;
@@ -41,6 +45,11 @@ Status SetPlacementValue(std::string_view name, std::string_view value, Placemen
   if (name.ends_with("survive")) {
     if (value != "zone" && value != "region") return invalid("Valid values are \"zone\" and \"region\".");
     rule.survives_zone_only = value == "zone";
+    return OkStatus();
+  }
+  if (name == "residency") {
+    if (value != "strict" && value != "preferred") return invalid("Valid values are \"strict\" and \"preferred\".");
+    rule.is_strict = value == "strict";
     return OkStatus();
   }
   if (name == "global") {
@@ -115,12 +124,31 @@ class RuleInheritance {
   std::map<DescriptorId, Relation> relations_;
 };
 
-// Neighbours with the same rule share a span, so that small tables still share a range.
+// R17: every rule within a residence has its locations, whatever the table inherits.
+void ConfineToResidences(const kv::Residences& residences, std::map<DescriptorId, kv::PlacementRule>& by_storage) {
+  for (size_t i = 1; i <= residences.all.size(); ++i) by_storage[kv::RecordsStorageOf(kv::ResidenceId(i))] = {};
+  for (auto& [storage, rule] : by_storage) {
+    const uint64_t number = kv::ResidenceOf(storage).value();
+    if (number == 0) continue;
+    // The descriptors are read later than the residences. A rule without locations lets no replica move.
+    if (number > residences.all.size()) rule = {};
+    else rule = {rule.voters, residences.all[number - 1].locations, rule.lease_region};
+  }
+}
+
+// Neighbours with the same rule share a span, so that small tables still share a range. The spans of a residence cover
+// all of it, so that they apply to tables that are not yet committed. No other span reaches across the residences.
 kv::SpanRules JoinNeighbours(const std::map<DescriptorId, kv::PlacementRule>& by_storage) {
   kv::SpanRules rules;
+  DescriptorId previous;
   for (const auto& [storage, rule] : by_storage) {
-    if (rules.empty() || rules.back().rule != rule) rules.push_back({{kv::TablePrefix(storage), ""}, rule});
-    rules.back().span.end = kv::TablePrefix(storage.Next());
+    const kv::ResidenceId residence = kv::ResidenceOf(storage);
+    const bool is_beside = !rules.empty() && residence == kv::ResidenceOf(previous) &&
+                           kv::IsColdStorage(storage) == kv::IsColdStorage(previous);
+    if (is_beside && residence) rules.back().span.end = kv::TablePrefix(storage);
+    if (!is_beside || rules.back().rule != rule) rules.push_back({{kv::TablePrefix(storage), ""}, rule});
+    rules.back().span.end = kv::TablePrefix(residence ? kv::EndStorageOf(residence) : storage.Next());
+    previous = storage;
   }
   std::erase_if(rules, [](const kv::SpanRule& span) { return span.rule == kv::PlacementRule(); });
   return rules;
@@ -130,13 +158,14 @@ kv::SpanRules JoinNeighbours(const std::map<DescriptorId, kv::PlacementRule>& by
 
 bool IsPlacementOption(std::string_view option) {
   const std::string_view name = option.substr(0, option.find('='));
-  return name == "replicas" || name == "regions" || name == "lease_region" || name == "non_voters" || name == "global";
+  return name == "replicas" || name == "regions" || name == "lease_region" || name == "non_voters" ||
+         name == "global" || name == "residency";
 }
 
 bool IsPlacementSetting(std::string_view setting) {
   if (!setting.starts_with(kPlacementPrefix)) return false;
   const std::string_view name = setting.substr(0, setting.find('=')).substr(kPlacementPrefix.size());
-  return name == "survive" || (name != "global" && IsPlacementOption(name));
+  return name == "survive" || (name != "global" && name != "residency" && IsPlacementOption(name));
 }
 
 std::string_view HomeRegionOf(const TableFamily& family, uint32_t member) {
@@ -149,6 +178,16 @@ std::string_view HomeRegionOf(const TableFamily& family, uint32_t member) {
     return option.substr(option.starts_with(kTier) ? kTier.size() : 0);
   }
   return member != 0 && table.is_partition ? HomeRegionOf(family, family.by_id.at(table.parents[0])) : "";
+}
+
+OwnResidency ResidencyOf(const std::vector<std::string>& options) {
+  Placement rule;
+  ApplyPlacement(options, rule);
+  OwnResidency own{rule.is_strict, std::move(rule.regions), rule.is_global || !rule.non_voters.empty()};
+  if (own.locations.empty() && !rule.lease_region.empty()) own.locations = {rule.lease_region};
+  std::ranges::sort(own.locations);
+  own.locations.erase(std::unique(own.locations.begin(), own.locations.end()), own.locations.end());
+  return own;
 }
 
 bool HasPlacement(const Table* table, const Access& names) {
@@ -171,6 +210,11 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
     read.lock_timeout = 1s;
     return database.Read(context, read);
   };
+  read.Get(kv::ClusterKey(kv::kResidencesRecord));
+  RETURN_IF_ERROR(run());
+  kv::Residences residences;
+  RETURN_IF_ERROR(wire::Decode(std::get<kv::GetResponse>(read.responses[0]).value.value_or(""), residences));
+  read.Clear();
   read.Scan(AllAccessRecords());
   RETURN_IF_ERROR(run());
   ASSIGN_OR_RETURN(const AccessPtr names, DecodeNames(std::get<kv::ScanResponse>(read.responses[0]).rows));
@@ -188,7 +232,9 @@ StatusOr<kv::SpanRules> ListPlacementRules(const runtime::Context& context, kv::
     }
     rest = page.resume;
   }
-  return JoinNeighbours(relations.ByStorage());
+  std::map<DescriptorId, kv::PlacementRule> by_storage = relations.ByStorage();
+  ConfineToResidences(residences, by_storage);
+  return JoinNeighbours(by_storage);
 }
 
 }  // namespace orrery::sql

@@ -2,7 +2,9 @@
 // settings with the prefix "orrery.", so dumps and backups carry them. A table's parameter overrides its database's.
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "orrery/kv/api/placement_rule.h"
 #include "orrery/kv/client/database.h"
@@ -18,6 +20,14 @@ bool IsPlacementSetting(std::string_view setting);
 
 // The `lease_region` of a member, which it may inherit within the family; empty if it has none.
 std::string_view HomeRegionOf(const TableFamily& family, uint32_t member);
+
+// What a table's own options say about strict residency.
+struct OwnResidency {
+  bool is_strict = false;
+  std::vector<std::string> locations;  // sorted: its `regions`, or else its `lease_region`
+  bool has_distant_replicas = false;   // it is global or has non-voters
+};
+OwnResidency ResidencyOf(const std::vector<std::string>& options);
 
 // Whether the table, which may be null, or any database has a rule.
 bool HasPlacement(const Table* table, const Access& names);

@@ -34,6 +34,7 @@ constexpr Parameter kParameters[] = {
     {"replicas", Kind::kPlacement, Of::kTable},
     {"regions", Kind::kPlacement, Of::kTable},
     {"lease_region", Kind::kPlacement, Of::kTable},
+    {"residency", Kind::kPlacement, Of::kTable},
     {"non_voters", Kind::kPlacement, Of::kTable},
     {"global", Kind::kPlacement, Of::kTable},
     {"toast_tuple_target", Kind::kInt, Of::kTable, 128, 8160},

@@ -13,6 +13,7 @@
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/residency.h"
 
 namespace orrery::sql {
 
@@ -210,6 +211,7 @@ Status DatabaseCopy::WriteObjects(const std::string& name, const std::map<Descri
   for (const TableDescriptor& from : relations_) {
     ValueTranslation::Columns columns = ColumnsToTranslate(from);
     ASSIGN_OR_RETURN(TableDescriptor to, CopyRelation(from, columns));
+    RETURN_IF_ERROR(PlaceStorage(ddl_, to));
     if (const auto former = storages.find(from.storage); former != storages.end()) to.storage = former->second;
     RETURN_IF_ERROR(DescriptorWriter(ddl_).WriteNames(nullptr, &to, write_));
     write_.Put(DescriptorKey(to.id), ddl_.changes.Encode(to));

@@ -10,6 +10,7 @@
 #include "orrery/sql/catalog/exclusions.h"
 #include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/names.h"
+#include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/shown_expression.h"
@@ -27,8 +28,17 @@
 #include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/dependency_graph.h"
+#include "sql/catalog/writers/residency.h"
 
 namespace orrery::sql {
+namespace {
+
+DdlNotice FormerCopiesRemain(const std::string& table) {
+  return {"WARNING", "01000",
+          "copies of the earlier rows of \"" + table + "\" can remain in files outside its regions for some time"};
+}
+
+}  // namespace
 
 Status AlterTableDdl::Run(const AlterTableCommand& command) {
   ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadForChange(ddl_.context, command.table));
@@ -82,7 +92,7 @@ Status AlterTableDdl::Finish(Alteration& a) {
         return {Code::kInvalidArgument, "42P16", "cannot drop inherited column \"" + column.name + "\""};
   }
   if (a.rewrites) {
-    ASSIGN_OR_RETURN(a.descriptor.storage, ddl_.scope.NewId(ddl_.context));
+    RETURN_IF_ERROR(RenewStorage(ddl_, a.descriptor));
     a.descriptor.rows_since = {};
     for (ColumnDescriptor& column : a.descriptor.columns)  // rows have all of them, once new ones are filled
       if (table->OrdinalOfId(column.id) >= 0) column.missing.reset();
@@ -319,9 +329,16 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
               "cannot change table \"" + a.table->name() + "\" to unlogged because it is part of a publication"};
     }
   }
-  if (action.unlogged) a.descriptor.unlogged = *action.unlogged;
-  else a.descriptor.options = action.options;
-  return OkStatus();
+  if (action.unlogged) {
+    a.descriptor.unlogged = *action.unlogged;
+    return OkStatus();
+  }
+  a.descriptor.options = action.options;
+  if (ChangesResidence(a.table->descriptor, a.descriptor)) {
+    a.rewrites = true;
+    if (ResidencyOf(action.options).is_strict) ddl_.result.notices.push_back(FormerCopiesRemain(a.table->name()));
+  }
+  return CheckResidencyOfFamily(ddl_, a.descriptor);
 }
 
 // ALTER TABLE … OWNER TO. Sequences that belong to columns go along.

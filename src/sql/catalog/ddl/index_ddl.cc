@@ -20,6 +20,7 @@
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
+#include "sql/catalog/writers/residency.h"
 
 namespace orrery::sql {
 
@@ -287,7 +288,7 @@ Status IndexDdl::Run(const ReindexCommand& command) {
     RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, table->id()));
     TableDescriptor descriptor = table->descriptor;
     ++descriptor.version;
-    ASSIGN_OR_RETURN(descriptor.storage, ddl_.scope.NewId(ddl_.context));
+    RETURN_IF_ERROR(RenewStorage(ddl_, descriptor));
     descriptor.rows_since = {};
     descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
     ASSIGN_OR_RETURN(TablePtr to, writer_.Publish(table, std::move(descriptor)));

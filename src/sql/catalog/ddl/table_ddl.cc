@@ -20,6 +20,7 @@
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/writers/comment_store.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/residency.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -70,6 +71,7 @@ Status TableDdl::Run(const CreateTableCommand& command) {
     RETURN_IF_ERROR(ForeignKeyDdl(ddl_).AddForeignKey(key, schema, descriptor, nullptr));
   RETURN_IF_ERROR(HierarchyDdl(ddl_).LinkNew(command, schema, descriptor));
   RETURN_IF_ERROR(CheckCollationsOfNewKeys(nullptr, descriptor));
+  RETURN_IF_ERROR(PlaceStorage(ddl_, descriptor));
   descriptor.values_apart = ddl_.scope.catalog().has_values_apart();
   ASSIGN_OR_RETURN(ddl_.result.made, writer_.Publish(nullptr, std::move(descriptor), RowStorage::kEmpty));
   for (const CopiedComments& copied : command.comments)
@@ -113,7 +115,7 @@ Status TableDdl::Run(const TruncateTablesCommand& command) {
     TableDescriptor descriptor = table->descriptor;
     ++descriptor.version;
     if (ddl_.scope.catalog().has_partitions()) ++descriptor.truncations;
-    ASSIGN_OR_RETURN(descriptor.storage, ddl_.scope.NewId(ddl_.context));
+    RETURN_IF_ERROR(RenewStorage(ddl_, descriptor));
     RETURN_IF_ERROR(writer_.Publish(table, std::move(descriptor), RowStorage::kEmpty).status());
     if (command.restart_identity) RETURN_IF_ERROR(SequenceDdl(ddl_).RestartOwned(*table));
   }

@@ -20,6 +20,7 @@
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/residency.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -127,6 +128,7 @@ Status ViewDdl::Run(const CreateViewCommand& command) {
   ASSIGN_OR_RETURN(descriptor.id, ddl_.scope.NewId(ddl_.context));
   descriptor.schema = ddl_.schemas.FindSchema(schema);
   descriptor.storage = descriptor.id;
+  RETURN_IF_ERROR(PlaceStorage(ddl_, descriptor));
   ReadViewOptions(descriptor);
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   if (descriptor.kind == RelationKind::kMaterializedView)
@@ -233,7 +235,7 @@ Status ViewDdl::Run(const RefreshViewCommand& command) {
   ++after.version;
   after.rows_since = {};
   after.view.awaits_refresh = !command.with_data;
-  ASSIGN_OR_RETURN(after.storage, ddl_.scope.NewId(ddl_.context));
+  RETURN_IF_ERROR(RenewStorage(ddl_, after));
   ASSIGN_OR_RETURN(ddl_.result.made, writer_.Publish(view, std::move(after), RowStorage::kEmpty));
   return OkStatus();
 }

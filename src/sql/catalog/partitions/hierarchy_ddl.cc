@@ -18,6 +18,7 @@
 #include "sql/catalog/locks/gates.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/writers/residency.h"
 
 namespace orrery::sql {
 namespace {
@@ -219,6 +220,7 @@ Status HierarchyDdl::Link(const TablePtr& parent, TableDescriptor& child, const 
   auto place = std::ranges::upper_bound(after.children, child.id, {}, &ChildTable::id);
   if (bound != nullptr) {
     RETURN_IF_ERROR(CheckBound(*parent, child.name, *bound));
+    RETURN_IF_ERROR(CheckResidencyOfPartition(after, child));
     const PartitionMap map(after);
     place = std::ranges::upper_bound(after.children, map.SortKeyOf(*bound), {},
                                      [&](const ChildTable& other) { return map.SortKeyOf(other.bound); });
@@ -236,6 +238,7 @@ Status HierarchyDdl::LinkNew(const CreateTableCommand& command, const std::strin
   table.temporary = ddl_.scope.IsTemporary(schema);
   for (const DescriptorId id : command.parents) {
     ASSIGN_OR_RETURN(const TablePtr parent, LoadRelative(ddl_, id));
+    if (command.bound) InheritResidency(parent->descriptor, table);
     RETURN_IF_ERROR(Link(parent, table, command.bound ? &*command.bound : nullptr));
   }
   Alteration a{MakeTable(table, schema), table};

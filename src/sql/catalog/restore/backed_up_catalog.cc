@@ -8,6 +8,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/routines.h"
 #include "sql/catalog/object_oids.h"
 
@@ -36,7 +37,7 @@ DescriptorId BackedUpCatalog::LastId() const {
   for (const TableDescriptor& relation : relations) {
     constexpr uint64_t kIdsOfTable = 4;
     note(relation.id.value() + kIdsOfTable - 1);
-    note(relation.storage.value() & ~kv::kColdStorageBit);
+    note(kv::InResidence({}, DescriptorId(relation.storage.value() & ~kv::kColdStorageBit)).value());
     note_all(relation.indexes);
     note_all(relation.foreign_keys);
     note_all(relation.policies);

@@ -18,6 +18,7 @@
 #include "sql/catalog/writers/access_writer.h"
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/residency.h"
 
 namespace orrery::sql {
 
@@ -160,6 +161,7 @@ Status ClusterRestore::WriteRelations(std::vector<TableDescriptor> relations) {
     const TableDescriptor& from = relations[i];
     TableDescriptor to = from;
     to.storage = DescriptorId(first.value() + i);
+    RETURN_IF_ERROR(PlaceStorage(ddl_, to));
     UseFormerStorage(command_, from, to);
     to.rows_since = {};
     for (const IndexDescriptor& index : DropUnfinishedIndexes(to)) {

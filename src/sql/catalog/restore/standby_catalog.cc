@@ -12,6 +12,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/cold_keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/id_counter.h"
 #include "orrery/sql/catalog/sequence_holders.h"
@@ -154,6 +155,8 @@ StatusOr<std::vector<kv::Span>> CopiedSpansOf(const TableDescriptor& relation) {
   if (kv::IsColdStorage(relation.storage))
     return UnsupportedError("a standby of the cold table \"" + relation.name + "\"")
         .WithHint("Move it to local storage.");
+  if (kv::ResidenceOf(relation.storage))
+    return UnsupportedError("a standby of a whole cluster with the strict table \"" + relation.name + "\"");
   std::set<uint64_t> numbers{0, relation.primary_index};  // 0 has the values that are stored apart
   for (const IndexDescriptor& index : relation.indexes)
     if (index.state == IndexState::kPublic) numbers.insert(index.number);

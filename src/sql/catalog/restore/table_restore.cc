@@ -29,6 +29,7 @@
 #include "sql/catalog/writers/comments.h"
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/descriptor_writer.h"
+#include "sql/catalog/writers/residency.h"
 #include "sql/catalog/writers/schema_locks.h"
 
 namespace orrery::sql {
@@ -323,6 +324,7 @@ Status TableRestore::Settle(const std::string& schema, TableDescriptor& relation
 
 Status TableRestore::Publish(const TableDescriptor& from, TableDescriptor to) {
   ddl_.changes.NoteCreated(to.id);
+  RETURN_IF_ERROR(PlaceStorage(ddl_, to));
   UseFormerStorage(command_, from, to);
   ASSIGN_OR_RETURN(const TablePtr made, DescriptorWriter(ddl_).Publish(nullptr, std::move(to), RowStorage::kEmpty));
   AddStorage(from, made, command_.database, result_);

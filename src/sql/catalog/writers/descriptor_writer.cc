@@ -31,6 +31,7 @@
 #include "sql/catalog/writers/dependency_graph.h"
 #include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/key_collations.h"
+#include "sql/catalog/writers/residency.h"
 #include "sql/catalog/writers/routine_writer.h"
 
 namespace orrery::sql {
@@ -238,6 +239,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)
     after.temporary = true;
+  RETURN_IF_ERROR(CheckResidency(after));
   if (before && before->descriptor.storage != after.storage && ddl_.scope.catalog().has_partitions())
     after.storage_changes = before->descriptor.storage_changes + 1;
   const DefinitionForms definitions(ddl_);

@@ -8,6 +8,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/optimizer.h"
+#include "sql/session/online/checkpoint_store.h"
 #include "sql/session/online/shared_backfill.h"
 #include "sql/session/runner/restricted_operation.h"
 
@@ -106,8 +107,8 @@ Status ChangeJob::RunSteps() {
 
 Status ChangeJob::Reload() {
   RETURN_IF_ERROR(job_.Reload(parts_.state.context));
-  checkpoint_ = {};
-  RETURN_IF_ERROR(wire::Decode(job_.record().checkpoint, checkpoint_));
+  ASSIGN_OR_RETURN(checkpoint_,
+                   LoadChangeCheckpoint(parts_.state.context, parts_.state.shared.services.database, job_));
   job_.SetProgress({.phase = PhaseOf(checkpoint_),
                     .bytes_done = checkpoint_.position.bytes,
                     .rows_done = checkpoint_.position.rows});
@@ -116,9 +117,12 @@ Status ChangeJob::Reload() {
 
 Status ChangeJob::RunStep() {
   if (!failure_.ok() && checkpoint_.step <= Step::kPublish) {
-    return Advance(Step::kStopWrites, [&](OnlineDdl&, const TablePtr&, ChangeCheckpoint& next) {
+    return Advance(Step::kStopWrites, [&](OnlineDdl&, const TablePtr& table, ChangeCheckpoint& next) {
       next.outcome = job_.context().Check().ok() ? jobs::State::kFailed : jobs::State::kCancelled;
-      next.error = failure_.message();
+      // R17: a message may quote a value, and all regions store the job's record.
+      next.error = kv::ResidenceOf(table->descriptor.storage)
+                       ? "SQLSTATE " + std::string(failure_.sqlstate()) + " on a strict table"
+                       : std::string(failure_.message());
       return OkStatus();
     });
   }
@@ -170,7 +174,7 @@ Status ChangeJob::Advance(Step next, absl::FunctionRef<Status(OnlineDdl&, const 
       RETURN_IF_ERROR(body(ddl, table, checkpoint));
     else  // Save fails if the cause is another owner
       checkpoint = {.step = Step::kDone, .outcome = jobs::State::kFailed, .error = "the table has no pending change"};
-    return job_.Save(parts_.state.context, txn, wire::Encode(checkpoint));
+    return SaveChangeCheckpoint(parts_.state.context, txn, job_, checkpoint);
   });
 }
 
@@ -237,7 +241,7 @@ Status ChangeJob::ShareBackfill() {
     checkpoint_.position.rows += added.rows;
     checkpoint_.position.bytes += added.bytes;
     Status status = node.database.RunTxn(c, "backfill checkpoint",
-                                         [&](kv::Txn& txn) { return job_.Save(c, txn, wire::Encode(checkpoint_)); });
+                                         [&](kv::Txn& txn) { return SaveChangeCheckpoint(c, txn, job_, checkpoint_); });
     if (status.ok()) status = job_.Reload(c);
     RETURN_IF_ERROR(turn.Receive(c).status());
     return status;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "orrery/jobs/job.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/exec/backfill.h"
 #include "sql/session/online/online_parts.h"
 
@@ -46,6 +47,7 @@ struct ChangeCheckpoint {
   jobs::State outcome = jobs::State::kDone;  // anything else: the change is being undone
   std::string error;
   std::vector<kv::Span> finished;  // after `position`, by a backfill on all nodes; ascending
+  kv::ResidenceId keys_in;         // has the keys of `position` and `finished` (checkpoint_store.h)
   template <class V>
   void Visit(V& v) {
     v(1, step);
@@ -53,6 +55,7 @@ struct ChangeCheckpoint {
     v(3, outcome);
     v(4, error);
     v(5, finished);
+    v(6, keys_in);
   }
 };
 

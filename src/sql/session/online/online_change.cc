@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/exec/vector_training.h"
@@ -113,7 +114,8 @@ class OnlineStatement {
   Status PrepareTarget(OnlineDdl& ddl, const CatalogTxn::RelationChange& tried, PendingChange& change) const {
     TableDescriptor target = tried.after->descriptor;
     if (target.storage == tried.before->descriptor.storage) return OkStatus();
-    ASSIGN_OR_RETURN(target.storage, ddl.NewId(context_));
+    ASSIGN_OR_RETURN(const DescriptorId storage, ddl.NewId(context_));
+    target.storage = kv::InResidence(kv::ResidenceOf(target.storage), storage);
     change.target = wire::Encode(target);
     return CopyCentroids(context_, parts_.state.shared.services.database, *parts_.transaction.txn,
                          {*tried.before, *MakeTable(std::move(target), tried.after->schema_name)});

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/base/status_or.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/column_tuning.h"
@@ -147,6 +148,17 @@ StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSi
   return std::string(statement.is_vacuum ? "VACUUM" : "ANALYZE");
 }
 
+// R17: statistics are stored in all regions.
+static void DropValues(TableStatistics& statistics) {
+  const auto drop = [](ColumnStatistics& column) {
+    column.common.clear();
+    column.common_parts.clear();
+    column.bounds.clear();
+  };
+  std::ranges::for_each(statistics.columns, drop);
+  std::ranges::for_each(statistics.derived, drop, &DerivedStatistics::values);
+}
+
 // A snapshot that turns out to be too old is exchanged for a later one.
 StatusOr<TableStatistics> TableAnalyzer::Read(const Table& table, const CompiledStatement& compiled,
                                               const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
@@ -230,6 +242,7 @@ Status TableAnalyzer::LookAt(const Table& table) {
   kv::Txn* const txn = own ? own.get() : transaction_.txn.get();
   txn->BeginStatement();
   ASSIGN_OR_RETURN(TableStatistics found, Read(table, *compiled, columns, *txn, frame.memory()));
+  if (kv::ResidenceOf(table.descriptor.storage)) DropValues(found);
   found.analyzed = state_.WallNow();
   found.by_itself = state_.is_node ? 1 : 0;
   return book->Store(state_.context, table.id(), found);

@@ -1,0 +1,34 @@
+// ResidenceProvider prepares the key interval in which strict tables of certain locations are created
+// (docs/design/residency.md). Every step is idempotent, so any node may repeat or complete it. Thread-safe.
+#pragma once
+
+#include "orrery/kv/api/residence.h"
+#include "orrery/kv/api/sender.h"
+#include "server/rule_keeper.h"
+
+namespace orrery::server {
+
+class ResidenceProvider {
+ public:
+  // The arguments outlive it.
+  ResidenceProvider(kv::Database& database, kv::Sender& sender, const kv::MembershipPlacement& placement,
+                    RuleKeeper& rules)
+      : database_(database), sender_(sender), placement_(placement), rules_(rules) {}
+
+  // Returns once the residence has its own ranges, and all their replicas are in its locations. 55000 if these have
+  // too few nodes.
+  StatusOr<kv::ResidenceId> Provide(const runtime::Context& context, const kv::Residence& wanted) const;
+
+ private:
+  Status CheckNodes(const kv::Residence& wanted) const;
+  StatusOr<kv::ResidenceId> Register(const runtime::Context& context, const kv::Residence& wanted) const;
+  // Creates missing borders, and returns whether nothing is left to do.
+  StatusOr<bool> Advance(const runtime::Context& context, kv::ResidenceId id, const kv::Residence& wanted) const;
+
+  kv::Database& database_;
+  kv::Sender& sender_;
+  const kv::MembershipPlacement& placement_;
+  RuleKeeper& rules_;
+};
+
+}  // namespace orrery::server
