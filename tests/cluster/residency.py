@@ -4,6 +4,7 @@
 import os
 import pathlib
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import run as run_module
 from harness import suite
@@ -123,6 +124,20 @@ def partitions(session):
                   "REFRESH MATERIALIZED VIEW notes")
 
 
+def moved_row(run, cluster, session):
+    """The partition that the row leaves is in all regions."""
+    session.query("CREATE TABLE moves (region text, name text, PRIMARY KEY (region, name)) PARTITION BY LIST (region);"
+                  f"CREATE TABLE moves_eu PARTITION OF moves FOR VALUES IN ('eu') WITH ({STRICT});"
+                  "CREATE TABLE moves_rest PARTITION OF moves DEFAULT; INSERT INTO moves VALUES ('us', 'a')")
+    session.query(f"BEGIN; UPDATE moves SET region = 'eu', name = {VALUE}")
+    with cluster.session(1) as waiter, cluster.session(1) as watcher, ThreadPoolExecutor(1) as pool:
+        deletion = pool.submit(outcome, waiter, "DELETE FROM moves WHERE name <> ''")
+        run.wait_until(lambda: watcher.rows("SELECT FROM pg_locks WHERE NOT granted"), 30, "the deletion waits")
+        session.query("COMMIT")
+        check(deletion.result() == "40001", f"a deletion of the moved row ends with {deletion.result()}")
+    search(cluster, "a row has moved")
+
+
 def copies(run, cluster, session):
     def dbctl(status, *words):
         return suite.dbctl(run, status, *words, "--host", cluster.rpc(1))
@@ -181,6 +196,7 @@ def test(run):
         transactions(cluster, session)
         reports(run, cluster, session)
         partitions(session)
+        moved_row(run, cluster, session)
         copies(run, cluster, session)
         faults(run, cluster, session)
     salvage(run, cluster)

@@ -1,3 +1,5 @@
+#include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/database.h"
 
 namespace orrery::kv {
@@ -35,7 +37,9 @@ void Batch::Delete(std::string_view key) { requests.emplace_back(DeleteRequest{.
 
 void Batch::DeleteMoved(std::string_view key, std::string_view new_key) {
   DeleteRequest request{.key = std::string(key), .is_move = true};
-  request.departures.push_back({.to = std::string(new_key)});
+  // R17: the departure is stored with the former key, so it names only the index of a row that enters a residence.
+  const bool enters = ResidenceOfData(new_key) && ResidenceOfData(new_key) != ResidenceOfData(key);
+  request.departures.push_back({.to = std::string(enters ? IndexOfKey(new_key) : new_key)});
   requests.emplace_back(std::move(request));
 }
 

@@ -4,11 +4,20 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
+namespace {
+
+bool CanFollow(const Table& table, std::string_view new_key) {
+  if (kv::IndexOfKey(new_key) == new_key) return false;  // the key is withheld (R17)
+  return table.family ? table.family->MemberOfKey(new_key) != nullptr : new_key.starts_with(table.key_prefix());
+}
+
+}  // namespace
 
 void AppendRowLock(const ExecEnv& env, std::string_view key, kv::LockStrength strength, kv::LockDurability durability,
                    kv::Batch& batch) {
@@ -25,8 +34,7 @@ StatusOr<bool> FollowMovedRows(const runtime::Context& context, ExecEnv& env, co
     for (size_t i = 0; i < batch.responses.size(); ++i) {
       const auto* found = std::get_if<kv::GetResponse>(&batch.responses[i]);
       if (found == nullptr || !found->left || found->left->to.empty()) continue;
-      if (table.family ? table.family->MemberOfKey(found->left->to) == nullptr
-                       : !found->left->to.starts_with(table.key_prefix()))
+      if (!CanFollow(table, found->left->to))
         return Status(Code::kAborted, "40001",
                       "tuple to be locked was already moved to another partition due to concurrent update");
       auto& get = std::get<kv::GetRequest>(batch.requests[i]);
