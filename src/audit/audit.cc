@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "audit/checks.h"
+#include "orrery/base/ignore_error.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/services/cluster_records.h"
 
@@ -40,6 +42,39 @@ struct StandingPosition {
   }
 };
 
+std::string ResidentPositionKey(const sql::AuditStep& step) {
+  return kv::StoredIn(kv::ResidenceOf(step.storage), kv::ClusterKey(kStandingAudit));
+}
+
+// R17: the position within a strict table is stored in its residence. The loss of that region must not stop the audit
+// of other tables.
+Status SavePosition(const Context& context, kv::Database& database, StandingPosition position) {
+  if (kv::ResidenceOf(position.step.storage)) {
+    const Status saved = database.RunTxn(context, "audit position", [&](kv::Txn& txn) {
+      kv::Batch write;
+      write.Put(ResidentPositionKey(position.step), wire::Encode(position));
+      return txn.Run(context, write);
+    });
+    IgnoreError(saved, "the audit repeats some rows");
+    position.step.key.clear();
+  }
+  return services::PutClusterRecord(context, database, kStandingAudit, position);
+}
+
+StatusOr<StandingPosition> LoadPosition(const Context& context, kv::Database& database) {
+  ASSIGN_OR_RETURN(StandingPosition position,
+                   services::ReadClusterRecord<StandingPosition>(context, database, kStandingAudit));
+  if (!kv::ResidenceOf(position.step.storage)) return position;
+  kv::Batch read;
+  read.Get(ResidentPositionKey(position.step));
+  if (!database.Read(context, read).ok()) return position;  // the index is read from its start
+  StandingPosition resident;
+  RETURN_IF_ERROR(wire::Decode(std::get<kv::GetResponse>(read.responses[0]).value.value_or(""), resident));
+  std::string key = std::exchange(resident.step.key, "");
+  if (wire::Encode(resident) == wire::Encode(position)) position.step.key = std::move(key);
+  return position;
+}
+
 kv::Span AllKeys() { return {std::string(kv::kMinKey), std::string(kv::kMaxKey)}; }
 
 // One slice of the standing audit.
@@ -54,8 +89,7 @@ class Slice {
 
   // Returns whether the round goes on.
   StatusOr<bool> Run() {
-    ASSIGN_OR_RETURN(position_,
-                     services::ReadClusterRecord<StandingPosition>(context_, data_.database, kStandingAudit));
+    ASSIGN_OR_RETURN(position_, LoadPosition(context_, data_.database));
     ASSIGN_OR_RETURN(const std::string faults, DescribeFaults(context_, data_.database));
     // A backup that cannot be compared must not stop the other checks.
     if (const Status compared = CompareNewBackup(faults.empty() ? interval_ * 9 / 10 : 0s); !compared.ok())
@@ -81,7 +115,7 @@ class Slice {
  private:
   MonoTime Now() const { return context_.runtime().clock().MonoNow(); }
   int64_t WallNow() const { return data_.database.Now().wall_ns; }
-  Status Save() const { return services::PutClusterRecord(context_, data_.database, kStandingAudit, position_); }
+  Status Save() const { return SavePosition(context_, data_.database, position_); }
   Status Rest() {
     const Duration rest = std::min((Now() - rested_at_) * rest_factor_, kRestMax);
     RETURN_IF_ERROR(context_.runtime().scheduler().SleepFor(context_, rest));

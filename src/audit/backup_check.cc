@@ -62,7 +62,7 @@ StatusOr<Timestamp> Checks::CompareBackup(const backup::Place& place, Timestamp 
     ASSIGN_OR_RETURN(const Timestamp now, AwaitPresent(context_, database(), sources_.data.clock_offset_max));
     ASSIGN_OR_RETURN(const Tables all, backup::ListTables(context_, database(), now));
     for (const backup::StoredTable& table : all)
-      RETURN_IF_ERROR(Record(table.totals, &TableProofs::backup, {.fault = report_.faults.back().text}));
+      RETURN_IF_ERROR(Record(table, &TableProofs::backup, {.fault = report_.faults.back().text}));
   }
   const backup::Manifest& manifest = found.manifest;
   if (!found.repository) report_.notices.push_back({"cluster", "no backup was compared"});
@@ -114,10 +114,11 @@ StatusOr<bool> Checks::CompareTotals(const FoundBackup& found, Tables tables) {
       report_.notices.push_back({FullName(own), result.obstacle});
     } else if (read.ok()) {
       result = reads[i].ok() ? ProofOfTotals(manifest, stored[i].totals, own) : ProofOfError(reads[i]);
+      result = WithoutResidentValues(tables[i].storage.start, std::move(result));
       AddToReport(FullName(own), result);
     }
     state.tables.push_back(has_history && reads[i].ok() ? own : stored[i].totals);
-    RETURN_IF_ERROR(Record(own, &TableProofs::backup, result));
+    RETURN_IF_ERROR(Record(tables[i], &TableProofs::backup, result));
   }
   if (read.ok()) report_.receipt.push_back(std::move(state));
   return read.ok();

@@ -43,10 +43,10 @@ void Checks::AddToReport(const std::string& subject, const Proof& result) {
   else if (!result.obstacle.empty()) report_.obstacles.push_back({subject, result.obstacle});
 }
 
-Status Checks::Record(const backup::TableTotals& table, Proof TableProofs::*check, const Proof& result) {
-  RETURN_IF_ERROR(RecordProof(context_, database(), table.id, check, result));
+Status Checks::Record(const backup::StoredTable& table, Proof TableProofs::*check, const Proof& result) {
+  RETURN_IF_ERROR(RecordProof(context_, database(), table.totals.id, check, result));
   if (result.fault.empty()) return OkStatus();
-  sources_.data.log.Error("an audit has found a fault", {{"table", FullName(table)}});  // its text may contain rows
+  sources_.data.log.Error("an audit has found a fault", {{"table", FullName(table.totals)}});  // its text may have rows
   sources_.data.update_conditions();
   return OkStatus();
 }
@@ -74,13 +74,14 @@ Status Checks::CompareReplicas(const kv::Span& span, const Tables& tables, int64
       RETURN_IF_ERROR(context_.Check());
       Proof result{.obstacle = "range " + ToString(range.range) + ": " + std::string(checked.status().message())};
       if (checked.ok()) result = {checked->proven_wall_ns, checked->fault, checked->obstacle};
+      result = WithoutResidentValues(range.start, std::move(result));
       reached = std::max(reached, checked.ok() ? checked->end : range.end);
       AddToReport("cluster", result);
       ++report_.ranges;
       for (; table != tables.end() && table->storage.start < reached && !IsCold(*table); ++table) {
         Combine(of_table, result);
         if (table->storage.end > reached) break;
-        RETURN_IF_ERROR(Record(table->totals, &TableProofs::replicas, std::exchange(of_table, {INT64_MAX})));
+        RETURN_IF_ERROR(Record(*table, &TableProofs::replicas, std::exchange(of_table, {INT64_MAX})));
       }
     }
   }
@@ -140,8 +141,9 @@ Status Checks::CompareRows(const backup::StoredTable& table, sql::AuditStep& ste
     ASSIGN_OR_RETURN(const sql::TablePtr now, services::ReadTable(context_, database(), *access, step.table));
     if (!now || now->descriptor.state != sql::DescriptorState::kPublic) return OkStatus();  // dropped meanwhile
   }
+  result = WithoutResidentValues(table.storage.start, std::move(result));
   AddToReport(FullName(table.totals), result);
-  return Record(table.totals, of_indexes ? &TableProofs::indexes : &TableProofs::foreign_keys, result);
+  return Record(table, of_indexes ? &TableProofs::indexes : &TableProofs::foreign_keys, result);
 }
 
 Status Checks::CompareAllRows(const backup::StoredTable& table) {
@@ -159,10 +161,9 @@ Status Checks::AddToReceipt(Tables tables, Timestamp at) {
     const Status added = backup::AddTotalsOfCluster(context_, database(), at, table, PaceOf("reading " + name));
     RETURN_IF_ERROR(context_.Check());
     if (IsCold(table))
-      RETURN_IF_ERROR(
-          Record(table.totals, &TableProofs::replicas, added.ok() ? Proof{at.wall_ns} : ProofOfError(added)));
+      RETURN_IF_ERROR(Record(table, &TableProofs::replicas, added.ok() ? Proof{at.wall_ns} : ProofOfError(added)));
     if (added.ok()) state.tables.push_back(std::move(table.totals));
-    else AddToReport(name, ProofOfError(added));
+    else AddToReport(name, WithoutResidentValues(table.storage.start, ProofOfError(added)));
   }
   return OkStatus();
 }

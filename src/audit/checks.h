@@ -44,7 +44,7 @@ class Checks {
   StatusOr<bool> CompareTotals(const FoundBackup& found, Tables tables);
   Status TakeStep(const std::string& database, sql::AuditStep& step);
   backup::PaceReads PaceOf(std::string phase);
-  Status Record(const backup::TableTotals& table, Proof TableProofs::*check, const Proof& result);
+  Status Record(const backup::StoredTable& table, Proof TableProofs::*check, const Proof& result);
   void AddToReport(const std::string& subject, const Proof& result);
   kv::Database& database() const { return sources_.data.database; }
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "orrery/audit/audit.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/services/cluster_records.h"
 
 namespace orrery::audit {
@@ -52,6 +53,15 @@ sql::ViewRow RowOfProofs(const backup::TableTotals& table, const TableProofs& pr
 }
 
 }  // namespace
+
+Proof WithoutResidentValues(std::string_view key, Proof proof) {
+  if (!kv::ResidenceOfData(key)) return proof;
+  for (std::string* const text : {&proof.fault, &proof.obstacle}) {
+    const size_t details = std::min(text->find(": "), text->find('\\'));  // a printed key begins with an escape
+    if (details != std::string::npos) *text = text->substr(0, details) + " (details of a strict table are withheld)";
+  }
+  return proof;
+}
 
 Proof ProofOfError(const Status& error) {
   Proof proof;

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "orrery/backup/totals.h"
@@ -26,6 +27,8 @@ struct Proof {
 
 // A fault if the error shows that data is lost, and otherwise an obstacle.
 Proof ProofOfError(const Status& error);
+// R17: all regions store proofs and reports. If `key` is of a strict table, the texts end before any key or value.
+Proof WithoutResidentValues(std::string_view key, Proof proof);
 
 struct TableProofs {
   uint64_t table = 0;

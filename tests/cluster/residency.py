@@ -143,7 +143,7 @@ def copies(run, cluster, session):
         return suite.dbctl(run, status, *words, "--host", cluster.rpc(1))
     backups = f"file://{run.folder}/backups"
     dbctl(0, "backup", "create", backups)
-    dbctl(0, "restore", "--from", backups, "--table", "people", "--as", "restored")
+    dbctl(0, "restore", "--from", backups, "--table", "people", "--as-table", "restored")
     dbctl(0, "restore", "--from", backups, "--database", "postgres", "--as-database", "again")
     dbctl(0, "verify")
     expect(session, "SELECT count(*) FROM restored", str(ROWS))
@@ -157,7 +157,7 @@ def replicas_of_people(session):
 
 
 def faults(run, cluster, session):
-    some = session.value("SELECT min(range_id) FROM orrery.ranges WHERE 'people'::regclass = ANY (relations)")
+    some = session.value("SELECT min(range) FROM orrery.ranges WHERE 'people'::regclass = ANY (relations)")
     suite.dbctl(run, 1, "range", "move", some, "--to", 1, "--host", cluster.rpc(1))
     cluster.stop(6)
     run.wait_until(lambda: replicas_of_people(session) == [["2"], ["4"], ["5"]], 90, "node 6 is replaced", 0.3)

@@ -4,7 +4,6 @@
 #include <map>
 
 #include "orrery/base/wire.h"
-#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -87,9 +86,6 @@ Status AdvanceAudit(const SessionParts& parts, const TablePtr& table, AuditStep&
   RETURN_IF_ERROR(parts.transaction.txn->Run(parts.state.context, read));
   ASSIGN_OR_RETURN(step.fault, of_indexes ? AuditIndexPage(parts, table, {part->second, read, computed})
                                           : AuditChildPage(parts, {table, nullptr, part->second}, read));
-  // R17: faults are recorded in all regions, so one of a strict table names only the index or the foreign key.
-  if (kv::ResidenceOf(step.storage) && !step.fault.empty())
-    step.fault = step.fault.substr(0, step.fault.find(": ")) + ": dbctl verify shows the key";
   const auto& page = std::get<kv::ScanResponse>(read.responses[0]);
   step.bytes += page.rows.bytes();
   step.part = page.resume ? part->first : part->first + 1;
