@@ -160,14 +160,14 @@ def faults(run, cluster, session):
     some = session.value("SELECT min(range) FROM orrery.ranges WHERE 'people'::regclass = ANY (relations)")
     suite.dbctl(run, 1, "range", "move", some, "--to", 1, "--host", cluster.rpc(1))
     cluster.stop(6)
-    run.wait_until(lambda: replicas_of_people(session) == [["2"], ["4"], ["5"]], 90, "node 6 is replaced", 0.3)
+    run.wait_until(lambda: replicas_of_people(session) == [("2",), ("4",), ("5",)], 90, "node 6 is replaced", 0.3)
     cluster.await_placement(session)
     # No node of the region is left to take these replicas.
     cluster.stop(5)
     run.wait_until(lambda: outcome(session, "SELECT bool_or(obstacle LIKE '%allowed regions: 2%') FROM "
                                             "orrery.placement_violations") == "t", 60, "the shortage is reported", 0.3)
     cluster.await_placement(session)
-    check(replicas_of_people(session) == [["2"], ["4"], ["5"]], "a replica has left the region")
+    check(replicas_of_people(session) == [("2",), ("4",), ("5",)], "a replica has left the region")
     session.query(f"INSERT INTO people SELECT {ROW} FROM generate_series(0, 0) g")
     search(cluster, "faults and repairs")
 
@@ -179,6 +179,7 @@ def salvage(run, cluster):
         cluster.start(number, "--recovery")
         run.wait_until(lambda: "Recovery mode" in cluster.nodes[number].log.read_text(), 30, "recovery mode")
     shutil.rmtree(cluster.nodes[3].store)
+    suite.dbctl(run, 0, "dr", "plan", "--host", cluster.rpc(1))
     suite.dbctl(run, 0, "dr", "run", "--yes", "--host", cluster.rpc(1))
     with cluster.session(1) as session:
         expect(session, "SELECT count(*) FROM people", str(ROWS + 1))

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::cli {
@@ -213,8 +214,10 @@ std::string NotGrown(SimCluster& cluster) {
       for (const auto& replica : range.replicas) {
         if (replica.type == kv::ReplicaType::kVoter) voters.insert(replica.node);
       }
+      // The workload's residences have two regions, so one of them has a majority, but not all voters.
+      const size_t in_zone_max = kv::ResidenceOfRange(range.start, range.end) ? voters.size() - 1 : voters.size() / 2;
       for (const NodeId voter : voters) {
-        if (cluster.options().has_zones && ++by_zone[zones[voter]] * 2 > voters.size())
+        if (cluster.options().has_zones && ++by_zone[zones[voter]] > in_zone_max)
           trouble += "range " + ToString(range.range) + " has its majority in " + zones[voter] + "; ";
       }
       const bool has_five =
