@@ -79,9 +79,10 @@ Status RangeChanger::RunMerge(const runtime::Context& context, const ReplicaPtr&
   RETURN_IF_ERROR(
       ReadRecord(deps().engine, storage::ColumnFamily::kState, local_keys::TermStarts(upper.range), log.terms)
           .status());
+  const std::string merged_key = MergedRangeKey(upper.range, upper.start);
   std::vector<ConditionalPutRequest> puts = {{.key = MetaKey(lower.end), .expected = wire::Encode(lower), .deletes = 1},
                                              {MetaKey(upper.end), wire::Encode(merged), wire::Encode(upper)},
-                                             {MergedRangeKey(upper.range, upper.start), wire::Encode(log), std::nullopt}};
+                                             {merged_key, wire::Encode(log), std::nullopt}};
   return RunAdminTxn(context, left, lower, std::move(puts), std::move(end), [&]() -> Status {
     RETURN_IF_ERROR(right->Freeze(context, freeze, upper.generation, lease.sequence));
     if (context.runtime().probes().Buggify("store: a merge stalls after its freeze", 200)) {
