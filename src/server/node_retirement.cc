@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "orrery/kv/api/keys.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/server/admin_messages.h"
 #include "server/administration.h"
 #include "server/api/membership_messages.h"
@@ -19,6 +20,13 @@ namespace {
 
 bool CanTakeReplicas(const kv::NodeState& node) {
   return node.live && !node.retired && node.descriptor.role != kv::NodeRole::kSql;
+}
+
+// While a residence has no majority, lists of ranges show one range in its place, and the others may be on any node.
+bool MayBeOn(const kv::RangeDescriptor& range, NodeId node) {
+  const kv::ResidenceId residence = kv::ResidenceAround(range.start);
+  return range.FindNode(node) != nullptr ||
+         (residence && !kv::ResidenceOfData(range.start) && kv::LocatorOf(range.end) == residence);
 }
 
 StatusOr<kv::RetiredNodes> Parse(const kv::Batch& batch) {
@@ -161,7 +169,7 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   response.live = state->live;
   ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, all));
   for (const kv::RangeDescriptor& range : ranges) {
-    if (!range.FindNode(request.node)) continue;
+    if (!MayBeOn(range, request.node)) continue;
     ++response.replicas_left;
     response.stuck +=
         state->live && !shrinks_to_one && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
