@@ -97,6 +97,22 @@ std::string WaitedFor(const kv::LockReport& wait) {
          std::to_string(lock->key.object_id) + "," + std::to_string(lock->key.form) + "]";
 }
 
+// The victim has the greatest rank. A job that has locked one table and waits for another will try again.
+std::pair<bool, uint32_t> RankAsVictim(const std::vector<kv::LockReport>& locks, const kv::LockReport& wait) {
+  const std::optional<TableLockKey> wanted = TableLockKey::Decode(wait.key);
+  if (!wanted || wanted->kind != TableLockKey::Kind::kUsers) return {false, PidOf(wait)};
+  bool is_job = false;
+  bool has_other_table = false;
+  for (const kv::LockReport& lock : locks) {
+    if (lock.granted == 0 || PidOf(lock) != PidOf(wait)) continue;
+    const std::optional<TableLockKey> held = TableLockKey::Decode(lock.key);
+    if (!held) continue;
+    is_job = is_job || held->kind == TableLockKey::Kind::kJob;
+    has_other_table = has_other_table || (held->kind == TableLockKey::Kind::kHeld && held->table != wanted->table);
+  }
+  return {is_job && has_other_table, PidOf(wait)};
+}
+
 }  // namespace
 
 std::vector<int32_t> FindBlockers(const std::vector<kv::LockReport>& locks, int32_t pid) {
@@ -118,11 +134,13 @@ std::vector<int32_t> FindBlockers(const std::vector<kv::LockReport>& locks, int3
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid) {
   const std::vector<const kv::LockReport*> circle = Search(locks).CircleOf(pid);
   if (circle.empty()) return std::nullopt;
+  const std::pair<bool, uint32_t> own_rank = RankAsVictim(locks, *circle[0]);
   SessionDeadlock found;
   for (size_t i = 0; i < circle.size(); ++i) {
     const kv::LockReport& wait = *circle[i];
     const uint32_t waiter = PidOf(wait);
-    if (waiter > pid && (ReadAdvisoryLockKey(wait.key) || TableLockKey::Decode(wait.key))) return std::nullopt;
+    const bool is_watched = ReadAdvisoryLockKey(wait.key) || TableLockKey::Decode(wait.key);
+    if (is_watched && RankAsVictim(locks, wait) > own_rank) return std::nullopt;
     if (i > 0) found.detail += "\n";
     found.detail += "Process " + std::to_string(waiter) + " waits for " + WaitedFor(wait) + "; blocked by process " +
                     std::to_string(PidOf(*circle[(i + 1) % circle.size()])) + ".";

@@ -19,7 +19,8 @@ struct SessionDeadlock {
 };
 
 // The circle that the session of that pid is in and has to break: of those in it who wait for an advisory lock it has
-// the largest pid, so no two give way. Nothing: there is none, or it is another's. Pure.
+// the largest pid, so no two give way; a job that locks a table other than its own gives way first. Nothing: there is
+// none, or it is another's. Pure.
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid);
 
 // The sessions that the one of that pid waits for: who has what it wants, or stands before it. By pid. Pure.
