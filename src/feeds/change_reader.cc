@@ -206,7 +206,10 @@ Status ChangeReader::Read(const Context& context, Timestamp from, Timestamp to, 
   sql::EvalContext eval;
   eval.format.session = &types;
   for (const auto& [id, table] : before) {  // first, because another table may take the name
-    if (table->descriptor.is_partitioned() || (after.contains(id) && HasSameName(*table, *after.at(id)))) continue;
+    // The rows of a table that has become partitioned continue under the names of its partitions.
+    const bool stays =
+        after.contains(id) && HasSameName(*table, *after.at(id)) && !after.at(id)->descriptor.is_partitioned();
+    if (table->descriptor.is_partitioned() || stays) continue;
     RETURN_IF_ERROR(consume({RowChange::Kind::kDrop, *table, to, eval}));
   }
   for (const auto& [id, table] : after) {
