@@ -1,4 +1,6 @@
 // Connects placement rules, compression between zones and the state of a minority to a node.
+#include <set>
+
 #include "orrery/runtime/wire_compression.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "server/health/recovery_news.h"
@@ -40,6 +42,15 @@ void NodeImpl::StartZones(runtime::TaskGroup& group) {
 void NodeImpl::ShareZones(sql::SqlServices& services) {
   services.ranges = [this](const runtime::Context& c, const auto& request) { return AdministerRanges(c, request); };
   services.region = kv::Locality(options_.locality).Region();
+  services.storage_regions = [this] {
+    std::set<std::string> regions;
+    for (const kv::NodeState& node : membership_->Nodes()) {
+      if (node.retired || node.descriptor.role == kv::NodeRole::kSql) continue;
+      regions.emplace(kv::Locality(node.descriptor.locality).Region());
+    }
+    regions.erase("");
+    return std::vector(regions.begin(), regions.end());
+  };
   services.stale_reads = &store_->stale_reads();
   services.is_cut_off = [this] { return IsCutOff(); };
   services.login_access = [this](const runtime::Context& c, DescriptorId database) {

@@ -148,6 +148,12 @@ before_troubleshooting() {
 }
 after_troubleshooting() { node 1 --store $store; await holds 'count(*) = 1 FROM saved' -p 15432; }
 
+before_partitions() {
+  holds true shop || createdb shop
+  sql "ALTER DATABASE postgres SET orrery.partition_regions = eu"
+}
+after_partitions() { sql 'ALTER DATABASE postgres RESET orrery.partition_regions'; }
+
 before_verification() { shop_tables; }
 
 before_views() { shop_tables; }

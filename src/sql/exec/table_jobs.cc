@@ -8,6 +8,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/kv/client/range_checks.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/loaded_blocks.h"
 #include "sql/exec/bulk_pages.h"
@@ -24,8 +25,8 @@ constexpr uint64_t kBlockBytes = uint64_t{4} << 20;  // of keys that are written
 class JobRun {
  public:
   JobRun(const runtime::Context& context, const TableJob& job, const PhysicalPlanPtr& plan, ExecEnv& env,
-         JobWrites writes, const JobObserver& observer)
-      : context_(context), job_(job), plan_(plan), env_(env), writes_(writes), observer_(observer) {}
+         JobWrites writes, const JobObserver& observer, const RegionRouter* regions)
+      : context_(context), job_(job), plan_(plan), env_(env), writes_(writes), observer_(observer), regions_(regions) {}
 
   Status Run() {
     const TableDescriptor& to = job_.to->descriptor;
@@ -58,6 +59,7 @@ class JobRun {
   ExecEnv& env_;
   const JobWrites writes_;
   const JobObserver& observer_;
+  const RegionRouter* const regions_;
   DescriptorId index_;  // the first that is made
   std::optional<kv::Loader> loader_;
 };
@@ -101,9 +103,13 @@ Status JobRun::WriteRows() {
   RETURN_IF_ERROR(ReadPages(*job_.from, [&](const KvBlock& page) -> Status {
     auto cursor = page.Begin();
     env_.external = [&](std::span<Datum> row) -> StatusOr<bool> {
-      if (!cursor.Next()) return false;
-      RETURN_IF_ERROR(reader.Read(cursor.key(), cursor.value(), row));
-      return true;
+      while (cursor.Next()) {
+        RETURN_IF_ERROR(reader.Read(cursor.key(), cursor.value(), row));
+        if (regions_ == nullptr) return true;
+        ASSIGN_OR_RETURN(const DescriptorId partition, regions_->Route(row));
+        if (partition == job_.to->id()) return true;
+      }
+      return false;
     };
     env_.loaded_rows = &rows;
     env_.loaded_keys = LoadedKeys::kOfRows;
@@ -165,9 +171,9 @@ Status JobRun::Finish() {
 }  // namespace
 
 Status RunTableJob(const runtime::Context& context, const TableJob& job, const PhysicalPlanPtr& plan, ExecEnv& env,
-                   JobWrites writes, const JobObserver& observer) {
+                   JobWrites writes, const JobObserver& observer, const RegionRouter* regions) {
   if (plan->root->kind != PhysicalKind::kInsert) return InternalError("a table job's plan is an INSERT");
-  return JobRun(context, job, plan, env, writes, observer).Run();
+  return JobRun(context, job, plan, env, writes, observer, regions).Run();
 }
 
 Status ErrorOfExistingRow(const Status& status, const Table& to, const FormatContext& format) {
@@ -175,7 +181,8 @@ Status ErrorOfExistingRow(const Status& status, const Table& to, const FormatCon
     return DuplicateInIndex(to, failed->key, failed->actual.value_or(""), format);
   }
   const bool is_null = status.sqlstate() == "23502";
-  if (!is_null && status.sqlstate() != "23514") return ToSqlError(status, &to);
+  const bool is_of_check = status.sqlstate() == "23514" && !status.fields().constraint.empty();
+  if (!is_null && !is_of_check) return ToSqlError(status, &to);
   ErrorFields fields = status.fields();
   fields.detail.clear();
   const std::string message =

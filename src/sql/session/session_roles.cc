@@ -13,6 +13,7 @@
 #include "orrery/sql/catalog/fenced_database.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "orrery/sql/catalog/placement_options.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/catalog/superuser_settings.h"
 #include "orrery/sql/catalog/team_settings.h"
 #include "orrery/sql/parser/parsed_roles.h"
@@ -168,6 +169,8 @@ StatusOr<RoleStatementPtr> SessionRoles::Complete(const RoleStatementPtr& statem
       RETURN_IF_ERROR(CheckPlacementValue(ToLower(setting->name), *setting->value));
     } else if (!setting->role && !setting->database.empty() && ToLower(setting->name) == kDialectSetting) {
       if (setting->value) RETURN_IF_ERROR(state_.settings.Check(setting->name, *setting->value));
+    } else if (!setting->role && !setting->database.empty() && ToLower(setting->name) == kPartitionRegionsSetting) {
+      if (setting->value) RETURN_IF_ERROR(ReadRegions(*setting->value).status());
     } else if (setting->value && IsTeamSetting(ToLower(setting->name))) {
       ASSIGN_OR_RETURN(setting->value, CheckTeamSetting(*setting));
     } else if (setting->value) {

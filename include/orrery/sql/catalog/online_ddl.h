@@ -10,6 +10,7 @@
 namespace orrery::sql {
 
 class CatalogTxnImpl;
+class RegionalDdl;  // regional_ddl.h
 class TablePins;
 
 class OnlineDdl {
@@ -31,6 +32,7 @@ class OnlineDdl {
   // Shows the session in pg_locks as running the table's job, until the result is destroyed. That may be after the
   // transaction has ended.
   std::shared_ptr<void> ShowJob(DescriptorId table);
+  RegionalDdl Regional(const runtime::Context& context, DdlResult& result);
 
  private:
   CatalogTxnImpl& catalog_;

@@ -105,6 +105,8 @@ struct SqlServices {
   std::function<void(const LoggedStatement&)> log_statement = {};
   bool offers_tls = false;  // SHOW ssl
   std::string region = {};  // of this node's locality, if it has one
+  // The regions of the nodes that can hold replicas. May be empty: there are none.
+  std::function<std::vector<std::string>()> storage_regions = {};
   // For the planner's cost of network round trips. May be empty: there is one node.
   std::function<size_t()> node_count = {};
   // Null: queries run row by row on this node, and in memory only.

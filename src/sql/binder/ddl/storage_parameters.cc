@@ -221,7 +221,8 @@ StatusOr<std::vector<std::string>> ResetStorageParameters(std::span<const std::s
   for (const ParsedOption& option : names) {
     if (option.has_value)
       return Status(Code::kInvalidArgument, "42601", "RESET must not include values for parameters");
-    std::erase_if(out, [&](const std::string& old) { return NameOf(old) == option.name; });
+    const std::string name = option.name == "regional_by" ? "regional" : option.name;  // it is stored as that
+    std::erase_if(out, [&](const std::string& old) { return NameOf(old) == name; });
   }
   return out;
 }

@@ -15,6 +15,7 @@
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/history.h"
 #include "orrery/sql/catalog/placement_options.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "sql/catalog/catalog_impl.h"
@@ -121,8 +122,11 @@ void DescriptorChanges::OnCommitted() {
     const DescriptorId before = change.before ? change.before->descriptor.storage : DescriptorId();
     const DescriptorId after = change.after ? change.after->descriptor.storage : DescriptorId();
     if (change.before && change.before->target && !(change.after && change.after->target)) {
-      const DescriptorId copy = change.before->target->descriptor.storage;
-      if (copy != before && copy != after) scope_.catalog().ClearLater(copy);  // an abandoned online change
+      for (const DescriptorId copy : StoragesOfCopy(change.before->target->descriptor)) {
+        const auto adopts = [&](const Change& other) { return other.after && other.after->descriptor.storage == copy; };
+        const bool is_abandoned = copy != before && std::ranges::none_of(changes_, adopts);
+        if (is_abandoned) scope_.catalog().ClearLater(copy);
+      }
     }
     if (before == after) {
       ClearIndexes(*change.before, *change.after);

@@ -1,5 +1,6 @@
 #include "orrery/sql/catalog/online_ddl.h"
 
+#include "orrery/sql/catalog/regional_ddl.h"
 #include "sql/catalog/catalog_txn.h"
 #include "sql/catalog/ddl/sequence_ddl.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -74,5 +75,9 @@ Status OnlineDdl::AwaitOlderUsers(const runtime::Context& context, const Table& 
 }
 
 std::shared_ptr<void> OnlineDdl::ShowJob(DescriptorId table) { return pins_.ShowJob(table); }
+
+RegionalDdl OnlineDdl::Regional(const runtime::Context& context, DdlResult& result) {
+  return {context, catalog_, result};
+}
 
 }  // namespace orrery::sql

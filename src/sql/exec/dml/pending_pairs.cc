@@ -43,8 +43,11 @@ PendingPairs::PendingPairs(const Table& table, const PhysicalRowRules& rules)
   const auto is_computed = [&](const IndexPart& part) {
     return std::ranges::count(change_.computed, part.column_id, &PendingChange::Computed::column_id) > 0;
   };
-  for (const Table::Index& index : table.target->indexes)
-    is_converted_.push_back(!index.is_plain() || std::ranges::any_of(index.descriptor.parts, is_computed));
+  if (table.target->descriptor.is_partitioned()) regions_.emplace(*table.target);
+  for (const Table::Index& index : table.target->indexes) {
+    const bool may_change = !index.is_plain() || std::ranges::any_of(index.descriptor.parts, is_computed);
+    is_converted_.push_back(may_change && !regions_);  // keys that only gain the region stay distinct
+  }
   is_volatile_ = std::ranges::any_of(
       rules.target_values, [](const ExprPtr& value) { return VolatilityOf(*value) == Volatility::kVolatile; });
 }
@@ -53,9 +56,10 @@ std::vector<kv::Span> PendingPairs::Spans() const {
   std::vector<kv::Span> spans;
   for (const IndexEntries& entries : indexes_)
     spans.push_back({entries.index().key_prefix, ordered::PrefixEnd(entries.index().key_prefix)});
-  const DescriptorId storage = (target_ ? target_->table() : table_).descriptor.storage;
-  if (storage != table_.descriptor.storage)
-    spans.push_back({kv::TablePrefix(storage), kv::TablePrefix(storage.Next())});
+  if (!target_) return spans;
+  for (const DescriptorId storage : StoragesOfCopy(target_->table().descriptor))
+    if (storage != table_.descriptor.storage)
+      spans.push_back({kv::TablePrefix(storage), kv::TablePrefix(storage.Next())});
   return spans;
 }
 
@@ -83,6 +87,8 @@ Status PendingPairs::AppendOfTarget(ExprEnv& expr, std::span<const Datum> row, c
     RETURN_IF_ERROR(Evaluate(*rules_.target_values[i], expr, row, &converted[i]));
   RETURN_IF_ERROR(target.CompleteExisting(expr, converted, CheckKind::kInserted));
   if (target.table().descriptor.storage == table_.descriptor.storage) return OkStatus();
+  ASSIGN_OR_RETURN(const DescriptorId partition, regions_ ? regions_->Route(converted) : DescriptorId());
+  const size_t first = pairs.size();
   const std::string key = target.Key(converted);
   pairs.push_back({key, target.Value(converted), is_converted_[0]});
   target.apart().WriteChunks(key, {}, converted, [&](const std::string& at, std::optional<std::string_view> chunk) {
@@ -90,6 +96,7 @@ Status PendingPairs::AppendOfTarget(ExprEnv& expr, std::span<const Datum> row, c
   });
   for (uint32_t i = 1; i < is_converted_.size(); ++i)
     RETURN_IF_ERROR(AppendPendingEntries(target.entries(i), is_converted_[i], expr, converted, pairs));
+  for (size_t i = first; partition && i < pairs.size(); ++i) pairs[i].key = KeyInStorage(pairs[i].key, partition);
   return OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "orrery/sql/catalog/regional_tables.h"
 #include "sql/exec/dml/table_writer.h"
 
 namespace orrery::sql {
@@ -42,7 +43,8 @@ class PendingPairs {
   const PendingChange change_;
   std::vector<IndexEntries> indexes_;
   std::optional<TableWriter> target_;
-  std::vector<bool> is_converted_;  // by index of the target: whether distinct keys may have become equal
+  std::optional<RegionRouter> regions_;  // if the copy is divided among the partitions of a regional table
+  std::vector<bool> is_converted_;       // by index of the target: whether distinct keys may have become equal
   bool is_volatile_ = false;
 };
 

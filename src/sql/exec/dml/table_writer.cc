@@ -7,6 +7,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/catalog/row_versions.h"
 #include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/executor.h"
@@ -22,9 +23,12 @@ namespace orrery::sql {
 
 Status InsertError(const Status& status, const Table& table, const FormatContext& format, std::string_view value) {
   if (const auto* failed = kv::GetError<kv::ConditionFailedError>(status)) {
-    if (table.target && !table.IndexOfKey(failed->key)) return InsertError(status, *table.target, format, value);
-    // What is there looks much like it.
-    return UniqueViolation(table, failed->key, value.empty() && failed->actual ? *failed->actual : value, format);
+    if (value.empty() && failed->actual) value = *failed->actual;  // what is there looks much like it
+    if (!table.target || table.IndexOfKey(failed->key)) return UniqueViolation(table, failed->key, value, format);
+    const TableDescriptor& copy = table.target->descriptor;
+    const bool is_divided = copy.is_partitioned() && failed->key.starts_with(kv::kTableDataStart);
+    return UniqueViolation(*table.target, is_divided ? KeyInStorage(failed->key, copy.storage) : failed->key, value,
+                           format);
   }
   return ToSqlError(status, &table);
 }

@@ -9,6 +9,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "sql/session/online/checkpoint_store.h"
+#include "sql/session/online/regional_change.h"
 #include "sql/session/online/shared_backfill.h"
 #include "sql/session/runner/restricted_operation.h"
 
@@ -305,6 +306,11 @@ Status ChangeJob::Publish() {
   const auto publish = [&](OnlineDdl& ddl, const TablePtr& table, ChangeCheckpoint&) {
     switches = HasCopy(*table);
     if (switches) parts_.catalog.Get().SetLockTimeout(kSwitchPatience);
+    if (switches && table->target->descriptor.is_partitioned()) {
+      RETURN_IF_ERROR(LockRegionalSwitch(parts_, ddl, *table, kSwitchPatience, lock_order_));
+      RETURN_IF_ERROR(Edit(ddl, kAllUsers, [](const Table&, TableDescriptor& after) { after.change.reset(); }));
+      return PublishRegionalCopy(parts_, table, payload_.home);
+    }
     return Edit(ddl, switches ? kAllUsers : TableLockMode::kShareUpdateExclusive,
                 [&](const Table& before, TableDescriptor& after) {
                   if (before.target) after = TargetWithGrants(before);
@@ -313,7 +319,8 @@ Status ChangeJob::Publish() {
                 });
   };
   const Status status = Advance(payload_.replaced.empty() ? Step::kDone : Step::kStopWrites, publish);
-  if (!switches || status.sqlstate() != "55P03") return status;
+  // A regional table locks its relatives too, which can deadlock.
+  if (!switches || (status.sqlstate() != "55P03" && status.sqlstate() != "40P01")) return status;
   // A new version tells the transactions that were in the way from later ones, which the wait does not block.
   RETURN_IF_ERROR(MoveTo(IndexState::kWriteOnly, Step::kPublish));
   RETURN_IF_ERROR(AwaitUsers(kAllUsers));

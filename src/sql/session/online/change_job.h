@@ -20,12 +20,14 @@ struct ChangePayload {
   DescriptorId table;
   std::vector<DescriptorId> replaced;  // REINDEX: for each pending index, in order, the one that it rebuilds
   uint64_t checkpoint_rows = 0;
+  std::string home;  // of a table that becomes regional: the region of rows that have none
   template <class V>
   void Visit(V& v) {
     v(1, database);
     v(2, table);
     v(3, replaced);
     v(4, checkpoint_rows);
+    v(5, home);
   }
 };
 
@@ -94,6 +96,7 @@ class ChangeJob {
   ChangeCheckpoint checkpoint_;
   Status failure_;
   std::shared_ptr<void> shown_;
+  std::vector<DescriptorId> lock_order_;  // for RegionalDdl::LockForSwitch
   bool is_finished_ = false;
   bool may_share_ = true;
 };

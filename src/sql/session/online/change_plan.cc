@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/time_zone.h"
+#include "sql/session/online/regional_change.h"
 
 namespace orrery::sql {
 namespace {
@@ -61,6 +62,8 @@ bool ChangesOthers(const ChangeTrial& trial, DescriptorId table) {
 }
 
 Status TrySteps(const OnlineParts& parts, const ParsedStatement& statement, ChangeTrial& trial) {
+  if (IsRegionalChange(statement.node))
+    return AlterToRegional(parts, std::get<ParsedAlterTable>(statement.node), RegionalRun::kTrial, trial.result);
   const ScopedLocking locking(parts.catalog.Get(), {.mode = TableLockMode::kShareUpdateExclusive, .is_trial = true});
   for (SchemaSteps steps; !trial.result.skipped;) {
     RETURN_IF_ERROR(parts.names.Refresh());
@@ -131,6 +134,7 @@ bool MayRunOnline(const ParsedNode& node) {
   if (const auto* drop = std::get_if<ParsedDropIndex>(&node)) return drop->concurrently;
   if (const auto* reindex = std::get_if<ParsedReindex>(&node)) return reindex->concurrently;
   const auto* const alter = std::get_if<ParsedAlterTable>(&node);
+  if (alter != nullptr && IsRegionalChange(node)) return true;
   return alter != nullptr && std::ranges::all_of(alter->commands, [](const ParsedAlterTable::Command& command) {
            using enum AlterTableKind;
            if (command.kind == kAddColumn) return command.column.constraints.empty();
@@ -162,6 +166,12 @@ StatusOr<AlterPlan> PlanAlter(const OnlineParts& parts, const ParsedNode& node, 
       trial.changes, [&](const auto& change) { return change.after && change.after->id() == table->id(); });
   if (own == trial.changes.end() || (jobs.empty() && !trial.validates)) return AlterPlan{};
   if (!MayRunOnline(node)) return AlterPlan{.obstacle = "one of its actions cannot run online"};
+  if (IsRegionalChange(node)) {
+    if (!trial.result.unchecked.empty()) return AlterPlan{.obstacle = "a foreign key must be checked again"};
+    for (const CheckDescriptor& check : table->descriptor.checks)
+      if (!RoutinesNamedBy(check.sql).empty()) return AlterPlan{.obstacle = "a constraint calls a routine"};
+    return AlterPlan{PendingChange{.target = wire::Encode(own->after->descriptor), .state = IndexState::kDeleteOnly}};
+  }
   if (ChangesOthers(trial, table->id())) return AlterPlan{.obstacle = "it changes other relations"};
   TableDescriptor target = own->after->descriptor;
   PendingChange change{.state = IndexState::kDeleteOnly};

@@ -6,6 +6,7 @@
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_routines.h"
 #include "orrery/sql/parser/parsed_views.h"
+#include "sql/session/online/regional_change.h"
 
 namespace orrery::sql {
 namespace {
@@ -37,6 +38,7 @@ bool IsConcurrentRefresh(const ParsedNode& node) {
 
 DdlLocking LockingOf(const ParsedNode& node) {
   using enum TableLockMode;
+  if (IsRegionalChange(node)) return {kAccessExclusive};
   if (const auto* alter = std::get_if<ParsedAlterTable>(&node)) {
     TableLockMode mode = kShareUpdateExclusive;
     for (const ParsedAlterTable::Command& command : alter->commands) mode = std::max(mode, ModeOfAction(command));

@@ -29,8 +29,10 @@ class OnlineStatement {
       } while (std::exchange(is_overtaken_, false));
       RETURN_IF_ERROR(begun);
       if (!is_online_) return false;
-      for (const DdlNotice& notice : done_.empty() ? trial_.result.notices : std::vector<DdlNotice>())
-        parts_.state.Warn(sink, Severity::kNotice, notice.sqlstate, notice.message, notice.detail);
+      for (const DdlNotice& notice : done_.empty() ? trial_.result.notices : std::vector<DdlNotice>()) {
+        parts_.state.Warn(sink, notice.severity == "WARNING" ? Severity::kWarning : Severity::kNotice, notice.sqlstate,
+                          notice.message, notice.detail);
+      }
       if (record_.id == 0) break;
       RETURN_IF_ERROR(RunJob());
       done_.push_back(payload_.table);
@@ -54,6 +56,7 @@ class OnlineStatement {
       if (is_overtaken_) return {Code::kFailedPrecondition, "55006", "the table was changed concurrently"};
       payload_ = {
           .database = parts_.names.database(), .table = before.id(), .checkpoint_rows = parts_.CheckpointRows()};
+      if (next->after->descriptor.is_partitioned() && plan_.change) payload_.home = parts_.state.shared.services.region;
       PendingChange change = plan_.change.value_or(PendingChange{.state = IndexState::kDeleteOnly});
       RETURN_IF_ERROR(plan_.change ? PrepareTarget(ddl, *next, change)
                                    : PrepareIndexes(ddl, *next->after, after, change));
@@ -116,6 +119,13 @@ class OnlineStatement {
     if (target.storage == tried.before->descriptor.storage) return OkStatus();
     ASSIGN_OR_RETURN(const DescriptorId storage, ddl.NewId(context_));
     target.storage = kv::InResidence(kv::ResidenceOf(target.storage), storage);
+    for (ChildTable& partition : target.children) {  // of a regional table: they will adopt these storage IDs
+      const auto made = std::ranges::find_if(
+          trial_.changes, [&](const auto& other) { return other.after && other.after->id() == partition.id; });
+      if (made == trial_.changes.end()) return InternalError("the trial has not created a partition of its table");
+      ASSIGN_OR_RETURN(const DescriptorId id, ddl.NewId(context_));
+      partition.id = kv::InResidence(kv::ResidenceOf(made->after->descriptor.storage), id);
+    }
     change.target = wire::Encode(target);
     return CopyCentroids(context_, parts_.state.shared.services.database, *parts_.transaction.txn,
                          {*tried.before, *MakeTable(std::move(target), tried.after->schema_name)});

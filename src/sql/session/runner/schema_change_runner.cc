@@ -53,6 +53,7 @@
 #include "sql/session/online/centroids.h"
 #include "sql/session/online/ddl_locks.h"
 #include "sql/session/online/online_change.h"
+#include "sql/session/online/regional_change.h"
 #include "sql/session/other_sessions.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/routines/ddl_triggers.h"
@@ -327,6 +328,7 @@ Status SchemaChangeRunner::CheckMayRun(const ParsedNode& schema_change) const {
 Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, ResultSink& sink, std::string& tag,
                                            std::span<const Type> types, std::span<const Datum> parameters) {
   if (CreatedDatabaseOf(written.node) != nullptr) return RunCreateDatabase(written, sink);
+  if (IsRegionalChange(written.node)) return RunRegional(written, sink);
   PreparedCall call;
   ParsedStatement substituted;
   SchemaSteps steps;
@@ -466,8 +468,9 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   RETURN_IF_ERROR(portal_set_.CheckNotInUse(ddl.command));
   const size_t first_change = catalog_.Get().change_count();
   if (const auto* roles = std::get_if<RoleStatementPtr>(&ddl.command)) {
-    ASSIGN_OR_RETURN(RoleStatementPtr complete, roles_.Complete(*roles));
-    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, std::move(complete), ddl_result));
+    ASSIGN_OR_RETURN(const RoleStatementPtr complete, roles_.Complete(*roles));
+    RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, complete, ddl_result));
+    RETURN_IF_ERROR(FollowRegions(*complete, sink));
   } else if (const auto* names = std::get_if<NameStatementPtr>(&ddl.command)) {
     auto complete = std::make_shared<NameStatement>(**names);
     complete->count_sessions = [this](uint64_t database, NameStatement::Others others) {
@@ -545,7 +548,7 @@ Status SchemaChangeRunner::RunReplicationDdl(const ReplicationStatementPtr& stat
 // READ COMMITTED sees rows written outside the transaction from its next statement on, and commits after them. The
 // other levels keep their snapshot and write intents.
 Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes,
-                                  std::string_view command) {
+                                  std::string_view command, const RegionRouter* regions) {
   const bool beside = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   RETURN_IF_ERROR(CheckMayStoreMore(state_, OwnerOf(job.to->descriptor)));
   if (beside) transaction_.txn->BeginStatement();
@@ -577,14 +580,15 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
   const std::string rows = job.from->key_prefix();
   RETURN_IF_ERROR(ToSqlError(kv::CheckCounts(state_.context, node.database, {{rows, ordered::PrefixEnd(rows)}})));
   StatusOr<bool> is_shared = false;
-  if (writes == JobWrites::kAllBeside && node.jobs != nullptr) {
+  if (writes == JobWrites::kAllBeside && node.jobs != nullptr && regions == nullptr) {
     is_shared =
         BuildIndexesOnAllNodes(state_.context, node.jobs->workers(),
                                {node.database, node.catalog, node.functions, node.time_zones, node.memory},
                                {job, catalog_.Get().database(), state_.frames.statement_bytes_max(), env, show});
   }
-  const Status status =
-      is_shared.ok() && !*is_shared ? RunTableJob(state_.context, job, plan, env, writes, show) : is_shared.status();
+  const Status status = is_shared.ok() && !*is_shared
+                            ? RunTableJob(state_.context, job, plan, env, writes, show, regions)
+                            : is_shared.status();
   earlier.reset();
   state_.slot->activity().SetIndexProgress(std::nullopt);
   RETURN_IF_ERROR(status);

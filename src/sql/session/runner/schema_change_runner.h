@@ -22,6 +22,7 @@ namespace orrery::sql {
 class CurrentTransaction;
 struct OnlineParts;
 class PortalSet;
+class RegionRouter;
 class SessionAudit;
 class SessionCatalog;
 class SessionInfoSource;
@@ -70,7 +71,8 @@ class SchemaChangeRunner {
   // BEGIN ATOMIC bodies are stored by name. Fails if the change breaks one, because its dump could not be restored.
   Status KeepingStandardBodies(absl::FunctionRef<Status()> change);
   Status RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result);
-  Status RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes, std::string_view command);
+  Status RunJob(const TableJob& job, std::span<const CatalogTxn::RelationChange> changes, std::string_view command,
+                const RegionRouter* regions = nullptr);
   StatusOr<bool> PostponeReindex(const DdlCommand& command);
   // Checks existing rows. The query's first row is a violation, and holds the error's DETAIL or NULL.
   Status Validate(const BoundDdl::Validation& validation);
@@ -84,6 +86,15 @@ class SchemaChangeRunner {
   // Loads the rows outside the transaction (docs/design/bulk_load.md).
   Status FillBeside(const CompiledStatement& compiled, std::span<const Datum> values, const Table& table,
                     uint64_t& row_count);
+
+  // regional_statements.cc
+  Status RunRegional(const ParsedStatement& statement, ResultSink& sink);
+  Status CreateRegional(const ParsedStatement& written, ResultSink& sink, DdlResult& result);
+  // Sends the notices and does the work on rows.
+  Status FinishRegional(size_t first_change, const DdlResult& result, ResultSink& sink);
+  // Adds and drops partitions if the statement has set the regions of a database.
+  Status FollowRegions(const RoleStatement& statement, ResultSink& sink);
+  Status DropOtherRegions(DescriptorId table, std::span<const std::string> regions, ResultSink& sink);
 
   SessionState& state_;
   CurrentTransaction& transaction_;

@@ -177,6 +177,8 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.lease_region", K::kString, "", "Shows where the database's leaseholders should be.", kShown},
       {"orrery.non_voters", K::kString, "", "Shows where the database has non-voting replicas.", kShown},
       {"orrery.survive", K::kString, "", "Shows whether the database survives the loss of a zone or a region.", kShown},
+      {"orrery.partition_regions", K::kString, "", "Shows the regions in which regional tables have partitions.",
+       kShown},
       {"orrery.gateway_region", K::kString, "", "Shows the region of the node that serves the session.", kShown},
       {"orrery.memory_quota", K::kInt, "0", "Shows the memory that a role or database may use on each node.", kShown,
        false, "", 0, 2147483647, "MB"},
