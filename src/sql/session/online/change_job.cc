@@ -17,8 +17,10 @@ namespace orrery::sql {
 namespace {
 
 constexpr Duration kStepRetryPause = 500ms;
-// The longest that statements queue behind one attempt to switch to the table's copy.
+// How long statements queue behind one attempt to switch to the table's copy. Between distant regions a lock takes
+// longer even if nobody is in its way, so an attempt gets as long as the last change of the descriptor took.
 constexpr Duration kSwitchPatience = 750ms;
+constexpr Duration kSwitchPatienceMax = 5s;
 constexpr TableLockMode kWriters = TableLockMode::kShare;  // the modes that conflict with them
 constexpr TableLockMode kAllUsers = TableLockMode::kAccessExclusive;
 
@@ -199,13 +201,16 @@ Status ChangeJob::Edit(OnlineDdl& ddl, TableLockMode mode,
 }
 
 Status ChangeJob::MoveTo(IndexState state, Step next) {
-  return Advance(next, [&](OnlineDdl& ddl, const TablePtr&, ChangeCheckpoint&) {
+  const MonoTime start = parts_.state.context.runtime().clock().MonoNow();
+  Status status = Advance(next, [&](OnlineDdl& ddl, const TablePtr&, ChangeCheckpoint&) {
     return Edit(ddl, TableLockMode::kShareUpdateExclusive, [&](const Table&, TableDescriptor& table) {
       if (table.change) table.change->state = state;
       for (IndexDescriptor& index : table.indexes)
         if (index.is_pending()) index.state = state;
     });
   });
+  last_move_ = parts_.state.context.runtime().clock().MonoNow() - start;
+  return status;
 }
 
 void ChangeJob::ShowIndexProgress(const Table& table, uint64_t rows) const {
@@ -303,11 +308,12 @@ void ChangeJob::PublishIndexes(TableDescriptor& table) const {
 
 Status ChangeJob::Publish() {
   bool switches = false;
+  const Duration patience = std::clamp(last_move_, kSwitchPatience, kSwitchPatienceMax);
   const auto publish = [&](OnlineDdl& ddl, const TablePtr& table, ChangeCheckpoint&) {
     switches = HasCopy(*table);
-    if (switches) parts_.catalog.Get().SetLockTimeout(kSwitchPatience);
+    if (switches) parts_.catalog.Get().SetLockTimeout(patience);
     if (switches && table->target->descriptor.is_partitioned()) {
-      RETURN_IF_ERROR(LockRegionalSwitch(parts_, ddl, *table, kSwitchPatience, lock_order_));
+      RETURN_IF_ERROR(LockRegionalSwitch(parts_, ddl, *table, patience, lock_order_));
       RETURN_IF_ERROR(Edit(ddl, kAllUsers, [](const Table&, TableDescriptor& after) { after.change.reset(); }));
       return PublishRegionalCopy(parts_, table, payload_.home);
     }

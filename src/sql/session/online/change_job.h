@@ -97,6 +97,7 @@ class ChangeJob {
   Status failure_;
   std::shared_ptr<void> shown_;
   std::vector<DescriptorId> lock_order_;  // for RegionalDdl::LockForSwitch
+  Duration last_move_{0};                 // how long MoveTo took
   bool is_finished_ = false;
   bool may_share_ = true;
 };
