@@ -43,6 +43,29 @@ def advice(session):
     check(not session.rows(ADVICE), "the advice remains after it was applied")
 
 
+def blocks_ahead(run, cluster, session):
+    """Node 3 reserves its next block once half of one is used. Node 1 sees the end of all blocks."""
+    def draw(through, count):
+        return [int(value) for value, in through.rows(f"SELECT nextval('ahead') FROM generate_series(1, {count})")]
+
+    def await_block(beyond):
+        run.wait_until(lambda: int(other.value("SELECT last_value FROM ahead")) > beyond, 30, "a block is reserved")
+
+    with cluster.session(1, 60) as other:
+        session.query("CREATE SEQUENCE ahead CACHE 100")
+        for change, following in ("ALTER SEQUENCE ahead MAXVALUE 9999", 61), ("SELECT setval('ahead', 7)", 8):
+            draw(session, 60)
+            await_block(100)
+            expect(session, "SELECT last_value FROM ahead", "60")
+            other.query(change)
+            check(draw(session, 1) == [following], f"{change} is not followed by {following}")
+            session.query("ALTER SEQUENCE ahead RESTART")
+        values = draw(session, 1) + draw(other, 1) + draw(session, 59)
+        await_block(200)
+        values += draw(session, 50)
+        check(values == [1, 101, *range(2, 101), *range(201, 211)], f"around another node's block: {values}")
+
+
 def restored_ids(run, cluster, session):
     """The rows come from a cluster that began to count later."""
     session.query("SELECT txid_current()")
@@ -128,6 +151,7 @@ def test(run):
         session.query("CREATE TABLE log (id serial PRIMARY KEY)")
         lost_holders(cluster)
         advice(session)
+        blocks_ahead(run, cluster, session)
         restored_ids(run, cluster, session)
         paused_gateway(run, cluster, session)
         paused_owner(cluster, session)

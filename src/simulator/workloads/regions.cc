@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ constexpr std::string_view kFreshReadRule = "I26 a read of a global table misses
 constexpr std::string_view kStableReadRule = "I26 no write to a global table lands below a read";
 constexpr std::string_view kParentRule = "T48 every order has its product";
 constexpr std::string_view kProgressRule = "T21 without faults, no transaction waits for ever";
+constexpr std::string_view kTicketRule = "a cached sequence returns no value twice";
+constexpr std::string_view kRestartRule = "a cached sequence returns no value from before its restart";
 constexpr std::string_view kPriceRule = "T41 a price equals the number of its committed increments";
 
 class RegionsWorkload final : public Workload {
@@ -39,6 +42,7 @@ class RegionsWorkload final : public Workload {
     sql += ") WITH (lease_region = 'r1'); CREATE INDEX ON orders (product);";
     sql += "INSERT INTO prices SELECT g, 0 FROM generate_series(0, " + std::to_string(kPrices - 1) + ") g;";
     sql += "INSERT INTO products SELECT g, g FROM generate_series(0, " + std::to_string(kProducts - 1) + ") g;";
+    sql += "DROP SEQUENCE IF EXISTS tickets; CREATE SEQUENCE tickets CACHE 2;";
     sql += has_regional_snapshots_ ? "ALTER DATABASE postgres SET orrery.survive = 'region';"
                                    : "ALTER DATABASE postgres RESET orrery.survive;";
     SqlAnswer tables;
@@ -54,7 +58,8 @@ class RegionsWorkload final : public Workload {
   void Step(ClientEnv& env) override {
     SqlClient client(env);
     const uint64_t choice = env.rng.Below(100);
-    const Status status = choice < 50   ? ReadPrices(env, client)
+    const Status status = choice < 10   ? DrawTickets(env, client)
+                          : choice < 50 ? ReadPrices(env, client)
                           : choice < 60 ? RaisePrice(env, client)
                           : choice < 92 ? Order(env, client)
                                         : ChangeProducts(env, client);
@@ -155,6 +160,32 @@ class RegionsWorkload final : public Workload {
     return status;
   }
 
+  // One restart at a time moves the sequence far beyond all its values. None follows one whose outcome is unknown.
+  Status DrawTickets(ClientEnv& env, SqlClient& client) {
+    constexpr int64_t kRestartStep = 1'000'000'000;
+    const int64_t least = least_ticket_;
+    if (!is_restarting_ && env.rng.Percent(5)) {
+      is_restarting_ = true;
+      const std::string next = std::to_string(least + kRestartStep);
+      RETURN_IF_ERROR(client.Run(env.rng.Percent(50) ? "SELECT setval('tickets', " + next + ", false)::text"
+                                                     : "ALTER SEQUENCE tickets RESTART " + next));
+      if (env.life->fenced) return OkStatus();
+      least_ticket_ += kRestartStep;
+      is_restarting_ = false;
+      return OkStatus();
+    }
+    SqlAnswer values;
+    const std::string count = std::to_string(1 + env.rng.Below(40));
+    RETURN_IF_ERROR(client.Run("SELECT nextval('tickets')::text FROM generate_series(1, " + count + ")", values));
+    if (env.life->fenced || clocks_ != ClockPromise::kWithinBound) return OkStatus();
+    for (const std::string& text : values.rows) {
+      const int64_t value = std::stoll(text);
+      if (!tickets_.insert(value).second) report_.Violate(kTicketRule, text);
+      if (value < least) report_.Violate(kRestartRule, text + " after " + std::to_string(least));
+    }
+    return OkStatus();
+  }
+
   std::string SomeProduct(ClientEnv& env) const { return std::to_string(oldest_product_ + env.rng.Below(kProducts)); }
 
   Status Order(ClientEnv& env, SqlClient& client) {
@@ -199,6 +230,9 @@ class RegionsWorkload final : public Workload {
   std::array<Price, kPrices> prices_;
   uint64_t oldest_product_ = 0;
   uint64_t last_order_ = 0;
+  std::set<int64_t> tickets_;
+  int64_t least_ticket_ = 0;
+  bool is_restarting_ = false;
 };
 
 }  // namespace

@@ -121,5 +121,62 @@ TEST_F(SequenceCountersTest, ShowsTheLastNumberGivenHere) {
   EXPECT_TRUE(state->state.is_called);
 }
 
+// Node one reserves ahead with the 17th of its first 33 values.
+class BlocksAheadTest : public SequenceCountersTest {
+ protected:
+  BlocksAheadTest() { one_.StartReservingAhead(tasks_); }
+  ~BlocksAheadTest() override {
+    tasks_.Cancel();
+    EXPECT_TRUE(tasks_.Join().ok());
+  }
+
+  // Returns the last value, once the reservation that the draw may have begun is over.
+  int64_t Draw(uint64_t count) {
+    const auto run = one_.Next(context_, *sequence_, right_, count, SequenceCounters::Reserving::kAhead);
+    EXPECT_TRUE(run.ok() && run->count == count && one_.Read(context_, *sequence_).ok());
+    return run.ok() ? run->first + int64_t(count) - 1 : -1;
+  }
+  int64_t LastValue(SequenceCounters& node) {
+    const auto seen = node.Read(context_, *sequence_);
+    return seen.ok() ? seen->state.last_value : -1;
+  }
+
+  runtime::TaskGroup tasks_{context_, "test"};
+};
+
+TEST_F(BlocksAheadTest, BothBlocksAreGivenBack) {
+  EXPECT_EQ(Draw(16), 16);
+  EXPECT_EQ(LastValue(two_), 33);
+  EXPECT_EQ(Draw(1), 17);
+  EXPECT_GT(LastValue(two_), 33);
+  EXPECT_EQ(LastValue(one_), 17);
+  one_.GiveBackAll(context_);
+  EXPECT_EQ(Next(two_, right_), 18);
+}
+
+TEST_F(BlocksAheadTest, ALateReservationTakesNothingFromACounterThatWasSet) {
+  EXPECT_EQ(Draw(16), 16);
+  ASSERT_TRUE(two_.Set(context_, *sequence_, {.last_value = 500, .is_called = true}).ok());
+  EXPECT_EQ(Draw(1), 17);
+  EXPECT_EQ(Next(two_, right_), 501);
+}
+
+TEST_F(BlocksAheadTest, SettingTheCounterEndsABlockThatIsNotYetInUse) {
+  EXPECT_EQ(Draw(1), 1);
+  EXPECT_EQ(Next(two_, right_), 34);
+  EXPECT_EQ(Draw(32), 33);
+  EXPECT_GT(LastValue(two_), 66);
+  ASSERT_TRUE(two_.Set(context_, *sequence_, {.last_value = 500, .is_called = true}).ok());
+  EXPECT_EQ(Next(one_, std::make_shared<int>(2)), 501);
+}
+
+TEST_F(BlocksAheadTest, ASequenceDoesNotCycleAhead) {
+  sequence_ = Sequence({.start = 1, .min = 1, .max = 33, .cycle = true});
+  EXPECT_EQ(Draw(20), 20);
+  EXPECT_EQ(LastValue(one_), 20);
+  EXPECT_EQ(Draw(13), 33);
+  EXPECT_EQ(Draw(1), 1);
+}
+
 }  // namespace
 }  // namespace orrery::sql

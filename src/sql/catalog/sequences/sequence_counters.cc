@@ -21,6 +21,10 @@ constexpr uint64_t kBlockMax = 1 << 16;
 // A block that is used up sooner is followed by a longer one, one that lasts longer by a shorter one.
 constexpr Duration kShortBlock = 200ms;
 constexpr Duration kLongBlock = 2s;
+// Where a reservation is slow, these multiples of its duration apply instead, so that half a block outlasts it.
+constexpr int kShortBlockReservations = 4;
+constexpr int kLongBlockReservations = 16;
+constexpr Duration kReserveAheadTimeout = 30s;
 // All releases must agree on the lease. The wait also covers the drift of monotonic clocks.
 constexpr Duration kHolderLease = 400ms;
 constexpr Duration kHolderLeaseWait = 500ms;
@@ -92,10 +96,17 @@ StatusOr<SequenceBlock> NextBlock(const Table& sequence, const SequenceRecord& s
 
 // ---------------------------------------------------------------------------------------------------------
 
-// While `busy` is set, the other fields belong to the task that has set it. Otherwise the mutex guards them.
+struct SequenceCounters::Reservation {
+  SequenceRecord before;
+  SequenceBlock block;
+  SequenceRecord after() const { return {before.epoch, block.last, true}; }
+};
+
+// While `busy` is set, the other fields belong to the task that has set it. Otherwise the mutex guards them. A counter
+// is never both busy and reserving ahead, and Next continues to draw only during the latter.
 struct SequenceCounters::Counter {
   Status AwaitIdle(const runtime::Context& context) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
-    while (busy) RETURN_IF_ERROR(idle.Wait(context, mutex));
+    while (busy || is_reserving) RETURN_IF_ERROR(idle.Wait(context, mutex));
     return OkStatus();
   }
   Status MakeBusy(const runtime::Context& context) {
@@ -109,9 +120,33 @@ struct SequenceCounters::Counter {
     given = {before.epoch, before.last, before.is_called};
     rest = {block.first, step, block.count, storage.value()};
     ++ticket;
+    reserve_at = block.count / 2;
+  }
+  // A block that directly follows the current one extends it, so that a single node can still give back all the rest.
+  void EndReserving(const std::optional<Reservation>& taken, Duration duration) {
+    runtime::MutexLock lock(mutex);
+    is_reserving = false;
+    idle.NotifyAll();
+    if (!taken) return;
+    reservation_time = duration;
+    if (taken->before != stored) {
+      ahead = taken;
+      return;
+    }
+    stored = taken->after();
+    rest.count += taken->block.count;
+    reserve_at = taken->block.count / 2;
+  }
+  bool HasValues() {
+    if (rest.count == 0 && ahead) {
+      Install(ahead->before, ahead->after(), ahead->block, rest.increment);
+      ahead.reset();
+    }
+    return rest.count > 0;
   }
   void Discard() {
     stored.reset();
+    ahead.reset();
     rest.count = 0;
     lease_end = {};
     ++ticket;
@@ -141,6 +176,7 @@ struct SequenceCounters::Counter {
   runtime::Mutex mutex{"sequence_counter"};
   runtime::CondVar idle;
   bool busy ABSL_GUARDED_BY(mutex) = false;
+  bool is_reserving ABSL_GUARDED_BY(mutex) = false;
   DescriptorId storage;
   Right right;
   SequenceRun rest;
@@ -149,6 +185,9 @@ struct SequenceCounters::Counter {
   std::optional<SequenceRecord> stored;  // the record as this node last wrote it
   uint64_t block_size = 0;
   MonoTime block_time;
+  std::optional<Reservation> ahead;    // follows `rest` after the blocks of other nodes
+  std::optional<uint64_t> reserve_at;  // the size of `rest` at which to reserve ahead; absent once that was tried
+  Duration reservation_time{0};        // of the last one that was made ahead
   MonoTime lease_end;
   SequenceRecord contested;
   MonoTime contested_since;
@@ -199,18 +238,114 @@ StatusOr<std::optional<SequenceRecord>> SequenceCounters::Load(const runtime::Co
 }
 
 StatusOr<SequenceRun> SequenceCounters::Next(const runtime::Context& context, const Table& sequence, const Right& right,
-                                             uint64_t count) {
+                                             uint64_t count, Reserving reserving) {
   const CounterPtr counter = Find(sequence.descriptor.storage);
+  SequenceRun run;
+  std::optional<Order> order;
   while (true) {
     {
       runtime::MutexLock lock(counter->mutex);
-      RETURN_IF_ERROR(counter->AwaitIdle(context));
-      if (counter->rest.count > 0 && counter->right == right) return counter->Draw(count);
+      const auto can_draw = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(counter->mutex) {
+        return !counter->busy && counter->HasValues() && counter->right == right;
+      };
+      while (!can_draw() && (counter->busy || counter->is_reserving))
+        RETURN_IF_ERROR(counter->idle.Wait(context, counter->mutex));
+      if (can_draw()) {
+        run = counter->Draw(count);
+        if (reserving == Reserving::kAhead) order = PlanAhead(counter, sequence);
+        if (order) counter->is_reserving = true;
+        break;
+      }
       counter->busy = true;
     }
     const Work work(*counter);
     RETURN_IF_ERROR(Refill(context, *counter, sequence, right));
   }
+  if (order) Submit(std::move(*order));
+  return run;
+}
+
+std::optional<SequenceCounters::Order> SequenceCounters::PlanAhead(const CounterPtr& counter, const Table& sequence) {
+  if (!counter->reserve_at) return std::nullopt;
+  if (counter->rest.count > *counter->reserve_at && !ORRERY_BUGGIFY(runtime_, "sequence: an early block ahead"))
+    return std::nullopt;
+  counter->reserve_at.reset();
+  if (ORRERY_BUGGIFY(runtime_, "sequence: no block ahead")) return std::nullopt;
+  ChooseSize(*counter, sequence);
+  return Order{counter, MakeTable(sequence.descriptor, sequence.schema_name), counter->given.epoch,
+               counter->block_size};
+}
+
+void SequenceCounters::Submit(Order order) {
+  {
+    runtime::MutexLock lock(mutex_);
+    if (takes_orders_) {
+      orders_.push_back(std::move(order));
+      return ordered_.NotifyOne();
+    }
+  }
+  order.counter->EndReserving(std::nullopt, Duration(0));
+}
+
+void SequenceCounters::StartReservingAhead(runtime::TaskGroup& group) {
+  {
+    runtime::MutexLock lock(mutex_);
+    takes_orders_ = true;
+  }
+  group.Spawn({.name = "sequence blocks"}, [this](const runtime::Context& own) { return ServeOrders(own); });
+}
+
+// Each order is a task, because the range of one counter may be unavailable.
+Status SequenceCounters::ServeOrders(const runtime::Context& context) {
+  runtime::TaskGroup tasks(context, "sequence block");
+  for (Status waited; waited.ok();) {
+    std::vector<Order> orders;
+    {
+      runtime::MutexLock lock(mutex_);
+      while (waited.ok() && orders_.empty()) waited = ordered_.Wait(context, mutex_);
+      takes_orders_ = waited.ok();
+      orders.swap(orders_);
+    }
+    for (Order& order : orders) {
+      tasks.Spawn({}, [this, order = std::move(order)](const runtime::Context& own) {
+        Fulfil(own.WithTimeout(kReserveAheadTimeout), order);
+        return OkStatus();
+      });
+    }
+  }
+  return tasks.Join();
+}
+
+void SequenceCounters::Fulfil(const runtime::Context& context, const Order& order) {
+  const MonoTime begun = runtime_.clock().MonoNow();
+  const StatusOr<std::optional<Reservation>> taken = TakeAhead(context, order);
+  if (!taken.ok()) IgnoreError(taken.status(), "the caller that needs the block tries again, and reports the error");
+  else if (*taken) ORRERY_PROBE(runtime_, "sequence: a block is reserved ahead");
+  order.counter->EndReserving(taken.ok() ? *taken : std::nullopt, runtime_.clock().MonoNow() - begun);
+}
+
+// Takes nothing if the counter has been set or removed. A sequence cycles only on demand, because `last_value` would
+// show it too early.
+StatusOr<std::optional<SequenceCounters::Reservation>> SequenceCounters::TakeAhead(const runtime::Context& context,
+                                                                                   const Order& order) {
+  const std::string key = SequenceKey(order.sequence->descriptor.storage);
+  const bool ascends = order.sequence->descriptor.sequence.increment > 0;
+  std::optional<Reservation> taken;
+  RETURN_IF_ERROR(db_.RunTxn(context, "sequence", [&](kv::Txn& txn) -> Status {
+    taken.reset();
+    kv::Batch batch;
+    batch.Get(key, kv::LockStrength::kExclusive);
+    RETURN_IF_ERROR(txn.Run(context, batch));
+    ASSIGN_OR_RETURN(const std::optional<SequenceRecord> record, DecodeRecord(batch));
+    if (!record || record->epoch != order.epoch) return OkStatus();
+    ASSIGN_OR_RETURN(const SequenceBlock block, NextBlock(*order.sequence, *record, order.size));
+    if (ascends ? block.first <= record->last : block.first >= record->last) return OkStatus();
+    taken = {*record, block};
+    batch.Clear();
+    batch.Put(key, wire::Encode(taken->after()));
+    return txn.Run(context, batch);
+  }));
+  return taken;
 }
 
 Status SequenceCounters::Refill(const runtime::Context& context, Counter& counter, const Table& sequence,
@@ -324,9 +459,9 @@ void SequenceCounters::Return(const SequenceRun& unused) {
 void SequenceCounters::ChooseSize(Counter& counter, const Table& sequence) const {
   const MonoTime now = runtime_.clock().MonoNow();
   const Duration lasted = now - counter.block_time;
-  if (counter.block_size == 0 || lasted > kLongBlock) {
+  if (counter.block_size == 0 || lasted > std::max(kLongBlock, kLongBlockReservations * counter.reservation_time)) {
     counter.block_size = std::max(kFirstBlock, counter.block_size / 2);
-  } else if (lasted < kShortBlock) {
+  } else if (lasted < std::max(kShortBlock, kShortBlockReservations * counter.reservation_time)) {
     counter.block_size = std::min(kBlockMax, counter.block_size * 2);
   }
   counter.block_size = std::max(counter.block_size, std::min(uint64_t(sequence.descriptor.sequence.cache), kBlockMax));

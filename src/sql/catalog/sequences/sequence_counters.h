@@ -7,6 +7,9 @@
 // change the counter but by taking later numbers (a lease on the descriptor, or a transaction's own version of it).
 // Under another right the rest of a block counts only once the counter's epoch has been checked.
 //
+// Once half of a block is used, the next one can be reserved in the background. Invariant: that write follows the
+// record only within the epoch of the current block, so it never consumes the values that a later setval has chosen.
+//
 // With NextAsHolder, only the node that the record names has a block (I29). Its lease begins before it reads or writes
 // such a record. A node that replaces the holder without its consent lets a whole lease pass after doing so.
 #pragma once
@@ -14,6 +17,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "orrery/kv/client/database.h"
@@ -59,6 +63,7 @@ class SequenceCounters {
  public:
   using Right = std::shared_ptr<const void>;
 
+  enum class Reserving : uint8_t { kOnDemand, kAhead };
   struct Demand {
     uint64_t count = 1;
     NodeId gateway;           // only for its own sessions does a node become the holder uninvited
@@ -78,8 +83,8 @@ class SequenceCounters {
       : runtime_(runtime), db_(db), self_(options.node), planted_(options.planted) {}
 
   // Both may return fewer values than were requested.
-  StatusOr<SequenceRun> Next(const runtime::Context& context, const Table& sequence, const Right& right,
-                             uint64_t count);
+  StatusOr<SequenceRun> Next(const runtime::Context& context, const Table& sequence, const Right& right, uint64_t count,
+                             Reserving reserving = Reserving::kOnDemand);
   StatusOr<Drawn> NextAsHolder(const runtime::Context& context, const Table& sequence, const Demand& demand);
   // Puts the end of a run back, unless later values have been drawn. Precondition: its first value was used.
   void Return(const SequenceRun& unused);
@@ -91,14 +96,29 @@ class SequenceCounters {
   void GiveBackAll(const runtime::Context& context);
   // Nobody can address the storage any more.
   void Forget(DescriptorId storage);
+  // Serves Reserving::kAhead until the group is cancelled. At other times, all blocks are reserved on demand.
+  void StartReservingAhead(runtime::TaskGroup& group);
 
  private:
   struct Counter;
   using CounterPtr = std::shared_ptr<Counter>;
   class Work;  // makes a counter busy for its lifetime
+  struct Reservation;
+  struct Order {
+    CounterPtr counter;
+    TablePtr sequence;
+    uint64_t epoch = 0;
+    uint64_t size = 0;
+  };
 
   CounterPtr Find(DescriptorId storage);
   CounterPtr FindExisting(DescriptorId storage);
+  // Precondition: the caller holds the counter's mutex, and has just drawn from it.
+  std::optional<Order> PlanAhead(const CounterPtr& counter, const Table& sequence);
+  void Submit(Order order);
+  Status ServeOrders(const runtime::Context& context);
+  void Fulfil(const runtime::Context& context, const Order& order);
+  StatusOr<std::optional<Reservation>> TakeAhead(const runtime::Context& context, const Order& order);
   // These with the counter busy.
   Status Refill(const runtime::Context& context, Counter& counter, const Table& sequence, const Right& right);
   Status TakeBlock(const runtime::Context& context, Counter& counter, const Table& sequence);
@@ -118,6 +138,9 @@ class SequenceCounters {
   const kv::PlantedBug planted_;
   runtime::Mutex mutex_{"sequence_counters"};
   absl::flat_hash_map<uint64_t, CounterPtr> counters_ ABSL_GUARDED_BY(mutex_);  // by storage
+  runtime::CondVar ordered_;
+  std::vector<Order> orders_ ABSL_GUARDED_BY(mutex_);
+  bool takes_orders_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace orrery::sql

@@ -97,8 +97,9 @@ void SequenceRouter::NoteHolder(DescriptorId storage, NodeId holder) {
 }
 
 StatusOr<SequenceRun> SequenceRouter::Next(const runtime::Context& context, const Table& sequence,
-                                           const SequenceCounters::Right& right, uint64_t count) {
-  if (!IsOrdered(sequence)) return counters_.Next(context, sequence, right, count);
+                                           const SequenceCounters::Right& right, uint64_t count,
+                                           SequenceCounters::Reserving reserving) {
+  if (!IsOrdered(sequence)) return counters_.Next(context, sequence, right, count, reserving);
   while (const std::shared_ptr<Route> route = FindRoute(sequence.descriptor.storage)) {
     ASSIGN_OR_RETURN(const SequenceRun run, JoinRound(context, *route, sequence, count));
     if (run.count > 0) return run;

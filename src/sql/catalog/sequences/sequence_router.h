@@ -27,9 +27,12 @@ class SequenceRouter {
   // Gives all blocks back, and refuses other nodes from now on.
   void Stop(const runtime::Context& context);
 
+  void StartReservingAhead(runtime::TaskGroup& group) { counters_.StartReservingAhead(group); }
+
   // These act like the methods of SequenceCounters, wherever the holder is.
   StatusOr<SequenceRun> Next(const runtime::Context& context, const Table& sequence,
-                             const SequenceCounters::Right& right, uint64_t count);
+                             const SequenceCounters::Right& right, uint64_t count,
+                             SequenceCounters::Reserving reserving = SequenceCounters::Reserving::kOnDemand);
   void Return(const runtime::Context& context, const SequenceRun& unused);
   StatusOr<SequenceState> Read(const runtime::Context& context, const Table& sequence);
   Status Set(const runtime::Context& context, const Table& sequence, const SequenceState& state);

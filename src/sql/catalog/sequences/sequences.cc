@@ -114,7 +114,11 @@ StatusOr<SequenceRun> CatalogTxnImpl::NextValues(const runtime::Context& context
     }));
     if (!lease || !schemas_.IsOfDatabase(lease->table->descriptor)) return NoSuchRelation(id);
     if (!lease->table->is_sequence()) return NotASequence(*lease->table);
-    ASSIGN_OR_RETURN(const SequenceRun run, scope_.catalog().sequences().Next(context, *lease->table, lease, count));
+    using enum SequenceCounters::Reserving;
+    const TableDescriptor& descriptor = lease->table->descriptor;
+    const auto reserving = descriptor.sequence.cache > 1 && !descriptor.temporary ? kAhead : kOnDemand;
+    ASSIGN_OR_RETURN(const SequenceRun run,
+                     scope_.catalog().sequences().Next(context, *lease->table, lease, count, reserving));
     // If the lease has lapsed meanwhile, ALTER SEQUENCE may have moved the counter, whose copy repeats these values.
     const Timestamp needed{scope_.catalog().db().Now().wall_ns + kLeaseMargin.count() / 2, 0};
     if (needed < expiration_before || (needed < leases.expiration() && !lease->ended)) return run;
