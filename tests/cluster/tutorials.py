@@ -24,7 +24,8 @@ from harness.run import POSTGRES_PROGRAMS, ROOT, Run, check, main
 QUICK_START, BACKUP, SECURITY, CACHE = (f"docs/guide/{name}.md"
                                         for name in ("quickstart", "backup", "security", "redis"))
 TUTORIALS = ("README.md", QUICK_START, BACKUP, SECURITY, CACHE)
-STANDBY = "docs/guide/standby.md"
+# These tutorials start clusters of their own, and run as separate tests.
+SEPARATE = ("docs/guide/standby.md", "docs/guide/shop_tutorial.md")
 SLOW = tuple(f"docs/guide/{name}.md" for name in ("api", "deploy", "disaster_recovery", "fault_suite", "move",
                                                   "operating", "simulation", "troubleshooting", "workloads"))
 FENCE = re.compile(r"^(<!-- not run: [^\n]+ -->\n)? *```(\w*)\n(.*?)^ *```$", re.S | re.M)
@@ -145,12 +146,12 @@ def test(run: Run) -> None:
     checkout = Checkout(run)
     guide = sorted(str(page.relative_to(ROOT)) for page in (ROOT / "docs/guide").glob("*.md"))
     groups = {"tutorials": TUTORIALS, "slow": SLOW,
-              "others": [page for page in guide if read_steps(page) and page not in (*TUTORIALS, STANDBY, *SLOW)]}
+              "others": [page for page in guide if read_steps(page) and page not in (*TUTORIALS, *SEPARATE, *SLOW)]}
     faults = []
     for page in run.options.pages or groups[run.options.group]:
         steps = read_steps(page)
         check(steps, f"{page} has no commands")
-        is_tutorial = page in (*TUTORIALS, STANDBY)
+        is_tutorial = page in (*TUTORIALS, *SEPARATE)
         script = with_repetitions(steps) if is_tutorial else with_fixture(page, steps, str(checkout.directory))
         faults.append(checkout.first_fault(script))
         run.say(faults[-1] or f"{page}: blocks run: {len(steps)}")

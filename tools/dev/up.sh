@@ -3,27 +3,30 @@
 # store, the log and the pid file. The addresses are chosen at the first start and remembered.
 set -euo pipefail
 . "$ROOT/tools/dev/lib.sh"
-nodes="" dir="$ROOT/.orrery/cluster" port=""
+nodes="" dir="$ROOT/.orrery/cluster" port="" regions=""
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help) cat <<TXT
-usage: ./dev up [--nodes N] [--dir D] [--base-port P] [--preset PRESET]
+usage: ./dev up [--nodes N] [--regions A,B,…] [--dir D] [--base-port P] [--preset PRESET]
 Builds dbserver (default: preset $PRESET; release takes longer to build and is faster), starts N nodes
 (default 3) on this machine and waits until the cluster is ready, then prints one line for each node:
 node K sql postgresql://… http http://… pid …
 SQL ports are P, P+1, … (default 16432; dbserver alone takes 15432), node-to-node ports P+100, …, HTTP ports P+200, …,
 and ports for Redis clients P+300, …
+With --regions, each region gets three nodes by default, in zones of their own. Node 1 is in A, node 2 in B, and so on.
 Run again on the same folder it starts the nodes that are not running. Data stays in D (default .orrery/cluster).
 The file D/nodeK/options may contain more options for node K, one on each line.
 TXT
       exit 0 ;;
     --nodes) need_value "$@"; nodes=$2; shift 2 ;;
+    --regions) need_value "$@"; regions=$2; shift 2 ;;
     --dir) need_value "$@"; dir=$2; shift 2 ;;
     --base-port) need_value "$@"; port=$2; shift 2 ;;
     --preset) need_value "$@"; PRESET=$2; shift 2 ;;
     *) die "unknown option '$1' (try ./dev up --help)" ;;
   esac
 done
+[[ -z $regions || $regions =~ ^[a-z0-9-]+(,[a-z0-9-]+)*$ ]] || die "--regions takes names such as eu,us,ap"
 if [ -z "${ORRERY_BIN:-}" ]; then
   ensure_packages
   build "$PRESET" dbserver dbctl
@@ -33,21 +36,26 @@ bin=${ORRERY_BIN:-$ROOT/build/$PRESET/bin}
 mkdir -p "$dir"
 dir=$(cd "$dir" && pwd)
 CLUSTER=""  # of folders from before clusters had names
+REGIONS=$regions
 if [ -f "$dir/cluster.conf" ]; then
+  REGIONS=""
   . "$dir/cluster.conf"
+  [ -z "$regions" ] || [ "$regions" = "$REGIONS" ] || die "$dir holds a cluster with other regions; use another --dir"
   if [[ $nodes =~ ^[1-9][0-9]?$ ]] && [ "$NODES" -ge 3 ] && [ "$nodes" -gt "$NODES" ]; then  # the new ones join
     NODES=$nodes
     sed -i "s/^NODES=.*/NODES=$NODES/" "$dir/cluster.conf"
   fi
   [ -z "$nodes" ] || [ "$nodes" = "$NODES" ] || die "$dir holds a cluster of $NODES nodes; use another --dir for $nodes"
   [ -z "$port" ] || [ "$port" = "$PORT" ] || die "$dir holds a cluster on base port $PORT; use another --dir for $port"
-else
-  NODES=${nodes:-3} PORT=${port:-16432}
+fi
+IFS=, read -ra region_names <<<"$REGIONS"
+if [ ! -f "$dir/cluster.conf" ]; then
+  NODES=${nodes:-$((${#region_names[@]} > 0 ? 3 * ${#region_names[@]} : 3))} PORT=${port:-16432}
   [[ $NODES =~ ^[0-9]+$ ]] && [ "$NODES" -ge 1 ] && [ "$NODES" -le 99 ] || die "--nodes takes a number from 1 to 99"
   [[ $PORT =~ ^[0-9]+$ ]] && [ "$PORT" -le 65000 ] || die "--base-port takes a port number"
   # The nodes join a cluster of this name and no other, whoever may listen on a port of theirs.
   CLUSTER=dev-$(od -An -N4 -tx4 /dev/urandom | tr -d ' ')
-  printf 'NODES=%s\nPORT=%s\nCLUSTER=%s\n' "$NODES" "$PORT" "$CLUSTER" >"$dir/cluster.conf"
+  printf 'NODES=%s\nPORT=%s\nCLUSTER=%s\nREGIONS=%s\n' "$NODES" "$PORT" "$CLUSTER" "$REGIONS" >"$dir/cluster.conf"
 fi
 
 # These make the cluster and get their numbers in this order.
@@ -134,6 +142,10 @@ start_node() {
   running "$k" && return 0
   mkdir -p "$dir/node$k"
   [ ! -f "$dir/node$k/options" ] || mapfile -t options <"$dir/node$k/options"
+  if [ -n "$REGIONS" ]; then
+    local count=${#region_names[@]}
+    options+=("--locality=region=${region_names[(k - 1) % count]},zone=z$(((k - 1) / count + 1))")
+  fi
   # setsid: a Ctrl-C in this terminal is not meant for the cluster.
   # Linux may schedule each session as a group, which does not inherit the niceness of `./dev hunt`.
   setsid sh -c '[ "$(nice)" = 0 ] || nice 2>/dev/null >/proc/self/autogroup; exec "$@"' sh \
