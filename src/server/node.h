@@ -153,6 +153,7 @@ class NodeImpl final : public Node {
   // node_zones.cc
   void StartZones(runtime::TaskGroup& group);
   void ShareZones(sql::SqlServices& services);
+  void KeepRolesCurrent(const runtime::Context& context);
   StatusOr<sql::AccessPtr> FindLoginAccess(const runtime::Context& context, DescriptorId database);
   // node_ranges.cc
   void BuildBalancer();
@@ -252,6 +253,7 @@ class NodeImpl final : public Node {
   std::atomic<bool> waits_for_clock_{false};
   std::atomic<bool> warned_of_logins_{false};
   std::atomic<uint64_t> crowd_refusals_{0};  // clients that were sent away as the node had no room for them
+  std::atomic<uint64_t> login_requests_{0};
   std::atomic<Phase> phase_{Phase::kStarting};
   runtime::Mutex mutex_{"node"};
   runtime::CondVar stop_cv_;

@@ -1,6 +1,10 @@
 // Connects placement rules, compression between zones and the state of a minority to a node.
+#include <algorithm>
+#include <memory>
 #include <set>
 
+#include "orrery/base/ignore_error.h"
+#include "orrery/runtime/activity.h"
 #include "orrery/runtime/wire_compression.h"
 #include "orrery/sql/catalog/past_catalog.h"
 #include "server/health/recovery_news.h"
@@ -19,6 +23,12 @@ void NodeImpl::StartZones(runtime::TaskGroup& group) {
   metrics_.AddCallbackCounter("orrery_compression_saved_bytes_total",
                               "Bytes saved by compressing traffic to other zones",
                               [this] { return options_.compression ? options_.compression->bytes_saved() : 0; });
+  metrics_.AddCallbackCounter("orrery_login_requests_total", "Catalog reads that logins have waited for",
+                              [this] { return login_requests_.load(std::memory_order_relaxed); });
+  group.Spawn({.name = "roles"}, [this](const runtime::Context& context) {
+    if (options_.role != kv::NodeRole::kStorage) KeepRolesCurrent(context);
+    return OkStatus();
+  });
   group.Spawn({.name = "placement rules"}, [this](const runtime::Context& context) {
     rule_keeper_->Run(context);
     return OkStatus();
@@ -58,8 +68,26 @@ void NodeImpl::ShareZones(sql::SqlServices& services) {
   };
 }
 
+// The cache of roles is renewed only while it is used. Otherwise a login on an idle node would read the catalog, whose
+// leaseholder may be in another region.
+void NodeImpl::KeepRolesCurrent(const runtime::Context& context) {
+  constexpr Duration kUseInterval = 500ms;
+  const auto is_distant = [this](const kv::NodeState& node) { return membership_->IsDistant(node.descriptor.node); };
+  while (runtime_.scheduler().SleepFor(context, kUseInterval).ok()) {
+    if (!ready_ || std::ranges::none_of(membership_->Nodes(), is_distant)) continue;
+    IgnoreError(catalog_->FindAccessIn(context.WithTimeout(sql::pgwire::kAccessTimeout), sql::kDatabaseId).status(),
+                "a login reads the catalog itself");
+  }
+}
+
 StatusOr<sql::AccessPtr> NodeImpl::FindLoginAccess(const runtime::Context& context, DescriptorId database) {
-  if (!options_.minority_logins || !IsCutOff()) return catalog_->FindAccessIn(context, database);
+  if (!options_.minority_logins || !IsCutOff()) {
+    runtime::Context counted = context;
+    counted.set_activity(std::make_shared<runtime::Activity>());
+    StatusOr<sql::AccessPtr> access = catalog_->FindAccessIn(counted, database);
+    login_requests_.fetch_add(counted.activity()->requests(), std::memory_order_relaxed);
+    return access;
+  }
   return sql::ReadLastKnownAccess(context, client_->database(), store_->stale_reads().Choose(context, {1, 0}), database,
                                   nullptr);
 }

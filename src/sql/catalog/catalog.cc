@@ -94,6 +94,23 @@ Status CatalogImpl::RenewAccess(const runtime::Context& context) {
   return access_.Refresh(context, kAllDatabases).status();
 }
 
+void CatalogImpl::RenewAccessIfDue() {
+  if (!access_.ShouldRenew()) return;
+  runtime::MutexLock lock(mutex_);
+  is_access_due_ = true;
+  access_due_.NotifyOne();
+}
+
+Status CatalogImpl::HoldAccess(const runtime::Context& context) {
+  while (true) {
+    {
+      runtime::MutexLock lock(mutex_);
+      while (!std::exchange(is_access_due_, false)) RETURN_IF_ERROR(access_due_.Wait(context, mutex_));
+    }
+    IgnoreError(RenewAccess(context), "the next use of the roles retries");
+  }
+}
+
 Status CatalogImpl::Start(const runtime::Context& context) {
   RETURN_IF_ERROR(Bootstrap(context).Annotate("creating the system catalog"));
   runtime_.transport().Serve(
@@ -121,6 +138,8 @@ Status CatalogImpl::Start(const runtime::Context& context) {
       }
       return OkStatus();
     });
+    renewal.Spawn({.name = "access hold"}, [this](const runtime::Context& own) { return HoldAccess(own); });
+    sequences_.StartReservingAhead(renewal);
     Work(task);
     renewal.Cancel();
     IgnoreError(renewal.Join(), "the tasks handle their own errors");
@@ -208,7 +227,6 @@ void CatalogImpl::Work(const runtime::Context& context) {
       case Job::Kind::kClear: ignored = ClearWhenUnneeded(context, db_, std::move(job.span)); break;
       case Job::Kind::kKeep: ignored = KeepStorage(context, db_, job.storage, job.history); break;
       case Job::Kind::kRenew: ignored = leases_.Renew(context); break;
-      case Job::Kind::kHoldAccess: ignored = RenewAccess(context); break;
       case Job::Kind::kDropTemporary: ignored = DropSchemaOfSession(context, job.storage); break;
     }
   }

@@ -38,11 +38,11 @@ class CatalogImpl final : public Catalog {
   uint64_t generation() const override { return leases_.generation(); }
   std::vector<kv::LockReport> ListTableLocks() const override { return leases_.users().Reports(); }
   StatusOr<AccessPtr> FindAccessIn(const runtime::Context& context, DescriptorId database) override {
-    if (access_.ShouldRenew()) Enqueue({Job::Kind::kHoldAccess, {}, {}});
+    RenewAccessIfDue();
     return access_.Find(context, database);
   }
   bool IsCurrent(const Access& access) override {
-    if (access_.ShouldRenew()) Enqueue({Job::Kind::kHoldAccess, {}, {}});
+    RenewAccessIfDue();
     return access_.IsCurrent(access);
   }
   // After a commit that changed roles or rights: returns when every node knows.
@@ -119,7 +119,7 @@ class CatalogImpl final : public Catalog {
 
  private:
   struct Job {
-    enum class Kind : uint8_t { kSplit, kClear, kKeep, kRenew, kHoldAccess, kDropTemporary } kind;
+    enum class Kind : uint8_t { kSplit, kClear, kKeep, kRenew, kDropTemporary } kind;
     DescriptorId storage;  // kSplit; kDropTemporary: the schema
     kv::Span span;         // kClear
     Duration history{0};   // kKeep
@@ -129,6 +129,9 @@ class CatalogImpl final : public Catalog {
   Status Bootstrap(const runtime::Context& context);
   // Also divides the catalog once the cluster version allows it.
   Status RenewAccess(const runtime::Context& context);
+  void RenewAccessIfDue();
+  // This is not a job, because the jobs before it may wait for the ranges of an unreachable region.
+  Status HoldAccess(const runtime::Context& context);
   // A schema change of the server's own.
   Status RunChange(const runtime::Context& context, std::string_view name, TemporarySchema* temporary,
                    const std::function<Status(const DdlContext&)>& body);
@@ -155,6 +158,8 @@ class CatalogImpl final : public Catalog {
   runtime::CondVar wake_;
   std::deque<Job> jobs_ ABSL_GUARDED_BY(mutex_);
   bool renewal_queued_ ABSL_GUARDED_BY(mutex_) = false;
+  runtime::CondVar access_due_;
+  bool is_access_due_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   runtime::Context::Cancellable scope_;
   std::unique_ptr<runtime::Task> worker_;
