@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A shop in three regions: local work stays local, global tables are never stale, and a region may be cut off."""
 
+import functools
 import itertools
 import os
 from concurrent.futures import ThreadPoolExecutor
@@ -9,10 +10,12 @@ from harness import run as run_module
 from harness import suite
 from harness.regions import KEYS_OF_REGION, ORDER, REGIONS, RegionalCluster, create_shop, distant_requests
 from harness.run import check
-from harness.zones import expect
+from harness.wire import NotConnected
+from harness.zones import expect, outcome
 
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 ORDERS = itertools.count()
+ROLE_CACHE_SECONDS = 6  # kAccessHoldDuration
 
 
 def order_of(region):
@@ -49,6 +52,102 @@ def stays_local(run, cluster):
                           f"SELECT * FROM orders WHERE region = '{region}' FOR UPDATE"):
                 run.wait_until(lambda: distant_requests(session, query) == 0, 30, f"{query} stays in {region}")
             check(distant_requests(session, "SELECT count(*) FROM customers") > 0, "distant requests are not counted")
+
+
+def distant_requests_during(work, *sessions):
+    def total():
+        return sum(int(session.value("SHOW orrery.distant_requests")) for session in sessions)
+
+    before = total()
+    work(*sessions)
+    return total() - before
+
+
+def read_cursors(region, session):
+    for hold in "WITHOUT", "WITH":
+        session.query(f"BEGIN; DECLARE c CURSOR {hold} HOLD FOR SELECT * FROM customers JOIN products USING (id) "
+                      f"WHERE region = '{region}'; FETCH 5 FROM c")
+        check(len(session.rows("FETCH ALL FROM c")) == KEYS_OF_REGION - 5, "a cursor has lost rows")
+        session.query("COMMIT; CLOSE ALL")
+
+
+def copy_out(region, session):
+    for source in f"customers_{region}", "products", f"(SELECT * FROM customers WHERE region = '{region}')":
+        check(len(session.rows(f"COPY {source} TO STDOUT")) >= KEYS_OF_REGION, f"COPY {source} has lost rows")
+
+
+def copy_in(region, session):
+    key, order = REGIONS.index(region) * KEYS_OF_REGION + 1, next(ORDERS)
+    session.copy_in("COPY orders FROM STDIN", [f"{region}\t{order}\t{key}\tc{order}\n".encode()])
+    session.copy_in(f"COPY items_{region} FROM STDIN", [f"{region}\t{order}\t{key + i}\n".encode() for i in range(3)])
+    session.query(f"UPDATE customers SET orders = orders + 1 WHERE region = '{region}' AND id = {key}")
+
+
+def deadlock(region, *sessions):
+    first = REGIONS.index(region) * KEYS_OF_REGION + 10
+    updates = [f"UPDATE customers SET orders = orders WHERE region = '{region}' AND id = {first + i}" for i in (0, 1)]
+    for session, update in zip(sessions, updates):
+        session.query(f"BEGIN; {update}")
+
+    def finish(session, update):
+        result = outcome(session, update)
+        session.query("ROLLBACK")
+        return result
+
+    with ThreadPoolExecutor(2) as pool:
+        results = set(pool.map(finish, sessions, reversed(updates)))
+    check(results == {None, "40P01"}, f"a deadlock in {region} ends with {results}")
+
+
+def other_work_stays_local(run, cluster):
+    for number, region in enumerate(REGIONS, 1):
+        with cluster.session(number) as one, cluster.session(number + len(REGIONS)) as other:
+            for work, *sessions in (read_cursors, one), (copy_out, one), (copy_in, one), (deadlock, one, other):
+                run.wait_until(lambda: distant_requests_during(functools.partial(work, region), *sessions) == 0, 30,
+                               f"{work.__name__} stays in {region}")
+            check(distant_requests_during(functools.partial(copy_out, REGIONS[number % 3]), one) > 0,
+                  "the distant requests of a session are not counted")
+
+
+def sequence_stays_local(run, cluster):
+    """The counter is in us, and node 1 in eu draws beyond its first block."""
+    def draw(session):
+        expect(session, "SELECT max(nextval('tickets_id_seq')) FROM generate_series(1, 50)", "110")
+
+    def is_local():
+        drawer.query("ALTER SEQUENCE tickets_id_seq RESTART")
+        cluster.await_placement(observer)
+        expect(drawer, "SELECT max(nextval('tickets_id_seq')) FROM generate_series(1, 60)", "60")
+        run.wait_until(lambda: int(observer.value("SELECT last_value FROM tickets_id_seq")) > 100, 30,
+                       "the next block is reserved ahead")
+        return distant_requests_during(draw, drawer) == 0
+
+    with cluster.session(1) as drawer, cluster.session(2) as observer:
+        drawer.query("CREATE TABLE tickets (id bigint GENERATED ALWAYS AS IDENTITY (CACHE 100)) "
+                     "WITH (lease_region = 'us')")
+        run.wait_until(is_local, 30, "a cached sequence stays in its region")
+
+
+def logins_stay_local(run, cluster):
+    """Each attempt finds the last node idle for longer than an unused cache of roles lasts."""
+    number = max(cluster.nodes)
+
+    def is_local():
+        before = cluster.metric(number, "orrery_login_requests_total")
+        cluster.session(number).close()
+        return cluster.metric(number, "orrery_login_requests_total") == before
+
+    run.wait_until(is_local, 30, "a login on an idle node reads no catalog", 2 * ROLE_CACHE_SECONDS)
+    with cluster.session(1) as session:
+        session.query("CREATE ROLE clerk LOGIN")
+        cluster.session(number, user="clerk").close()
+        session.query("ALTER ROLE clerk NOLOGIN")
+    try:
+        cluster.session(number, user="clerk").close()
+    except NotConnected as error:
+        check("not permitted to log in" in str(error), f"a revoked login fails with {error}")
+    else:
+        check(False, "a distant node accepts a revoked login")
 
 
 def never_stale(sessions):
@@ -122,7 +221,10 @@ def test(run):
         expect(session, "CREATE TABLE t () WITH (global = perhaps)", "22023")
         create_shop(session, is_placed=True)
     sessions = cluster.survive("zone")
+    logins_stay_local(run, cluster)
     stays_local(run, cluster)
+    other_work_stays_local(run, cluster)
+    sequence_stays_local(run, cluster)
     never_stale(sessions)
     deleted_parent(sessions[0], sessions[1])
     waits_for_parent(run, cluster)

@@ -212,6 +212,7 @@ StatusOr<std::string> SessionInfoSource::ShowValue(std::string_view name) const 
   if (lower == "transaction_deferrable") {
     return std::string((open ? transaction_.deferrable : state_.settings.hot().default_deferrable) ? "on" : "off");
   }
+  if (lower == "orrery.distant_requests") return std::to_string(state_.slot->activity().waits().distant_requests());
   auto value = ShowStaleReadState(state_, lower);
   if (!value) value = state_.settings.Get(lower);
   if (!value) {

@@ -180,6 +180,7 @@ std::vector<SettingDefinition> ExecutionDefinitions() {
       {"orrery.partition_regions", K::kString, "", "Shows the regions in which regional tables have partitions.",
        kShown},
       {"orrery.gateway_region", K::kString, "", "Shows the region of the node that serves the session.", kShown},
+      {"orrery.distant_requests", K::kString, "", "Counts the session's requests to other regions.", kShown},
       {"orrery.memory_quota", K::kInt, "0", "Shows the memory that a role or database may use on each node.", kShown,
        false, "", 0, 2147483647, "MB"},
       {"orrery.temp_file_quota", K::kInt, "0", "Shows the temporary files that a role or database may have.", kShown,
