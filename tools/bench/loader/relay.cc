@@ -6,6 +6,9 @@
 //   cut REGION              holds back all that enters or leaves the region
 //   heal                    lets it go on
 #include <arpa/inet.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -20,11 +23,9 @@
 #include <cstring>
 #include <deque>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
 #include <map>
 #include <memory>
-#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -78,7 +79,10 @@ sockaddr_in Loopback(int port) {
   return address;
 }
 
-// The socket at the other end of an accepted connection, as /proc/PID/fd names it.
+// The socket at the other end of an accepted connection, as /proc/PID/fd names it. Empty if the caller has closed it.
+//
+// Nothing is relayed meanwhile, and many nodes reconnect at once after a cut. A scan of /proc/net/tcp for each of them
+// would take so long that all other connections time out too, and the relay would never catch up.
 std::string CallerSocket(int fd) {
   sockaddr_in own{};
   sockaddr_in peer{};
@@ -86,19 +90,31 @@ std::string CallerSocket(int fd) {
   if (getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) != 0 ||
       getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0)
     return "";
-  const auto port_of = [](const std::string& end) { return std::stoi(end.substr(end.find(':') + 1), nullptr, 16); };
-  for (const char* const path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream table(path);
-    std::string line;
-    for (std::getline(table, line); std::getline(table, line);) {
-      std::istringstream row(line);
-      std::string fields[10];  // the second and third are the addresses, and the last is the inode
-      for (std::string& field : fields) row >> field;
-      if (row && port_of(fields[1]) == ntohs(peer.sin_port) && port_of(fields[2]) == ntohs(own.sin_port))
-        return "socket:[" + fields[9] + "]";
-    }
-  }
-  return "";
+  struct {
+    nlmsghdr header;
+    inet_diag_req_v2 body;
+  } request{};
+  request.header.nlmsg_len = sizeof request;
+  request.header.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+  request.header.nlmsg_flags = NLM_F_REQUEST;
+  request.body.sdiag_family = AF_INET;
+  request.body.sdiag_protocol = IPPROTO_TCP;
+  request.body.id = {.idiag_sport = peer.sin_port,
+                     .idiag_dport = own.sin_port,
+                     .idiag_src = {peer.sin_addr.s_addr},
+                     .idiag_dst = {own.sin_addr.s_addr},
+                     .idiag_if = 0,
+                     .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}};
+  struct {
+    nlmsghdr header;
+    inet_diag_msg body;
+  } response{};
+  const int kernel = socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG);
+  Check(kernel >= 0 && send(kernel, &request, sizeof request, 0) > 0 && recv(kernel, &response, sizeof response, 0) > 0,
+        "looking up the caller's socket");
+  close(kernel);
+  if (response.header.nlmsg_type != SOCK_DIAG_BY_FAMILY || response.body.idiag_inode == 0) return "";
+  return "socket:[" + std::to_string(response.body.idiag_inode) + "]";
 }
 
 bool HasOpened(int pid, const std::string& socket) {
@@ -200,6 +216,7 @@ class Relay {
 
   std::string RegionOfCaller(int fd) const {
     const std::string socket = regions_of_processes_.empty() ? "" : CallerSocket(fd);
+    if (socket.empty()) return "";
     for (const auto& [pid, region] : regions_of_processes_) {
       if (HasOpened(pid, socket)) return region;
     }
