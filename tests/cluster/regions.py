@@ -4,6 +4,7 @@
 import functools
 import itertools
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import run as run_module
@@ -159,12 +160,20 @@ def never_stale(sessions):
             reader.query("COMMIT")
 
 
-def deleted_parent(buyer, seller):
-    """A local check takes no lock, so the order gives way to the deletion."""
+def deleted_parent(run, buyer, seller):
+    """A local check takes no lock unless its lease has lapsed, so the order gives way to the deletion."""
     _, order, _, _ = order_of("eu")
     item = f"INSERT INTO items VALUES ('eu', {next(ORDERS) - 1}, 999)"
-    buyer.query(f"BEGIN; {order}; {item}")
-    seller.query("DELETE FROM products WHERE id = 999")
+
+    def overtakes():
+        buyer.query(f"BEGIN; {order}; {item}")
+        result = outcome(seller, "SET LOCAL lock_timeout = '1s'; DELETE FROM products WHERE id = 999 RETURNING id")
+        check(result in ("999", "55P03"), f"the deletion ends with {result}")
+        if result == "55P03":
+            buyer.query("ROLLBACK")
+        return result == "999"
+
+    run.wait_until(overtakes, 30, "a deletion does not wait for an order")
     expect(buyer, "COMMIT", "40001")
     expect(buyer, f"{order}; {item}", "23503")
     # The transaction's own deletion is not a loss.
@@ -189,8 +198,13 @@ def waits_for_parent(run, cluster):
             insert.result()
 
 
-def cut_off(cluster, sessions):
-    """The region that holds the lease of the products is the hardest one to lose."""
+def live_regions(cluster, number):
+    peers = re.findall(r'^orrery_node_clock_offset_seconds{peer="(\d+)"', cluster.http(number, "/metrics"), re.M)
+    return {cluster.region_of(int(peer)) for peer in peers}
+
+
+def cut_off(run, cluster, sessions):
+    """The region that holds the lease of the products is the hardest one to lose. The cut outlasts its connections."""
     holder = sessions[0].rows("SELECT leaseholder FROM orrery.ranges WHERE 'products'::regclass = ANY (relations)")
     lost = cluster.region_of(int(holder[0][0]))
     others = [(session, region) for session, region in zip(sessions, REGIONS) if region != lost]
@@ -198,6 +212,8 @@ def cut_off(cluster, sessions):
     for level, (session, region) in itertools.product(LEVELS * 3, others):
         place_order(session, region, level)
     others[0][0].query("UPDATE products SET price = 77 WHERE id = 5")
+    survivor = REGIONS.index(others[0][1]) + 1
+    run.wait_until(lambda: live_regions(cluster, survivor) == set(REGIONS) - {lost}, 30, f"only {lost} is silent")
     for level, (session, region) in itertools.product(LEVELS * 3, others):
         place_order(session, region, level)
     cluster.relay.command("heal")
@@ -226,11 +242,11 @@ def test(run):
     other_work_stays_local(run, cluster)
     sequence_stays_local(run, cluster)
     never_stale(sessions)
-    deleted_parent(sessions[0], sessions[1])
+    deleted_parent(run, sessions[0], sessions[1])
     waits_for_parent(run, cluster)
     for session, region in zip(sessions, REGIONS):
         place_order(session, region, LEVELS[0])
-    cut_off(cluster, sessions)
+    cut_off(run, cluster, sessions)
     expect(sessions[0], "SELECT sum(orders) * 3 = (SELECT count(*) FROM items) FROM customers", "t")
     cluster.stop(*cluster.nodes)
 
