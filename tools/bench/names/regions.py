@@ -4,13 +4,18 @@ Customers and orders are partitioned by region, and products are a global table.
 database survives first the loss of a zone and then that of a region. PostgreSQL has a synchronous standby in each of
 the other two regions. One client in each region works for its local customers. Round trips are the latency divided by
 the time of one between two regions.
+
+With --cut, each region in turn is cut off and healed instead, while a client on each of the other six nodes places
+orders. The gap is the longest time in which one of these clients completes none. Any error fails the benchmark.
 """
 # mypy: allow-untyped-calls
 
 import argparse
 import itertools
 import statistics
+import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -32,11 +37,15 @@ TRANSACTIONS = {
     "COPY": ("COPY (SELECT * FROM orders WHERE region = '{region}') TO STDOUT",),
     "change a price": ("UPDATE products SET price = price + 1 WHERE id = {key}",),
 }
+LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
+ORDER_PAUSE_SECONDS = 0.1
+SETTLE_SECONDS = 3  # of orders before a cut and after it
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--delay-ms", type=int, default=30, help="between regions, each way (default 30)")
     parser.add_argument("--repeats", type=int, default=7, help="of each transaction, after two to warm up (default 7)")
+    parser.add_argument("--cut", type=int, metavar="SECONDS", help="measure the gap while a region is cut off so long")
 
 
 def latencies_ms(run: Any, sessions: list[Any]) -> dict[str, list[float]]:
@@ -86,7 +95,52 @@ def measure_postgres(run: Any) -> dict[str, list[float]]:
     return results
 
 
+def place_order(session: Any, number: int, order: int) -> None:
+    """Through that node, for a customer that no other client has. The isolation levels take turns."""
+    region = RegionalCluster.region_of(number)
+    key = REGIONS.index(region) * KEYS_OF_REGION + number
+    for statement in f"BEGIN ISOLATION LEVEL {LEVELS[order % len(LEVELS)]}", *ORDER, "COMMIT":
+        session.query(statement.format(region=region, key=key, order=order))
+
+
+def longest_gap(session: Any, number: int, orders: Iterator[int], done: threading.Event) -> float:
+    times = [time.monotonic()]
+    while not done.wait(ORDER_PAUSE_SECONDS):
+        place_order(session, number, next(orders))
+        times.append(time.monotonic())
+    return max(later - earlier for earlier, later in itertools.pairwise(times))
+
+
+def measure_cuts(run: Any) -> Any:
+    cluster = RegionalCluster(run, run.options.delay_ms)
+    create_shop(cluster.session(1), is_placed=True)
+    cluster.survive("zone")
+    sessions = {number: cluster.session(number) for number in cluster.nodes}
+    orders, results = itertools.count(), []
+    for lost in REGIONS:
+        cluster.await_placement(sessions[1])
+        others = [number for number in sessions if cluster.region_of(number) != lost]
+        done = threading.Event()
+        with ThreadPoolExecutor(len(others)) as pool:
+            # A node's first order reads the catalog.
+            list(pool.map(lambda number: place_order(sessions[number], number, next(orders)), others))
+            gaps = [pool.submit(longest_gap, sessions[number], number, orders, done) for number in others]
+            try:
+                for seconds, command in (SETTLE_SECONDS, f"cut {lost}"), (run.options.cut, "heal"):
+                    time.sleep(seconds)
+                    cluster.relay.command(command)
+                time.sleep(SETTLE_SECONDS)
+            finally:
+                done.set()
+        results.append({"cut off": lost, "gap s": max(gap.result() for gap in gaps)})
+        run.say(f"without {lost}: " + ", ".join(f"{gap.result():.1f} s" for gap in gaps))
+    cluster.stop(*cluster.nodes)
+    return {"columns": list(results[0]), "results": results}
+
+
 def bench(run: Any) -> Any:
+    if run.options.cut:
+        return measure_cuts(run)
     ours, peer = measure_ours(run), measure_postgres(run)
     round_trip_ms = 2 * run.options.delay_ms
     results = [{"survives": survives, "transaction": name, "region": region, "ours ms": here,
