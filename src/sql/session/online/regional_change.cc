@@ -85,8 +85,8 @@ class RegionalConversion {
       RETURN_IF_ERROR(SetDefault(*table_, layout_.column));
     for (const RegionFollower& follower : followers) {
       result.notices.push_back(FollowerNotice(follower.table->name(), table_->name(), follower.column));
-      if (follower.table->FindColumn(follower.column) >= 0 || extended_.contains(follower.table->id())) continue;
-      RETURN_IF_ERROR(AddColumn(*follower.table, follower.column));
+      if (follower.table->FindColumn(follower.column) >= 0) continue;
+      if (!extended_.contains(follower.table->id())) RETURN_IF_ERROR(AddColumn(*follower.table, follower.column));
       if (adds_column_) continue;
       if (layout_.copy != nullptr) return ChangedMeanwhile();
       if (!follower.table->descriptor.rules.empty()) return UnsupportedError("adding the region to a table with rules");
