@@ -10,9 +10,8 @@ namespace {
 
 // In the order of WorkloadKind.
 constexpr std::string_view kNativeWorkloads[] = {
-    "bank",      "register", "load",        "schema", "backup",     "archive",  "cache", "ledger", "reports",
-    "migration", "feed",     "publication", "cold",   "redis-jobs", "counters", "spans", "mixed",  "regions",
-    "residency"};
+    "bank", "register",    "load", "schema",     "backup",   "archive", "cache", "ledger",  "reports",  "migration",
+    "feed", "publication", "cold", "redis-jobs", "counters", "spans",   "mixed", "regions", "residency"};
 constexpr std::string_view kSuitePrefix = "sql-";
 
 StatusOr<std::string> ReadSqlFile(const std::string& path) {

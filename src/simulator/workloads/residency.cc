@@ -128,8 +128,7 @@ class ResidencyWorkload final : public Workload {
       if (!found.ok() || found->empty()) continue;  // a fault may have damaged the store
       if (kv::PlacementRule{.regions = kv::SplitLocations(table.regions)}.Allows(kv::Locality(ZoneOf(life.node))))
         has_found_inside_ = true;
-      else
-        report_.Violate(kResidencyRule, "node " + ToString(life.node) + " has " + table.name + " in " + *found);
+      else report_.Violate(kResidencyRule, "node " + ToString(life.node) + " has " + table.name + " in " + *found);
     }
   }
 
