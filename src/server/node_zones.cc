@@ -75,6 +75,7 @@ void NodeImpl::KeepRolesCurrent(const runtime::Context& context) {
   const auto is_distant = [this](const kv::NodeState& node) { return membership_->IsDistant(node.descriptor.node); };
   while (runtime_.scheduler().SleepFor(context, kUseInterval).ok()) {
     if (!ready_ || std::ranges::none_of(membership_->Nodes(), is_distant)) continue;
+    if (ORRERY_BUGGIFY(runtime_, "roles: an idle node does not renew its cache")) continue;
     IgnoreError(catalog_->FindAccessIn(context.WithTimeout(sql::pgwire::kAccessTimeout), sql::kDatabaseId).status(),
                 "a login reads the catalog itself");
   }
