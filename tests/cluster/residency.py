@@ -82,6 +82,7 @@ def load(cluster, session):
 
 
 def transactions(cluster, session):
+    session.query("CREATE PUBLICATION unrelated FOR TABLE plain")  # commits then record the order of their changes
     strict = f"UPDATE people SET n = n + 1 WHERE name IN ({VALUE} || 3, {VALUE} || 7);"
     plain = "UPDATE plain SET n = n + 1;"
     intents = "DECLARE c CURSOR FOR SELECT FROM plain; FETCH c;"
@@ -92,6 +93,7 @@ def transactions(cluster, session):
         session.query("COMMIT PREPARED 'p'")
     expect(session, f"SELECT n - 3 = (SELECT n FROM plain) FROM people WHERE name = {VALUE} || 3", "t")
     search(cluster, "transactions with other tables")
+    session.query("DROP PUBLICATION unrelated")
 
 
 def reports(run, cluster, session):

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/catalog/publications.h"
 #include "orrery/sql/types/stored_row.h"
@@ -29,7 +30,8 @@ kv::Span JournalsBefore(Timestamp time) {
 }
 
 void ChangeJournal::Add(const Table& table, JournalStep::Kind kind, std::string_view key, std::string_view value) {
-  if (is_abandoned_ || !IsPublishable(table)) return;
+  // R17: journals are stored in any region.
+  if (is_abandoned_ || !IsPublishable(table) || kv::ResidenceOf(table.descriptor.storage)) return;
   steps_.push_back({std::string(key), kind, std::string(value)});
   bytes_ += BytesOfStep(steps_.back());
   if (bytes_ > kJournalBytesMax) Abandon();
