@@ -109,21 +109,27 @@ def reports(run, cluster, session):
     session.query("COMMIT")
 
 
-def partitions(session):
+def partitions(run, session):
     session.query("CREATE TABLE sales (region text, note text) PARTITION BY LIST (region) WITH (residency = strict);"
                   "CREATE TABLE sales_eu PARTITION OF sales FOR VALUES IN ('eu') WITH (lease_region = 'eu');"
                   f"INSERT INTO sales VALUES ('eu', {VALUE}); CREATE TABLE loose (LIKE sales)")
     expect(session, "CREATE TABLE sales_us PARTITION OF sales FOR VALUES IN ('us')", "22023")
     expect(session, "ALTER TABLE sales ATTACH PARTITION loose DEFAULT", "42P17")
     expect(session, "ALTER TABLE sales_eu RESET (residency)", "42P17")
-    session.query(f"INSERT INTO loose VALUES ('ap', 'early'); ALTER TABLE loose SET ({STRICT})")
+    session.query("INSERT INTO loose VALUES ('ap', 'early'), ('ap', 'early'); ANALYZE loose")
+    common = "SELECT count(most_common_vals) FROM pg_stats WHERE tablename = 'loose'"
+    expect(session, common, "2")
+    session.query(f"ALTER TABLE loose SET ({STRICT})")
+    run.wait_until(lambda: outcome(session, common) == "0", 30, "earlier statistics lose their values")
     check(any("can remain" in notice for notice in session.notices), "no warning about the earlier rows")
     session.query(f"ALTER TABLE sales ATTACH PARTITION loose DEFAULT; INSERT INTO sales VALUES ('ap', {VALUE})")
-    expect(session, "SELECT count(*) FROM sales", "3")
+    expect(session, "SELECT count(*) FROM sales", "4")
     session.query(f"ALTER TABLE sales DETACH PARTITION sales_eu; TRUNCATE sales_eu;"
                   f"INSERT INTO sales_eu VALUES ('eu', {VALUE});"
                   f"CREATE MATERIALIZED VIEW notes WITH ({STRICT}) AS SELECT note FROM sales_eu;"
                   "REFRESH MATERIALIZED VIEW notes")
+    for change in "SET (regions = 'us')", "RESET (residency)":
+        expect(session, f"ALTER MATERIALIZED VIEW notes {change}", "0A000")
 
 
 def moved_row(run, cluster, session):
@@ -198,7 +204,7 @@ def test(run):
         load(cluster, session)
         transactions(cluster, session)
         reports(run, cluster, session)
-        partitions(session)
+        partitions(run, session)
         moved_row(run, cluster, session)
         copies(run, cluster, session)
         faults(run, cluster, session)

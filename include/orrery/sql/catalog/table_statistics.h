@@ -146,6 +146,11 @@ class StatisticsBook {
 // `database` outlives it.
 std::unique_ptr<StatisticsBook> NewStatisticsBook(kv::Database& database);
 
+// Removes common values and histograms, which a strict table must not have, because all regions store them (R17).
+void DropValues(TableStatistics& statistics);
+// The same for a table's stored record, in a transaction of its own.
+Status DropStoredValues(const runtime::Context& context, kv::Database& database, DescriptorId table);
+
 // Takes rows as they come and makes statistics of them: exact ones of few rows, of many by a sample. Not thread-safe.
 class StatisticsCollector {
  public:

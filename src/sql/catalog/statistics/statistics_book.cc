@@ -33,6 +33,16 @@ StatusOr<std::optional<Record>> ReadOne(const kv::Batch& batch, size_t i = 0) {
   return std::optional<Record>(std::move(record));
 }
 
+// The batch has read the present news first.
+StatusOr<StatisticsNews> AddToNews(const kv::Batch& batch, DescriptorId table) {
+  ASSIGN_OR_RETURN(const auto record, ReadOne<StatisticsNews>(batch));
+  StatisticsNews news = record.value_or(StatisticsNews());
+  ++news.version;
+  news.tables.push_back(table);
+  if (news.tables.size() > StatisticsNews::kTablesMax) news.tables.erase(news.tables.begin());
+  return news;
+}
+
 class Book final : public StatisticsBook {
  public:
   explicit Book(kv::Database& database) : database_(database) {}
@@ -116,11 +126,8 @@ class Book final : public StatisticsBook {
       summary.rows = found.rows;
       (found.by_itself != 0 ? summary.autoanalyzed : summary.analyzed) = found.analyzed;
       ++(found.by_itself != 0 ? summary.autoanalyze_count : summary.analyze_count);
-      ASSIGN_OR_RETURN(const auto record, ReadOne<StatisticsNews>(batch));
-      StatisticsNews news = record.value_or(StatisticsNews());
-      version = ++news.version;
-      news.tables.push_back(table);
-      if (news.tables.size() > StatisticsNews::kTablesMax) news.tables.erase(news.tables.begin());
+      ASSIGN_OR_RETURN(const StatisticsNews news, AddToNews(batch, table));
+      version = news.version;
       batch.Clear();
       batch.Put(StatisticsNewsKey(), wire::Encode(news));
       batch.Put(StatisticsKey(table), wire::Encode(found));
@@ -248,5 +255,32 @@ class Book final : public StatisticsBook {
 }  // namespace
 
 std::unique_ptr<StatisticsBook> NewStatisticsBook(kv::Database& database) { return std::make_unique<Book>(database); }
+
+void DropValues(TableStatistics& statistics) {
+  const auto drop = [](ColumnStatistics& column) {
+    column.common.clear();
+    column.common_parts.clear();
+    column.bounds.clear();
+  };
+  std::ranges::for_each(statistics.columns, drop);
+  std::ranges::for_each(statistics.derived, drop, &DerivedStatistics::values);
+}
+
+Status DropStoredValues(const runtime::Context& context, kv::Database& database, DescriptorId table) {
+  return database.RunTxn(context, "statistics", [&](kv::Txn& txn) -> Status {
+    kv::Batch batch;
+    batch.Get(StatisticsNewsKey(), kv::LockStrength::kExclusive);
+    batch.Get(StatisticsKey(table), kv::LockStrength::kExclusive);
+    RETURN_IF_ERROR(txn.Run(context, batch));
+    ASSIGN_OR_RETURN(auto stored, ReadOne<TableStatistics>(batch, 1));
+    if (!stored) return OkStatus();
+    DropValues(*stored);
+    ASSIGN_OR_RETURN(const StatisticsNews news, AddToNews(batch, table));
+    batch.Clear();
+    batch.Put(StatisticsNewsKey(), wire::Encode(news));
+    batch.Put(StatisticsKey(table), wire::Encode(*stored));
+    return txn.Run(context, batch);
+  });
+}
 
 }  // namespace orrery::sql

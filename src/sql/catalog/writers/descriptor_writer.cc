@@ -239,6 +239,7 @@ StatusOr<TablePtr> DescriptorWriter::Publish(const TablePtr& before, TableDescri
   RETURN_IF_ERROR(DependencyLocks(ddl_).Hold(before ? &before->descriptor : nullptr, after));
   if (ddl_.scope.temporary() != nullptr && ddl_.scope.temporary()->id && after.schema == ddl_.scope.temporary()->id)
     after.temporary = true;
+  if (before) RETURN_IF_ERROR(FollowResidency(ddl_, before->descriptor, after));
   RETURN_IF_ERROR(CheckResidency(after));
   if (before && before->descriptor.storage != after.storage && ddl_.scope.catalog().has_partitions())
     after.storage_changes = before->descriptor.storage_changes + 1;

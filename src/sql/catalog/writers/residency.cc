@@ -8,6 +8,7 @@
 
 #include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/placement_options.h"
+#include "orrery/sql/catalog/table_statistics.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 
@@ -59,6 +60,16 @@ Status CheckResidency(const TableDescriptor& relation) {
 
 bool ChangesResidence(const TableDescriptor& before, const TableDescriptor& after) {
   return ResidenceWantedBy(before) != ResidenceWantedBy(after);
+}
+
+Status FollowResidency(const DdlContext& ddl, const TableDescriptor& before, const TableDescriptor& after) {
+  if (before.storage == after.storage && ChangesResidence(before, after)) {
+    return UnsupportedError("changing the strict residency of \"" + after.name + "\" without a rewrite")
+        .WithHint("Create the relation again with the new parameters.");
+  }
+  const bool becomes_strict = !ResidencyOf(before.options).is_strict && ResidencyOf(after.options).is_strict;
+  if (!becomes_strict || ddl.scope.locking().is_trial) return OkStatus();
+  return DropStoredValues(ddl.context, ddl.scope.catalog().db(), after.id);
 }
 
 void InheritResidency(const TableDescriptor& parent, TableDescriptor& partition) {

@@ -19,6 +19,10 @@ Status CheckResidency(const TableDescriptor& relation);
 // Whether the options of `after` need another storage than those of `before`.
 bool ChangesResidence(const TableDescriptor& before, const TableDescriptor& after);
 
+// Checks that a change of the residence comes with a new storage. If the relation becomes strict, its statistics lose
+// their values at once, whether or not the transaction commits.
+Status FollowResidency(const DdlContext& ddl, const TableDescriptor& before, const TableDescriptor& after);
+
 // Copies the options of a strict parent to a new partition that lacks them.
 void InheritResidency(const TableDescriptor& parent, TableDescriptor& partition);
 // A partition of a strict table must be strict, and within its regions.

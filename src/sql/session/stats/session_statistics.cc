@@ -148,17 +148,6 @@ StatusOr<std::string> TableAnalyzer::Run(const ParsedVacuum& statement, ResultSi
   return std::string(statement.is_vacuum ? "VACUUM" : "ANALYZE");
 }
 
-// R17: statistics are stored in all regions.
-static void DropValues(TableStatistics& statistics) {
-  const auto drop = [](ColumnStatistics& column) {
-    column.common.clear();
-    column.common_parts.clear();
-    column.bounds.clear();
-  };
-  std::ranges::for_each(statistics.columns, drop);
-  std::ranges::for_each(statistics.derived, drop, &DerivedStatistics::values);
-}
-
 // A snapshot that turns out to be too old is exchanged for a later one.
 StatusOr<TableStatistics> TableAnalyzer::Read(const Table& table, const CompiledStatement& compiled,
                                               const std::vector<StatisticsCollector::Column>& columns, kv::Txn& txn,
