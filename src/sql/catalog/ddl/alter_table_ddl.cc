@@ -12,6 +12,7 @@
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/shown_expression.h"
 #include "sql/catalog/access/role_resolver.h"
@@ -341,7 +342,7 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
   return CheckResidencyOfFamily(ddl_, a.descriptor);
 }
 
-// ALTER TABLE … OWNER TO. Sequences that belong to columns go along.
+// ALTER TABLE … OWNER TO. Sequences that belong to columns go along, and so do the partitions of a regional table.
 Status AlterTableDdl::Apply(Alteration& a, const SetOwnerCommand& action) {
   ASSIGN_OR_RETURN(const AccessPtr access, ddl_.schemas.FindAccess(ddl_.context));
   const RoleResolver roles(*access, ddl_.scope.role());
@@ -370,6 +371,11 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOwnerCommand& action) {
   give(a.descriptor);
   for (const ColumnDescriptor& column : a.descriptor.columns)
     for (const DescriptorId sequence : column.sequences) RETURN_IF_ERROR(writer_.ChangeOther(sequence, give));
+  if (RegionColumnOf(a.descriptor) == nullptr) return OkStatus();
+  for (const ChildTable& child : a.descriptor.children) {
+    ASSIGN_OR_RETURN(const TablePtr partition, LoadRelative(ddl_, child.id));
+    if (OwnerOf(partition->descriptor) == old_owner) RETURN_IF_ERROR(writer_.ChangeOther(child.id, give));
+  }
   return OkStatus();
 }
 

@@ -90,7 +90,10 @@ class RegionalConversion {
       if (adds_column_) continue;
       if (layout_.copy != nullptr) return ChangedMeanwhile();
       if (!follower.table->descriptor.rules.empty()) return UnsupportedError("adding the region to a table with rules");
-      if (run == RegionalRun::kReal) RETURN_IF_ERROR(FillFromParent(follower));
+      if (run == RegionalRun::kTrial) continue;
+      RETURN_IF_ERROR(FillFromParent(follower));
+      RETURN_IF_ERROR(parts_.names.Refresh());
+      parts_.catalog.Get();  // the catalog has acted as the follower's owner, and this restores the session's role
     }
     RETURN_IF_ERROR(ddl.Partition(table_->id(), layout_, followers));
     // Where both columns are new, all rows on both sides have the same region.
