@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "orrery/kv/api/index_of_key.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 
@@ -14,6 +16,11 @@ namespace {
 // Limits the series whose labels are statements or processes.
 constexpr size_t kSubjectsMax = 5;
 constexpr size_t kLockKeyBytesMax = 48;  // enough to find the table
+
+// R17: every node stores the history of its own sessions' waits.
+std::string StoredPartOf(std::string_view key) {
+  return std::string(kv::ResidenceOfData(key) ? kv::IndexOfKey(key) : key.substr(0, kLockKeyBytesMax));
+}
 
 constexpr std::pair<const char*, const char*> kSignalHelp[] = {
     {"orrery_kv_hot_key_requests_per_second", "Requests for a key that dominates the cluster's load."},
@@ -222,7 +229,7 @@ void Signals::UpdateBlockers(const runtime::Context& context, sql::SessionFactor
                              own->query_started,
                              own->pid,
                              double(now - own->query_started) / 1000,
-                             lock.key.substr(0, kLockKeyBytesMax),
+                             StoredPartOf(lock.key),
                              int32_t(pid)});
     }
   }

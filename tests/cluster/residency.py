@@ -4,6 +4,7 @@
 import os
 import pathlib
 import shutil
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import run as run_module
@@ -146,6 +147,23 @@ def moved_row(run, cluster, session):
     search(cluster, "a row has moved")
 
 
+def lock_wait(run, cluster, session):
+    update = f"UPDATE people SET n = n WHERE name = {VALUE} || 9"
+    recorded = "SELECT FROM orrery.lock_history WHERE relation::text LIKE 'people%'"
+    session.query(f"BEGIN; {update}")
+    with cluster.session(1) as waiter, cluster.session(1) as watcher, ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(waiter.query, update)
+        try:
+            run.wait_until(lambda: watcher.rows(recorded), 30, "the wait is recorded", 0.3)
+        finally:
+            session.query("COMMIT")
+        waiting.result()
+    cluster.stop(1, by=signal.SIGTERM)  # it stores its history
+    search(cluster, "a wait for a lock")
+    cluster.start(1)
+    cluster.await_ready(1)
+
+
 def copies(run, cluster, session):
     def dbctl(status, *words):
         return suite.dbctl(run, status, *words, "--host", cluster.rpc(1))
@@ -206,6 +224,8 @@ def test(run):
         reports(run, cluster, session)
         partitions(run, session)
         moved_row(run, cluster, session)
+        lock_wait(run, cluster, session)
+    with cluster.session(1) as session:
         copies(run, cluster, session)
         faults(run, cluster, session)
     salvage(run, cluster)

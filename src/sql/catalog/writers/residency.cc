@@ -9,6 +9,7 @@
 #include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/table_statistics.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/partitions/inherited_parts.h"
 
