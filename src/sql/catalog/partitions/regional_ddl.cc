@@ -102,6 +102,10 @@ Status CheckFollower(const DdlContext& ddl, const RegionFollower& follower) {
   if (const Status status = CheckMayFollowRegion(is_full, follower.key.on_update); !status.ok())
     return status.WithDetail("It is " + named + ".");
   const int ordinal = table.FindColumn(follower.column);
+  // The new column would be merged with one of a child, whose values the foreign key does not constrain.
+  if (ordinal < 0 && !table.descriptor.is_partitioned() && !table.descriptor.children.empty())
+    return UnsupportedError("adding the region to a table with inheritance children")
+        .WithHint("Add column \"" + follower.column + "\" to \"" + table.name() + "\" first.");
   if (ordinal < 0 || follower.key.parent == table.id()) return OkStatus();
   const ColumnDescriptor& column = table.columns()[size_t(ordinal)];
   RETURN_IF_ERROR(CheckRegionColumn(table, column));
