@@ -153,7 +153,8 @@ def logins_stay_local(run, cluster):
 
 def never_stale(sessions):
     for price, writer in enumerate(sessions * 2):
-        writer.query(f"UPDATE products SET price = {price} WHERE id = 5")
+        writer.query(f"BEGIN ISOLATION LEVEL {LEVELS[price // 2]}; SELECT FROM products WHERE id = 5;"
+                     f"UPDATE products SET price = {price} WHERE id = 5; COMMIT")
         for reader, level in zip(sessions, LEVELS[price % 3:] + LEVELS):
             reader.query(f"BEGIN ISOLATION LEVEL {level}")
             expect(reader, "SELECT price FROM products WHERE id = 5", str(price))

@@ -149,7 +149,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
   } else {
     ForgetLocks();
   }
-  if (GetError<RangeKeyMismatchError>(status)) {  // more than one range's
+  if (NeedsIntents(status)) {
     std::vector<Request> confirmed;
     buffer_.AppendConfirmed(confirmed);
     if (env_.MayStage(request_.header, batch.requests) && env_.MayStage(request_.header, confirmed))
@@ -200,6 +200,9 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
     return LostLock(status, txn().meta);
   };
   if (left_locks_ && !left_only_row_locks_) return commit_on_many_ranges();  // earlier writes may be anywhere
+  // Each attempt to write a global table lands in the future, where no earlier refresh can have reached.
+  if (request_.header.writes_global_tables && isolation_ == IsolationLevel::kSerializable && !MayMoveReads())
+    return commit_on_many_ranges();
   std::get<EndTxnRequest>(request_.requests.emplace_back(EndRequest())).resolves = left_locks_;
   if (isolation_ != IsolationLevel::kSerializable) txn().meta.write_ts.Forward(env_.clock.Now());
   request_.header.wait = WaitPolicy::kBlock;
@@ -221,7 +224,7 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
     VoidRequests();
     return CommitInTwoPhases(context);
   }
-  if (GetError<RangeKeyMismatchError>(status)) {  // more than one range's
+  if (NeedsIntents(status)) {
     write_sequences_.pop_back();
     request_.requests.pop_back();
     return commit_on_many_ranges();

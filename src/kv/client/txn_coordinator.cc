@@ -18,6 +18,8 @@ namespace orrery::kv {
 namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
+constexpr int kOutrunCommitsMax = 4;
+constexpr std::string_view kOutrunDetail = "Reads by others keep moving its writes to later timestamps.";
 
 bool IsToConfirm(const Request& request) {
   const auto* get = std::get_if<GetRequest>(&request);
@@ -398,6 +400,11 @@ Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch,
   return OkStatus();
 }
 
+bool NeedsIntents(const Status& status) {
+  const auto* const retry = GetError<TxnRetryError>(status);
+  return GetError<RangeKeyMismatchError>(status) != nullptr || (retry != nullptr && retry->detail == kOutrunDetail);
+}
+
 // Sends request_ until it is answered, moving the timestamps up where that is sound.
 Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces,
                                       BatchResponse& response) {
@@ -437,6 +444,11 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
       ORRERY_PROBE(context.runtime(), "client: a write is repeated after a lost response");
     } else if (Status s = Recover(context, status); !s.ok()) {
       status = std::move(s);
+      break;
+    } else if (commits && retry && retry->reason == RetryReason::kSerializable &&
+               (request_.header.writes_global_tables || resends + 1 >= kOutrunCommitsMax)) {
+      ORRERY_PROBE(context.runtime(), "client: a commit is outrun by reads");
+      status = RetryError(RetryReason::kSerializable, txn().meta, txn().meta.write_ts, std::string(kOutrunDetail));
       break;
     }
     status = OkStatus();

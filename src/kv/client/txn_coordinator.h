@@ -62,6 +62,9 @@ enum class LockScope : uint8_t { kAnyRanges, kOnePhase };
 
 // The transaction has no record, and none can be made for it any more (T16).
 bool IsRecordGone(const Status& status);
+// A commit with writes had no effect, but its writes can still be sent as intents: they belong to several ranges, or
+// every attempt lands above the timestamp to which the reads were refreshed.
+bool NeedsIntents(const Status& status);
 // Why the transaction has to begin anew.
 Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::string detail = "");
 inline constexpr int kRenamesMax = 8;  // of a transaction whose record is gone

@@ -82,10 +82,12 @@ class RegionsWorkload final : public Workload {
     SqlAnswer orphans;
     const Status read = cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) -> Status {
       SqlClient client(env);
+      RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM prices; UPDATE prices SET n = n "
+                                 "WHERE id = 0; COMMIT"));
       RETURN_IF_ERROR(client.Run(kReadAll, values));
       return client.Run("SELECT product::text FROM orders EXCEPT SELECT id::text FROM products", orphans);
     });
-    if (!read.ok()) return report_.Violate("the tables can be read when all is quiet", read.ToString());
+    if (!read.ok()) return report_.Violate("the tables can be used when all is quiet", read.ToString());
     for (const std::string& product : orphans.rows) report_.Violate(kParentRule, "product " + product + " is missing");
     for (size_t id = 0; id < kPrices; ++id) {
       const Price& price = prices_.at(id);
@@ -149,6 +151,10 @@ class RegionsWorkload final : public Workload {
     if (env.rng.Percent(30)) {  // the cursor turns the write into an intent
       RETURN_IF_ERROR(client.Run("BEGIN; " + commit + "; DECLARE c CURSOR FOR SELECT FROM prices; FETCH c"));
       RETURN_IF_ERROR(Think(env));
+      commit = "COMMIT";
+    } else if (env.rng.Percent(50)) {
+      RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(env.rng.Below(kLevels.size())) +
+                                 "; SELECT FROM prices WHERE id = " + std::to_string(id) + "; " + commit));
       commit = "COMMIT";
     }
     Price& price = prices_.at(id);
