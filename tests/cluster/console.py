@@ -135,9 +135,13 @@ def regions(run, browser):
         cluster.add(f"--locality=region={region},zone=a")
     with cluster.session(1) as session:
         session.query("CREATE TABLE shop (id int PRIMARY KEY) WITH (lease_region = 'us')")
+    for number in cluster.nodes:
+        with cluster.session(number) as session:
+            session.query("TABLE shop")
     browser.log_in(f"http://127.0.0.1:{cluster.nodes[1].port + 200}")
     browser.open("regions", "Round trip to us", "lease_region=us", "ap, eu, us")
-    run.wait_until(lambda: "–" not in browser.text(), 30, "all latencies are shown", 0.5)
+    # A region of one node has no round trip to itself.
+    run.wait_until(lambda: browser.text().count("–") == len(cluster.nodes), 30, "all latencies are shown", 0.5)
     browser.inspect("regions")
     cluster.stop(*cluster.nodes)
 
