@@ -3,7 +3,6 @@
 
 import os
 import pathlib
-import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -198,19 +197,35 @@ def faults(run, cluster, session):
     search(cluster, "faults and repairs")
 
 
-def salvage(run, cluster):
-    cluster.stop(1, 2, 3, 4)
-    for number in 1, 2:
+def salvage(run, cluster, *survivors):
+    cluster.stop(*cluster.running())
+    for number in survivors:
         cluster.nodes[number].log.write_text("")
         cluster.start(number, "--recovery")
         run.wait_until(lambda: "Recovery mode" in cluster.nodes[number].log.read_text(), 30, "recovery mode")
-    shutil.rmtree(cluster.nodes[3].store)
-    suite.dbctl(run, 0, "dr", "plan", "--host", cluster.rpc(1))
-    suite.dbctl(run, 0, "dr", "run", "--yes", "--host", cluster.rpc(1))
+    for words in ("plan",), ("run", "--yes"):
+        suite.dbctl(run, 0, "dr", *words, f"--plan=plan{len(survivors)}.json", "--host", cluster.rpc(1))
+
+
+def partial_loss(run, cluster):
+    salvage(run, cluster, 1, 2)
     with cluster.session(1) as session:
         expect(session, "SELECT count(*) FROM people", str(ROWS + 1))
         session.query(f"DELETE FROM people WHERE n = 5; ALTER TABLE people SPLIT AT VALUES ({VALUE} || 55)")
     search(cluster, "a salvage")
+
+
+def loss_of_region(run, cluster):
+    insert = f"INSERT INTO people VALUES ({VALUE}) RETURNING 1"
+    salvage(run, cluster, 1)
+    with cluster.session(1) as session:
+        cluster_id = suite.dbctl(run, 0, "cluster", "status", "--host", cluster.rpc(1))["cluster"]
+        expect(session, insert, "55000")
+        expect(session, f"ALTER TABLE people SPLIT AT VALUES ({VALUE})", "55000")
+        for zone in "abc":
+            cluster.add(f"--locality=region=eu,zone={zone}", f"--cluster={cluster_id}")
+        run.wait_until(lambda: outcome(session, insert) == "1", 30, "new nodes of the region take the table", 0.3)
+    search(cluster, "the loss of the region")
 
 
 def test(run):
@@ -228,7 +243,8 @@ def test(run):
     with cluster.session(1) as session:
         copies(run, cluster, session)
         faults(run, cluster, session)
-    salvage(run, cluster)
+    partial_loss(run, cluster)
+    loss_of_region(run, cluster)
     cluster.stop(*cluster.running())
 
 

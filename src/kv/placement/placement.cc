@@ -19,7 +19,9 @@ PlacementAction ReplaceLost(const RangeLayout& layout, NodeId self, const Placem
     const PlacementNode& node = layout.NodeOf(replica.node);
     if (node.stays()) continue;
     if (!replica.votes()) return {.remove = replica};
-    if (const PlacementNode* target = layout.FindTarget(replica.node)) return layout.Add(*target, replica);
+    // The only voter has the lease, and cannot leave until another can take that.
+    if (const PlacementNode* target = layout.FindTarget(replica.node))
+      return range.VoterCount() == 1 ? layout.Add(*target) : layout.Add(*target, replica);
     if (node.retired && !node.live && may_shrink) return {.remove = replica};
   }
   for (const NodeId node : question.damaged) {

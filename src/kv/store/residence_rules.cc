@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/residence.h"
 
@@ -34,12 +35,13 @@ Status CheckMayAddReplica(const PlacementPolicy* placement, const RangeDescripto
                                  ToString(range.range));
 }
 
-Status CheckResidenceMaySplit(const RangeDescriptor& range, std::string_view key) {
+Status CheckResidenceMaySplit(const PlacementPolicy* placement, const RangeDescriptor& range, std::string_view key) {
   if (ResidenceAround(key) && !ResidenceOfData(key) && !IsResidenceBorder(key))
     return InvalidArgumentError("the range that locates strict tables is never split");
   const auto border = MissingBorder(range.start, range.end, key);
   if (border && *border != key) return InvalidArgumentError("no strict table has this key");
-  return OkStatus();
+  const bool has_values = ResidenceOfData(key) && IndexOfKey(key) != key;
+  return has_values ? CheckMayStoreResidentRows(placement, range) : OkStatus();
 }
 
 }  // namespace orrery::kv

@@ -15,6 +15,6 @@ bool LocksResidentRows(const BatchRequest& request);
 // `placement` may be null, which knows no node of any residence.
 Status CheckMayStoreResidentRows(const PlacementPolicy* placement, const RangeDescriptor& range);
 Status CheckMayAddReplica(const PlacementPolicy* placement, const RangeDescriptor& range, NodeId node);
-Status CheckResidenceMaySplit(const RangeDescriptor& range, std::string_view key);
+Status CheckResidenceMaySplit(const PlacementPolicy* placement, const RangeDescriptor& range, std::string_view key);
 
 }  // namespace orrery::kv
