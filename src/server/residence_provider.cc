@@ -34,7 +34,10 @@ Status ResidenceProvider::CheckNodes(const kv::Residence& wanted) const {
   }
   const auto inside = size_t(std::ranges::count_if(
       nodes, [&](const kv::PlacementNode& node) { return node.accepts() && IsInResidence(wanted, node); }));
-  const size_t needed = placement_.VotersWanted();
+  // R10: a range that has to move passes through two voters only on its way to three.
+  const bool must_move = std::ranges::any_of(
+      nodes, [&](const kv::PlacementNode& node) { return !node.retired && !IsInResidence(wanted, node); });
+  const size_t needed = must_move ? kv::PlacementRule().voters : placement_.VotersWanted();
   if (inside >= needed) return OkStatus();
   return {Code::kFailedPrecondition, "55000",
           "strict residency in " + LocationsText(wanted) + " needs " + std::to_string(needed) +
