@@ -1,5 +1,6 @@
 #include "server/rule_keeper.h"
 
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/placement_options.h"
 
 namespace orrery::server {
@@ -14,6 +15,13 @@ std::vector<kv::Span> GlobalSpansOf(const kv::SpanRules& rules) {
     if (one.rule.is_global) spans.push_back(one.span);
   }
   return spans;
+}
+
+StatusOr<bool> HasResidences(const runtime::Context& context, kv::Database& database) {
+  kv::Batch read;
+  read.Get(kv::ClusterKey(kv::kResidencesRecord));
+  RETURN_IF_ERROR(database.Read(context, read));
+  return std::get<kv::GetResponse>(read.responses[0]).value.has_value();
 }
 
 }  // namespace
@@ -41,12 +49,21 @@ StatusOr<kv::RuleMap> RuleKeeper::Read(const runtime::Context& context) {
 void RuleKeeper::Run(const runtime::Context& context) {
   using Signs = std::vector<std::tuple<bool, int64_t, Timestamp>>;
   Signs seen;
+  bool has_residences = false;
   std::shared_ptr<const kv::SpanRules> rules;
   while (context.runtime().scheduler().SleepFor(context, kRuleInterval).ok()) {
     Signs signs;
     for (const kv::NodeState& node : membership_.Nodes())
       signs.emplace_back(node.live, node.descriptor.started_at_ns, node.load.rules_changed);
-    if (signs.size() == 1 || !version_.IsActive(kv::Feature::kZones)) continue;
+    if (!version_.IsActive(kv::Feature::kZones)) continue;
+    // A single node can place nothing, but must know whether it may store strict tables.
+    const bool is_alone = signs.size() == 1;
+    if (is_alone && !has_residences && signs != seen) {
+      const StatusOr<bool> found = HasResidences(context.WithTimeout(kRuleReadTimeout), database_);
+      has_residences = found.ok() && *found;
+      if (found.ok() && !*found) seen = signs;
+    }
+    if (is_alone && !has_residences) continue;
     if (is_outdated_.exchange(false) || signs != seen) {
       seen = std::move(signs);
       if (const auto loaded = Load(context.WithTimeout(kRuleReadTimeout)); loaded.ok()) {
@@ -56,7 +73,7 @@ void RuleKeeper::Run(const runtime::Context& context) {
       }
     }
     if (rules) placement_.SetRules(rules);
-    if (rules && version_.IsActive(kv::Feature::kStandingLeases)) global_spans_.Set(GlobalSpansOf(*rules));
+    if (rules && !is_alone && version_.IsActive(kv::Feature::kStandingLeases)) global_spans_.Set(GlobalSpansOf(*rules));
   }
 }
 

@@ -8,7 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import run as run_module
 from harness import suite
+from harness.lone_node import LoneNode
 from harness.run import check
+from harness.wire import Session
 from harness.zones import ZonedCluster, expect, outcome
 
 MARKER = "qzmarkerxj"
@@ -148,7 +150,7 @@ def moved_row(run, cluster, session):
 
 def lock_wait(run, cluster, session):
     update = f"UPDATE people SET n = n WHERE name = {VALUE} || 9"
-    recorded = "SELECT FROM orrery.lock_history WHERE relation::text LIKE 'people%'"
+    recorded = "SELECT FROM orrery.lock_history WHERE relation_name LIKE '%people%'"
     session.query(f"BEGIN; {update}")
     with cluster.session(1) as waiter, cluster.session(1) as watcher, ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(waiter.query, update)
@@ -208,10 +210,11 @@ def salvage(run, cluster, *survivors):
 
 
 def partial_loss(run, cluster):
-    salvage(run, cluster, 1, 2)
+    salvage(run, cluster, 1, 2, 3)
     with cluster.session(1) as session:
         expect(session, "SELECT count(*) FROM people", str(ROWS + 1))
         session.query(f"DELETE FROM people WHERE n = 5; ALTER TABLE people SPLIT AT VALUES ({VALUE} || 55)")
+        cluster.await_placement(session)  # node 1 then has the system ranges, for the next salvage
     search(cluster, "a salvage")
 
 
@@ -228,7 +231,18 @@ def loss_of_region(run, cluster):
     search(cluster, "the loss of the region")
 
 
+def single_node(run):
+    node = LoneNode(run, "alone")
+    for region, result in ("eu", "1"), ("us", "55000"):
+        node.start(f"--locality=region={region}")
+        with Session(node.port, timeout=60) as session:
+            session.query(f"CREATE TABLE IF NOT EXISTS people (n int) WITH ({STRICT})")
+            expect(session, "INSERT INTO people VALUES (1) RETURNING n", result)
+        node.stop()
+
+
 def test(run):
+    single_node(run)
     cluster = ZonedCluster(run)
     for number in range(1, 7):
         cluster.add(f"--locality=region={'eu' if number in INSIDE else 'us'},zone=z{number}", "--repair-delay=3")

@@ -178,6 +178,8 @@ Status RangeChanger::AdminSplit(const runtime::Context& context, const ReplicaPt
   if (std::string_view(key) < kTableDataStart) return InvalidArgumentError("the first range is never split");
   // The range of the anchor answers for the whole index when the archive asks what has changed.
   if (IsColdKey(key)) return InvalidArgumentError("rows in cold storage cannot be split into ranges");
+  if (ResidenceOfData(key) && !IsResidenceBorder(key))
+    RETURN_IF_ERROR(AwaitResidencyOfOnlyVoter(context, deps().placement, *descriptor));
   RETURN_IF_ERROR(CheckResidenceMaySplit(deps().placement, *descriptor, key));
   if (!descriptor->IsSettled()) return AbortedError("the range is changing its replicas");
   ASSIGN_OR_RETURN(const RangeId id, AllocateRangeId(context));

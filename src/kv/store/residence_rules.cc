@@ -6,6 +6,7 @@
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/residence.h"
+#include "orrery/runtime/runtime.h"
 
 namespace orrery::kv {
 
@@ -16,7 +17,7 @@ bool LocksResidentRows(const BatchRequest& request) {
 }
 
 // Tables are created only in a residence that is in place, so this fails only after a salvage or a change of a
-// node's locality. A node that has not read the rules yet relies on that.
+// node's locality. A range of several voters relies on that until its node has read the rules.
 Status CheckMayStoreResidentRows(const PlacementPolicy* placement, const RangeDescriptor& range) {
   const auto is_outside = [&](const ReplicaDescriptor& replica) {
     return placement != nullptr && placement->Residency(range, replica.node) == NodeResidency::kOutside;
@@ -26,6 +27,22 @@ Status CheckMayStoreResidentRows(const PlacementPolicy* placement, const RangeDe
   return Status(Code::kInvalidArgument, "55000",
                 "range " + ToString(range.range) + " of a strict table has a replica outside the table's regions")
       .WithHint("Writes resume when the replica has moved. See orrery.placement_violations.");
+}
+
+bool AwaitsResidency(const PlacementPolicy* placement, const RangeDescriptor& range) {
+  return placement != nullptr && range.VoterCount() == 1 &&
+         placement->Residency(range, range.replicas.front().node) == NodeResidency::kUnknown;
+}
+
+Status AwaitResidencyOfOnlyVoter(const runtime::Context& context, const PlacementPolicy* placement,
+                                 const RangeDescriptor& range) {
+  constexpr Duration kPoll = 50ms;
+  constexpr int kPollsMax = 400;
+  for (int polls = 0; AwaitsResidency(placement, range); ++polls) {
+    if (polls == kPollsMax || !context.runtime().scheduler().SleepFor(context, kPoll).ok())
+      return UnavailableError("the node has not yet read the regions of strict range " + ToString(range.range));
+  }
+  return OkStatus();
 }
 
 Status CheckMayAddReplica(const PlacementPolicy* placement, const RangeDescriptor& range, NodeId node) {

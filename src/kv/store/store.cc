@@ -224,8 +224,11 @@ BatchResponse StoreImpl::Send(const runtime::Context& context, const BatchReques
 }
 
 BatchResponse StoreImpl::SendTo(Replica& replica, const runtime::Context& context, const BatchRequest& request) {
-  if (LocksResidentRows(request) && replica.OwnsLease()) {
-    const Status allowed = CheckMayStoreResidentRows(deps_.placement, *replica.descriptor());
+  // Another replica refers the request to the leaseholder. An only voter is about to acquire the lease.
+  if (const auto range = LocksResidentRows(request) ? replica.descriptor() : nullptr;
+      range && (replica.OwnsLease() || range->VoterCount() == 1)) {
+    Status allowed = AwaitResidencyOfOnlyVoter(context, deps_.placement, *range);
+    if (allowed.ok()) allowed = CheckMayStoreResidentRows(deps_.placement, *range);
     if (!allowed.ok()) return {.error = FromStatus(allowed), .now = deps_.clock.Peek()};
   }
   const WriteAdmission::Ticket ticket(admission_, context, request);

@@ -134,7 +134,8 @@ BatchResponse JointCommits::Commit(const runtime::Context& context, const BatchR
                                    const PlacementPolicy* placement) {
   std::vector<CommitPart> parts = CutByRange(request);
   const auto is_misplaced = [&](const CommitPart& part) {
-    return LocksResidentRows(part.batch) && !CheckMayStoreResidentRows(placement, *part.descriptor).ok();
+    return LocksResidentRows(part.batch) && (AwaitsResidency(placement, *part.descriptor) ||
+                                             !CheckMayStoreResidentRows(placement, *part.descriptor).ok());
   };
   if (parts.empty() || std::ranges::any_of(parts, is_misplaced)) return Refused(NotTogether());
   const WriteAdmission::Ticket ticket(admission_, context, request);
