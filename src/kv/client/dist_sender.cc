@@ -150,6 +150,8 @@ BatchResponse DistSender::RoutePage(const runtime::Context& context, BatchReques
 BatchResponse DistSender::CommitTogether(const runtime::Context& context, BatchRequest& request) {
   BatchResponse refused;
   refused.error = KvError{RangeKeyMismatchError{}, std::nullopt};
+  // Each part on a global table lands in the future, so the parts would never agree on a timestamp.
+  if (request.header.writes_global_tables) return refused;
   request.header.gateway = options_.node;
   const NodeId leader = LeaseholderOfAll(request);
   const bool is_on = options_.joint_entries && (!version_ || version_->IsActive(Feature::kJointEntries));
