@@ -161,6 +161,20 @@ def never_stale(sessions):
             reader.query("COMMIT")
 
 
+def waiter_comes_first(run, holder, waiter, watcher):
+    """The holder asks for the row again at once, while the waiter's lock is still being announced to other regions."""
+    lock = "BEGIN; SELECT FROM products WHERE id = 6 FOR UPDATE;"
+    holder.query(f"{lock} UPDATE products SET price = 1 WHERE id = 6")
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(waiter.query, f"{lock} UPDATE products SET price = 2 WHERE id = 6; COMMIT")
+        run.wait_until(lambda: watcher.rows("SELECT FROM pg_locks WHERE NOT granted"), 30, "the second lock waits")
+        holder.query("COMMIT; BEGIN")
+        price = holder.value("SELECT price FROM products WHERE id = 6 FOR UPDATE")
+        holder.query("COMMIT")
+        waiting.result()
+    check(price == "2", "a waiter has lost its turn to the former holder")
+
+
 def deleted_parent(run, buyer, seller):
     """A local check takes no lock unless its lease has lapsed, so the order gives way to the deletion."""
     _, order, _, _ = order_of("eu")
@@ -243,6 +257,7 @@ def test(run):
     other_work_stays_local(run, cluster)
     sequence_stays_local(run, cluster)
     never_stale(sessions)
+    waiter_comes_first(run, *sessions)
     deleted_parent(run, sessions[0], sessions[1])
     waits_for_parent(run, cluster)
     for session, region in zip(sessions, REGIONS):
