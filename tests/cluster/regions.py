@@ -175,6 +175,19 @@ def waiter_comes_first(run, holder, waiter, watcher):
     check(price == "2", "a waiter has lost its turn to the former holder")
 
 
+def rivals_finish(cluster):
+    """Each statement reads the rows that the others write."""
+    def write(number):
+        with cluster.session(number) as session:
+            session.query("SET default_transaction_isolation = serializable")
+            for _ in range(2):
+                session.query(f"UPDATE products SET price = price + 1 WHERE id = {10 + number} "
+                              "AND (SELECT sum(price) FROM products WHERE id BETWEEN 10 AND 20) IS NOT NULL")
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(write, (1, 2, 3)))
+
+
 def deleted_parent(run, buyer, seller):
     """A local check takes no lock unless its lease has lapsed, so the order gives way to the deletion."""
     _, order, _, _ = order_of("eu")
@@ -258,6 +271,7 @@ def test(run):
     sequence_stays_local(run, cluster)
     never_stale(sessions)
     waiter_comes_first(run, *sessions)
+    rivals_finish(cluster)
     deleted_parent(run, sessions[0], sessions[1])
     waits_for_parent(run, cluster)
     for session, region in zip(sessions, REGIONS):

@@ -19,6 +19,7 @@ namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
 constexpr int kOutrunCommitsMax = 4;
+constexpr int kPauseDoublingsMax = 4;
 constexpr std::string_view kOutrunDetail = "Reads by others keep moving its writes to later timestamps.";
 
 bool IsToConfirm(const Request& request) {
@@ -583,12 +584,21 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   const auto* retry = GetError<TxnRetryError>(retry_error);
   if (!retry) return InternalError("Restart needs a TxnRetryError");
   if (state_ == State::kFinished || state_ == State::kFailed) return CheckUsable();
-  if (state_ == State::kAborted || state_ == State::kGaveUp || retry->aborted()) {
+  // Writes to global tables take so long that rivals overlap, and each one's intents would fail the others' refreshes
+  // in every epoch. They therefore give up their locks, and return at different times.
+  const bool gives_way =
+      request_.header.writes_global_tables && left_locks_ && isolation_ == IsolationLevel::kSerializable;
+  if (state_ == State::kAborted || state_ == State::kGaveUp || retry->aborted() || gives_way) {
     Release(context, TxnStatus::kAborted);
     const Timestamp not_below = retry->retry_ts;
+    Status paused;
+    if (gives_way) {
+      const uint64_t pause_max = uint64_t(kStandingMargin.count()) << std::min(++ways_given_, kPauseDoublingsMax);
+      paused = context.runtime().scheduler().SleepFor(context, Duration(int64_t(env_.random.Below(pause_max))));
+    }
     Reset();
     MoveTo(not_below);
-    return OkStatus();
+    return paused;
   }
   // The same transaction in its next epoch: what it wrote is void, its locks still keep others out (T9).
   if (!Planted(PlantedBug::kRestartsInSameEpoch)) txn().meta.epoch += 1;

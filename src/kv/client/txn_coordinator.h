@@ -231,6 +231,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   uint32_t last_sequence_ = 0;
   std::vector<uint32_t> write_sequences_;  // of batches with writes that were not rolled back
   WriteBuffer buffer_;
+  int ways_given_ = 0;                     // restarts that have released the locks on global tables
   bool left_locks_ = false;  // intents or replicated locks stand, of this or an earlier epoch
   bool left_only_row_locks_ = false;  // and all of these are locks on users' rows, such as those of FOR UPDATE
   SpanSet locks_;

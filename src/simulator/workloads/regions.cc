@@ -156,6 +156,9 @@ class RegionsWorkload final : public Workload {
       RETURN_IF_ERROR(client.Run(std::string("BEGIN ISOLATION LEVEL ") + kLevels.at(env.rng.Below(kLevels.size())) +
                                  "; SELECT FROM prices WHERE id = " + std::to_string(id) + "; " + commit));
       commit = "COMMIT";
+    } else if (env.rng.Percent(50)) {  // the server restarts it until it commits
+      RETURN_IF_ERROR(client.Run("SET default_transaction_isolation = serializable"));
+      commit += " AND (SELECT sum(n) FROM prices) >= 0";
     }
     Price& price = prices_.at(id);
     ++price.unknown;
