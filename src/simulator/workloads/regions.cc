@@ -82,8 +82,9 @@ class RegionsWorkload final : public Workload {
     SqlAnswer orphans;
     const Status read = cluster.RunOn(NodeId(1), "check", [&](ClientEnv& env) -> Status {
       SqlClient client(env);
-      RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM prices; UPDATE prices SET n = n "
-                                 "WHERE id = 0; COMMIT"));
+      RETURN_IF_ERROR(
+          client.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM prices; UPDATE prices SET n = n "
+                     "WHERE id = 0; COMMIT"));
       RETURN_IF_ERROR(client.Run(kReadAll, values));
       return client.Run("SELECT product::text FROM orders EXCEPT SELECT id::text FROM products", orphans);
     });
