@@ -20,7 +20,10 @@ Status FailIfPresent(const Evaluation& e, const std::string& key, const Status& 
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status) {
   const bool keeps_snapshot = e.txn != nullptr && e.txn->isolation == kRepeatableReadLevel;
   if (!keeps_snapshot || status.payload<storage::WriteTooOldError>() == nullptr) return status;
-  ASSIGN_OR_RETURN(auto newest, storage::MvccGet(e.overlay, key, Timestamp::Max()));
+  // The write has met no other transaction's intent, but may have one of its own that was rolled back.
+  storage::MvccReadOptions committed;
+  committed.lock_policy = storage::LockPolicy::kInconsistent;
+  ASSIGN_OR_RETURN(auto newest, storage::MvccGet(e.overlay, key, Timestamp::Max(), committed));
   if (!newest) return status;  // it was taken and given up again
   return ToStatus(KvError{ConditionFailedError{std::string(key), std::move(newest->value)}, std::nullopt});
 }
