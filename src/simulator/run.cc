@@ -119,7 +119,8 @@ class Run {
     // Delay makes offsets look larger than they are, so that clocks well within the bound may seem beyond it.
     cluster.disks_lie = faults.lying_disk;
     cluster.has_twins = faults.twin;
-    const bool uses_regions = options.workload == WorkloadKind::kRegions || options.workload == WorkloadKind::kResidency;
+    const bool uses_regions =
+        options.workload == WorkloadKind::kRegions || options.workload == WorkloadKind::kResidency;
     cluster.has_zones = (faults.zones || uses_regions) && options.stack == NodeStack::kServer;
     if (faults.bad_blocks) {
       cluster.version_cache_bytes = 4 << 10;  // nearly all is read from the store

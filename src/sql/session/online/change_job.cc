@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kStepRetryPause = 500ms;
 // How long statements queue behind one attempt to switch to the table's copy. Between distant regions a lock takes
-// longer even if nobody is in its way, so an attempt gets as long as the last change of the descriptor took.
+// longer even without a conflict, so an attempt gets as long as the last change of the descriptor took.
 constexpr Duration kSwitchPatience = 750ms;
 constexpr Duration kSwitchPatienceMax = 5s;
 constexpr TableLockMode kWriters = TableLockMode::kShare;  // the modes that conflict with them
