@@ -193,16 +193,19 @@ def deleted_parent(run, buyer, seller):
     _, order, _, _ = order_of("eu")
     item = f"INSERT INTO items VALUES ('eu', {next(ORDERS) - 1}, 999)"
 
-    def overtakes():
-        buyer.query(f"BEGIN; {order}; {item}")
+    def overtakes(level):
+        buyer.query(f"BEGIN ISOLATION LEVEL {level}; {order}; {item}")
         result = outcome(seller, "SET LOCAL lock_timeout = '1s'; DELETE FROM products WHERE id = 999 RETURNING id")
         check(result in ("999", "55P03"), f"the deletion ends with {result}")
         if result == "55P03":
             buyer.query("ROLLBACK")
         return result == "999"
 
-    run.wait_until(overtakes, 30, "a deletion does not wait for an order")
+    run.wait_until(lambda: overtakes("REPEATABLE READ"), 30, "a deletion does not wait for an order")
     expect(buyer, "COMMIT", "40001")
+    seller.query("INSERT INTO products (id) VALUES (999)")
+    run.wait_until(lambda: overtakes("READ COMMITTED"), 30, "a deletion does not wait for an order")
+    expect(buyer, "COMMIT", "23503")
     expect(buyer, f"{order}; {item}", "23503")
     # The transaction's own deletion is not a loss.
     buyer.query(f"BEGIN; {order}; {item.replace('999', '998')}; DELETE FROM items WHERE product = 998;"

@@ -17,6 +17,7 @@ std::string_view ReasonText(RetryReason reason) {
     case RetryReason::kDeadlineExceeded:
       return "transaction ran past the end of its table definitions' leases, its advisory locks or the limit of NOTIFY";
     case RetryReason::kDeadlock: return "deadlock detected";
+    case RetryReason::kReferenceGone: return "insert or update violates a foreign key constraint";
   }
   return "restart transaction";
 }
@@ -46,6 +47,8 @@ struct Describe {
                         HexEncode(e.locks.front().txn.id) + ".");
   }
   Status operator()(const TxnRetryError& e) const {
+    if (e.reason == RetryReason::kReferenceGone)
+      return Status(Code::kAborted, "23503", ReasonText(e.reason)).WithDetail(e.detail);
     Status s(Code::kAborted, e.reason == RetryReason::kDeadlock ? "40P01" : "40001", ReasonText(e.reason));
     s = s.WithHint("The transaction might succeed if retried.");
     return e.detail.empty() ? s : s.WithDetail(e.detail);

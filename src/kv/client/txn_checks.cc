@@ -88,8 +88,10 @@ Status TxnCoordinator::KeepChecks(const runtime::Context& context, Checks how) {
     }
     const Status locked = Send(context, locks);
     if (GetError<ConditionFailedError>(locked) != nullptr) {
-      return RetryError(RetryReason::kWriteTooOld, txn().meta, txn().meta.write_ts.Next(),
-                        "A referenced row of a global table has been deleted.");
+      // Each level gets the error that PostgreSQL gives to a deferred check. READ COMMITTED clients expect no 40001.
+      const bool is_violation = isolation_ == IsolationLevel::kReadCommitted;
+      return RetryError(is_violation ? RetryReason::kReferenceGone : RetryReason::kWriteTooOld, txn().meta,
+                        txn().meta.write_ts.Next(), "A referenced row of a global table has been deleted.");
     }
     RETURN_IF_ERROR(locked);
   }

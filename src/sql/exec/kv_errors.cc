@@ -22,6 +22,7 @@ Status Retry(const Status& status, const kv::TxnRetryError& error) {
   Status converted;
   switch (error.reason) {
     case kv::RetryReason::kDeadlock: converted = Status(Code::kAborted, "40P01", "deadlock detected"); break;
+    case kv::RetryReason::kReferenceGone: return status;
     case kv::RetryReason::kWriteTooOld:
       converted = Status(Code::kAborted, "40001", "could not serialize access due to concurrent update");
       break;

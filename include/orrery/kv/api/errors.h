@@ -51,6 +51,7 @@ enum class RetryReason : uint8_t {
   kAbortedRecordGone = 5,  // record can no longer be created (T16): new id needed
   kDeadlineExceeded = 6,   // T28: descriptor lease ended before the commit timestamp
   kDeadlock = 7,           // 40P01, chosen as victim (T21): new id needed
+  kReferenceGone = 8,      // 23503, at a READ COMMITTED commit: a row that was checked without a lock is gone (T48)
 };
 inline constexpr std::string_view kLostLockDetail = "a lock was lost when its range changed hands";  // T33
 struct TxnRetryError {
