@@ -307,6 +307,7 @@ Status BatchExecutor::ExecuteOnce(const runtime::Context& context, const BatchRe
   attempt.request =
       NewPendingRequest(batch, attempt.base_ts, *before, attempt.end_latches, writes_from, host_.limits().planted);
   attempt.request->seen_pending = attempt.seen_pending;
+  if (batch.header.txn) attempt.request->sent = &batch;
   attempt.request->waits_for_latches_only = attempt.part != nullptr;
   // T47. A request that queues is judged by the horizon at its arrival, or a long wait would cost it its turn.
   Timestamp first_horizon;

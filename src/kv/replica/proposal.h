@@ -45,6 +45,7 @@ class PendingRequest final : public RequestStorage, public Admission, public std
   const BatchRequest* to_look_at = nullptr;
   std::unique_ptr<BatchResponse> nothing_seen;
   const BatchRequest* maybe_late = nullptr;  // T47: a transaction's batch from another node, while it is admitted
+  const BatchRequest* sent = nullptr;        // a transaction's batch, while it is admitted
 };
 
 // Requests that may go on. They are told when this ends, which is when the replica's mutex has been let go of: it is what

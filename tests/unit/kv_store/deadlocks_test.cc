@@ -16,11 +16,12 @@ class Deadlocks : public testing::TestWithParam<const char*> {
   void TearDown() override { EXPECT_TRUE(SetKnobs("").ok()); }
 
   // Each transaction writes its own key. Then the second writes the other key, and the first sends `request` for it.
-  // Returns the number of victims.
-  static int RunCycle(const Request& request) {
+  // With `second_locked_at`, the second has lost a lock on that key. Returns the victims.
+  static std::string RunCycle(const Request& request, Timestamp second_locked_at = {}) {
     const std::array<std::string, 2> keys = {kFirstKey, kSecondKey};
-    const std::array<Request, 2> second_steps = {request, PutRequest{kFirstKey, "y"}};
-    int victims = 0;
+    const std::array<Request, 2> second_steps = {
+        request, PutRequest{.key = kFirstKey, .value = "y", .locked_at = second_locked_at}};
+    std::string victims;
     Cluster cluster({});
     const Status status = cluster.Run([&](const runtime::Context& context) -> Status {
       RETURN_IF_ERROR(cluster.Put(context, "\x10z", "up"));
@@ -28,6 +29,9 @@ class Deadlocks : public testing::TestWithParam<const char*> {
       for (size_t i = 2; i-- > 0;) {  // the first transaction is the younger, and its snapshot follows the other write
         batches[i].header.txn = cluster.NewTxn(keys[i], uint8_t(IsolationLevel::kSerializable));
         batches[i].requests = {PutRequest{keys[i], "x"}};
+        // A request fails immediately if it finds that an intent has replaced its lock.
+        if (i == 0 && !second_locked_at.IsZero())
+          batches[i].requests = {GetRequest{keys[i], LockStrength::kExclusive, LockDurability::kUnreplicated}};
         const BatchResponse written = cluster.Send(context, batches[i]);
         if (written.error) return ToStatus(*written.error);
         batches[i].header.txn = written.txn;
@@ -41,7 +45,7 @@ class Deadlocks : public testing::TestWithParam<const char*> {
           batch.requests = {second_steps[i]};
           BatchResponse response = cluster.Send(c, batch);
           if (response.error && ToStatus(*response.error).sqlstate() != "40P01") return ToStatus(*response.error);
-          victims += response.error ? 1 : 0;
+          if (response.error) victims += i == 0 ? "younger" : "older";
           batch.requests = {EndTxnRequest{.outcome = TxnStatus::kAborted, .lock_spans = {{keys[0]}, {keys[1]}}}};
           response = cluster.Send(c, batch);
           return response.error ? ToStatus(*response.error) : OkStatus();
@@ -57,9 +61,13 @@ class Deadlocks : public testing::TestWithParam<const char*> {
   static constexpr const char* kSecondKey = "\x10l";
 };
 
-TEST_P(Deadlocks, TwoWritersHaveOneVictim) { EXPECT_EQ(RunCycle(PutRequest{kSecondKey, "y"}), 1); }
+TEST_P(Deadlocks, TwoWritersHaveOneVictim) { EXPECT_EQ(RunCycle(PutRequest{kSecondKey, "y"}), "younger"); }
 
-TEST_P(Deadlocks, AReadOfASerializableWriteHasNoVictim) { EXPECT_EQ(RunCycle(GetRequest{kSecondKey}), 0); }
+TEST_P(Deadlocks, TheTransactionThatHasLostItsLockIsTheVictim) {
+  EXPECT_EQ(RunCycle(PutRequest{kSecondKey, "y"}, Timestamp{1, 0}), "older");
+}
+
+TEST_P(Deadlocks, AReadOfASerializableWriteHasNoVictim) { EXPECT_EQ(RunCycle(GetRequest{kSecondKey}), ""); }
 
 INSTANTIATE_TEST_SUITE_P(Polls, Deadlocks, testing::Values("", "locks.push_wait_max=low,replica.deadlock_poll=high"));
 

@@ -290,12 +290,30 @@ StatusOr<TxnRecord> SendPush(const runtime::Context& context, Sender& sender, co
 
 }  // namespace
 
+// Whether the request waits for a key that its transaction had locked in memory under an earlier lease.
+bool RequestSequencer::HasLostLock(const PendingRequest& request, std::string_view key) const {
+  if (request.sent == nullptr) return false;
+  const TxnMeta& txn = request.sent->header.txn->meta;
+  const StateLock lock(state_);
+  const auto has_lost = [&](const auto& command) {
+    if constexpr (requires { command.locked_at; }) {
+      return !command.locked_at.IsZero() && command.locked_at <= std::max(lock->lease.start, txn.min_ts) &&
+             command.key == key &&
+             concurrency_(lock).FateOfLock(txn, key, LockStrength::kKeyShared, command.locked_at) != LockFate::kHeld;
+    }
+    return false;
+  };
+  return std::ranges::any_of(request.sent->requests, [&](const Request& one) { return std::visit(has_lost, one); });
+}
+
 // Pushes beside the request: the queue moves on meanwhile (a claim ends when its statement starts anew), and who
 // seems to wait for a transaction that waits for him in truth would pass for a deadlock. OK: look again.
 Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target) {
   PushTxnRequest push;
   push.pushee = target.holder;
   if (request.spec().txn) push.pusher = *request.spec().txn;
+  // T21: such a wait breaks the order in which the client took its locks, so no other client may pay for a deadlock.
+  if (push.pusher && HasLostLock(request, target.key)) push.pusher->priority = std::min(push.pusher->priority, -1);
   push.type = target.fail_if_pending ? PushType::kQuery : target.push;
   push.push_to = target.push_to;
   const BatchHeader header = OwnHeader(host_);
