@@ -41,6 +41,27 @@ BatchResponse SendToStore(Cluster& cluster, const Context& context, BatchRequest
 
 const GetRequest kLockK{"\x10k", LockStrength::kExclusive, LockDurability::kReplicated};
 
+// The intent of a write that was rolled back is no conflict for its own transaction.
+TEST(Conflicts, AnInsertionOverItsOwnIntentFindsTheNewerRow) {
+  Cluster cluster({});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, "\x10m", "up"));
+    Transaction txn = cluster.NewTxn("\x10k", uint8_t(IsolationLevel::kRepeatableRead));
+    txn.uncertainty_limit = txn.read_ts;
+    RETURN_IF_ERROR(cluster.Put(context, "\x10k", "new"));
+    Transaction later = txn;
+    later.read_ts = later.meta.write_ts = later.uncertainty_limit = cluster.NewTxn("\x10k").read_ts;
+    later.meta.sequence = 1;
+    CLUSTER_CHECK(!cluster.Send(context, InTxn(later, {PutRequest{"\x10k", "undone"}})).error);
+    txn.meta.sequence = 2;
+    txn.ignored.push_back({1, 1});
+    const BatchResponse response = cluster.Send(context, InTxn(txn, {ConditionalPutRequest{"\x10k", "mine"}}));
+    CLUSTER_CHECK(response.error && std::holds_alternative<ConditionFailedError>(response.error->detail));
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // B35: what another transaction commits on a node after a reader has read that node's clock is no uncertainty.
 TEST(Conflicts, CommitsAfterTheNodesClockWasReadAreNotUncertain) {
   Cluster cluster({});
