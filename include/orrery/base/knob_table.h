@@ -46,6 +46,8 @@ inline constexpr Row kTable[] = {
     {"client.local_checks_max", 100'000, 2, 1'000'000},
     // More writes are sent as intents before the commit.
     {"client.staged_writes_max", 256, 2, 4096},
+    // A one-phase commit that reads have pushed so often writes intents, which make later reads wait.
+    {"client.outrun_commits_max", 4, 1, 16},
     {"client.caches_lent_rows", 1, 0, 1},
     {"client.unindexed_writes_max", 32, 1, 1024},
 
@@ -161,6 +163,8 @@ inline constexpr Row kTable[] = {
     {"client.outcome_timeout", 15s, 15s, 30s},
     // A busy node may take long to write a block, and the whole load depends on its outcome.
     {"client.load_outcome_timeout", 60s, 60s, 2min},
+    // Of the pause after which a SERIALIZABLE writer of a global table tries again.
+    {"client.pause_doublings_max", 4, 2, 6},
     {"client.commit_attempts_max", 16, 16, 64},
     {"client.outcome_attempts_max", 4, 4, 8},
     {"client.prepare_checks_max", 8, 8, 32},
@@ -184,6 +188,8 @@ inline constexpr Row kTable[] = {
     {"replica.last_holder_query_timeout", 1s, 1s, 2s},
 
     // ---- Timers and retry counts of stores.
+    // The only voter of a strict range waits this long for the node to read the placement rules.
+    {"store.residency_wait", 20s, 2s, 1min},
     {"store.range_change_attempts_max", 40, 40, 100},
     {"store.range_change_pause", 100ms, 100ms, 400ms},
     {"store.catch_up_timeout", 120s, 30s, 4min},

@@ -18,8 +18,6 @@ namespace orrery::kv {
 namespace {
 
 constexpr int kResendsMax = 32;  // of one batch at later timestamps, before the caller decides
-constexpr int kOutrunCommitsMax = 4;
-constexpr int kPauseDoublingsMax = 4;
 constexpr std::string_view kOutrunDetail = "Reads by others keep moving its writes to later timestamps.";
 
 bool IsToConfirm(const Request& request) {
@@ -447,7 +445,7 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
       status = std::move(s);
       break;
     } else if (commits && retry && retry->reason == RetryReason::kSerializable &&
-               (request_.header.writes_global_tables || resends + 1 >= kOutrunCommitsMax)) {
+               (request_.header.writes_global_tables || resends + 1 >= Knob<int>("client.outrun_commits_max"))) {
       ORRERY_PROBE(context.runtime(), "client: a commit is outrun by reads");
       status = RetryError(RetryReason::kSerializable, txn().meta, txn().meta.write_ts, std::string(kOutrunDetail));
       break;
@@ -593,7 +591,8 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
     const Timestamp not_below = retry->retry_ts;
     Status paused;
     if (gives_way) {
-      const uint64_t pause_max = uint64_t(kStandingMargin.count()) << std::min(++ways_given_, kPauseDoublingsMax);
+      const int doublings = std::min(++ways_given_, Knob<int>("client.pause_doublings_max"));
+      const uint64_t pause_max = uint64_t(kStandingMargin.count()) << doublings;
       paused = context.runtime().scheduler().SleepFor(context, Duration(int64_t(env_.random.Below(pause_max))));
     }
     Reset();

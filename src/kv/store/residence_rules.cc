@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/index_of_key.h"
 #include "orrery/kv/api/key_span.h"
 #include "orrery/kv/api/residence.h"
@@ -37,9 +38,9 @@ bool AwaitsResidency(const PlacementPolicy* placement, const RangeDescriptor& ra
 Status AwaitResidencyOfOnlyVoter(const runtime::Context& context, const PlacementPolicy* placement,
                                  const RangeDescriptor& range) {
   constexpr Duration kPoll = 50ms;
-  constexpr int kPollsMax = 400;
+  const int64_t polls_max = KnobTime("store.residency_wait") / kPoll;
   for (int polls = 0; AwaitsResidency(placement, range); ++polls) {
-    if (polls == kPollsMax || !context.runtime().scheduler().SleepFor(context, kPoll).ok())
+    if (polls == polls_max || !context.runtime().scheduler().SleepFor(context, kPoll).ok())
       return UnavailableError("the node has not yet read the regions of strict range " + ToString(range.range));
   }
   return OkStatus();
