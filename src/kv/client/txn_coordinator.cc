@@ -253,7 +253,10 @@ void TxnCoordinator::NumberRequests() {
     txn().meta.sequence = view_sequence_;  // only reads come here then
     return;
   }
-  if (!Planted(PlantedBug::kRetakesLostLocks)) lock_times_.Mark(request_.requests);
+  // This check would hide the last two bugs, which remove the guards that apply after LockTimes::GiveUp.
+  if (!Planted(PlantedBug::kRetakesLostLocks) && !Planted(PlantedBug::kPlainBufferedPuts) &&
+      !Planted(PlantedBug::kOverwritesNewer))
+    lock_times_.Mark(request_.requests);
   NumberMoves(request_.requests, last_sequence_);
   txn().meta.sequence = last_sequence_ + 1;
   last_sequence_ += uint32_t(request_.requests.size());
