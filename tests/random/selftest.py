@@ -139,6 +139,19 @@ class PlantedFaults(unittest.TestCase):
         self.assertTrue(self.accepts("READ COMMITTED", late, deadlock, late))
         self.assertFalse(self.accepts("READ COMMITTED", ["UPDATE 1", "[1]"], deadlock, late))
 
+    def test_any_result_in_place_of_a_deadlock(self) -> None:
+        deadlock, late = ["40P01", "[of a]"], ["MERGE 1", "[2]"]
+        self.assertTrue(self.accepts("READ COMMITTED", late, deadlock, late))
+        for wrong in ["MERGE 0", "[2]"], ["MERGE 1", "[1]"], ["40001", "[of a]"]:
+            self.assertFalse(self.accepts("READ COMMITTED", wrong, deadlock, late))
+
+    def test_the_error_of_a_serial_order(self) -> None:
+        early, late = ["23505", "[of a]"], ["23503", "[of a]"]
+        self.assertTrue(self.accepts("SERIALIZABLE", late, early, late))
+        self.assertFalse(self.accepts("SERIALIZABLE", late, early, late=early))
+        self.assertFalse(self.accepts("SERIALIZABLE", ["23503", "[1]"], early, late))
+        self.assertFalse(self.accepts("READ COMMITTED", late, early, late))
+
     def test_a_needless_serialization_failure(self) -> None:
         refused, early, late = ["40001", "[of a]"], ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
         for level in "REPEATABLE READ", "SERIALIZABLE":
