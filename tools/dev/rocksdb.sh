@@ -21,9 +21,16 @@ groups=6
 # two files of level 0 are nested. Merging ingested files within level 0 can cause that, so this edit prevents it.
 edit='/^bool LevelCompactionBuilder::Pick.*IntraL0Compaction() {$/a\
 for (auto* file : vstorage_->LevelFiles(0)) if (file->fd.smallest_seqno == file->fd.largest_seqno) return false;'
+# RocksDB 7.8 also refuses a manifest in which a file's bound has the type kTypeMaxValid, which a compaction can take
+# from a range deletion. This edit stores another type that sorts before all that a store uses.
+bounds_edit='s/^    PutLengthPrefixedSlice(dst, \(meta[.][a-z]*[.]Encode()\));$/{\
+std::string bound = \1.ToString(); char\& type = bound[bound.size() - kNumInternalBytes];\
+if (type == kTypeMaxValid) type = kTypeWideColumnEntity; PutLengthPrefixedSlice(dst, bound); }/'
 
 compile() {
-  local picker=db/compaction/compaction_picker_level.cc
+  local picker=db/compaction/compaction_picker_level.cc manifest=db/version_edit.cc
+  sed -i "$bounds_edit" $manifest
+  [ "$(grep -c kTypeMaxValid $manifest)" = 2 ] || { echo "error: could not edit $manifest" >&2; exit 1; }
   sed -i "$edit" $picker
   [ "$(grep -c '^for (auto\* file' $picker)" = 2 ] || { echo "error: could not edit $picker" >&2; exit 1; }
   sed -e 's/@GIT_MOD@/0/' -e 's/@[A-Z_]*@//g' util/build_version.cc.in >util/build_version.cc
@@ -38,7 +45,7 @@ compile() {
 
 write_library() {
   local cached
-  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edit" | cut -c 1-12).a
+  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edit $bounds_edit" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")
     trap 'rm -rf "$source"' EXIT

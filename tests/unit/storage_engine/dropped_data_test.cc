@@ -1,5 +1,8 @@
 // Reads beside and within data that was erased a moment ago: they cost what is there, not what was.
+#include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "orrery/storage/engine/cached_engine.h"
@@ -7,6 +10,7 @@
 #include "orrery/storage/mvcc.h"
 #include "rocksdb/perf_context.h"
 #include "rocksdb/perf_level.h"
+#include "rocksdb/snapshot.h"
 #include "storage/engine/rocksdb_store.h"
 #include "unit/storage_engine/faulty_env.h"
 #include "unit/storage_engine/folder.h"
@@ -142,6 +146,55 @@ TEST_F(DroppedDataTest, TheSmallFilesOfLoadsAreMerged) {
   EXPECT_EQ(files.size(), 1U);
   uint64_t steps = 0;
   EXPECT_EQ(Scan('c', true, steps), 30);
+}
+
+std::string DescribeFiles(rocksdb::DB& db) {
+  std::string text;
+  EXPECT_TRUE(db.GetProperty(rocksdb::DB::Properties::kSSTables, &text));
+  return text;
+}
+
+void CompactIntoSmallFiles(rocksdb::DB& db, size_t from, int to) {
+  rocksdb::ColumnFamilyMetaData tree;
+  db.GetColumnFamilyMetaData(&tree);
+  std::vector<std::string> names;
+  for (const rocksdb::SstFileMetaData& file : tree.levels[from].files) names.push_back(file.name);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kNoCompression;
+  options.output_file_size_limit = 32 << 10;
+  ASSERT_TRUE(db.CompactFiles(options, names, to).ok());
+}
+
+// The upgrade can be rolled back only if RocksDB 7.8 knows the key types in the manifest (tools/dev/rocksdb.sh).
+TEST_F(DroppedDataTest, BoundsOfFilesAreStoredAsEarlierReleasesRead) {
+  constexpr std::string_view kLaterType = "type:26";
+  constexpr int kLastLevel = 6;
+  rocksdb::DB& db = store_->db();
+  ASSERT_TRUE(db.SetOptions({{"disable_auto_compactions", "true"}}).ok());
+  const auto fill = [&] {
+    for (int i = 0; i < 2'000; ++i) ASSERT_TRUE(db.Put({}, Row('a', i), std::string(100, 'v')).ok());
+  };
+  fill();
+  ASSERT_TRUE(db.Flush({}).ok());
+  CompactIntoSmallFiles(db, 0, kLastLevel);
+  fill();
+  {
+    const rocksdb::ManagedSnapshot keeps_the_rows(&db);
+    ASSERT_TRUE(db.DeleteRange({}, db.DefaultColumnFamily(), "a", "b").ok());
+    ASSERT_TRUE(db.Flush({}).ok());
+    CompactIntoSmallFiles(db, 0, kLastLevel - 2);
+    CompactIntoSmallFiles(db, kLastLevel - 2, kLastLevel - 1);
+    ASSERT_NE(DescribeFiles(db).find(kLaterType), std::string::npos);
+  }
+  store_.reset();
+  rocksdb::Options options;
+  options.env = env_.get();
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::OpenForReadOnly(options, "/store", &opened).ok());
+  const std::unique_ptr<rocksdb::DB> again(opened);
+  EXPECT_EQ(DescribeFiles(*again).find(kLaterType), std::string::npos);
+  std::string value;
+  for (int i = 0; i < 2'000; ++i) ASSERT_TRUE(again->Get({}, Row('a', i), &value).IsNotFound());
 }
 
 TEST(StagedVersionsTest, SurviveARestartAndCanBeIngestedAgain) {
