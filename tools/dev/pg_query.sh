@@ -20,11 +20,21 @@ scanner_edit="s/return '\\\\v';/{ extern char OrreryEscapedV(void); return Orrer
 # Only pg_query_raw_parse is used of its file: the functions after it require the JSON and Protobuf output. Each call
 # would clear a buffer of 4 kB, to which nothing writes.
 parse_edit='/^PgQueryParseResult pg_query_parse(/,$d; s/char stderr_buffer\[[^]]*\]/char stderr_buffer[1]/'
+# The grammar copies, compares and locates expressions recursively. Its stack check needs a base that a fiber lacks, and
+# exprLocation has none.
+stack_edit='s/^\tchar\t*stack_top_loc;$/extern bool OrreryIsStackTooDeep(void); return OrreryIsStackTooDeep(); &/'
+location_edit='/^exprLocation(/,/^\tswitch/s/if (expr == NULL)/if (expr == NULL || stack_is_too_deep())/'
+
+# edit FILE SCRIPT TEXT: afterwards, exactly one line of the file has the text.
+edit() {
+  sed -i "$2" "$1"
+  [ "$(grep -cF "$3" "$1")" = 1 ] || { echo "error: could not edit $1" >&2; exit 1; }
+}
 
 compile() {
-  local scanner=src/postgres/src_backend_parser_scan.c
-  sed -i "$scanner_edit" $scanner
-  [ "$(grep -c OrreryEscapedV $scanner)" = 1 ] || { echo "error: could not edit $scanner" >&2; exit 1; }
+  edit src/postgres/src_backend_parser_scan.c "$scanner_edit" OrreryEscapedV
+  edit src/postgres/src_backend_tcop_postgres.c "$stack_edit" OrreryIsStackTooDeep
+  edit src/postgres/src_backend_nodes_nodeFuncs.c "$location_edit" stack_is_too_deep
   sed -i "$parse_edit" src/pg_query_parse.c
   printf '%s\n' src/pg_query{,_parse}.c src/postgres/*.c | grep -v "$unused" |
     xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" clang-19 "${options[@]}" -c
@@ -32,8 +42,8 @@ compile() {
 }
 
 write_library() {
-  local cached
-  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $scanner_edit $parse_edit" | cut -c 1-12).a
+  local cached edits="$scanner_edit $parse_edit $stack_edit $location_edit"
+  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edits" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")
     trap 'rm -rf "$source"' EXIT

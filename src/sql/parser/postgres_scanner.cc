@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/types/number_literals.h"
 #include "sql/parser/later_keywords.h"
@@ -23,7 +24,8 @@ namespace orrery::sql {
 
 int NextPlainToken(core_YYSTYPE* value, int* location, core_yyscan_t scanner) __asm__("__real_core_yylex");
 int NextFilteredToken(core_YYSTYPE* value, int* location, core_yyscan_t scanner) __asm__("__wrap_core_yylex");
-char EscapedV() __asm__("OrreryEscapedV");  // tools/dev/pg_query.sh makes the scanner call it
+char EscapedV() __asm__("OrreryEscapedV");              // tools/dev/pg_query.sh makes the scanner call it
+bool IsStackTooDeep() __asm__("OrreryIsStackTooDeep");  // likewise, the grammar's recursive functions
 
 namespace {
 
@@ -90,6 +92,11 @@ ScanScope::ScanScope(ScanState& state) { scan_state = &state; }
 ScanScope::~ScanScope() { scan_state = nullptr; }
 
 [[gnu::used]] char EscapedV() { return scan_state->dialect == Dialect::k17 ? '\v' : 'v'; }
+
+[[gnu::used]] bool IsStackTooDeep() {
+  const NoUnwinding no_unwinding;
+  return CheckStackDepth().sqlstate() == "54001";
+}
 
 [[gnu::used]] int NextFilteredToken(core_YYSTYPE* value, int* location, core_yyscan_t scanner) {
   constexpr size_t kStepsPerToken = 256;

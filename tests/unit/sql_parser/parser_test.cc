@@ -1,8 +1,8 @@
 #include "orrery/sql/parser/parser.h"
 
-#include <random>
-
 #include <gtest/gtest.h>
+
+#include <random>
 
 #include "orrery/sql/parser/parsed_grants.h"
 
@@ -139,6 +139,19 @@ TEST(ParserTest, LimitsLengthAndNesting) {
   for (int i = 0; i < 500; ++i) explains += "SELECT (";
   EXPECT_FALSE(Parse(explains).ok());
   EXPECT_EQ(Parse(std::string_view("SELECT \0 1", 10)).status().sqlstate(), "22021");
+}
+
+// The grammar itself walks over these expressions, to copy or compare them or to report their position.
+TEST(ParserTest, TheGrammarChecksTheStack) {
+  std::string chain = "1";
+  for (int i = 0; i < 1'000'000; ++i) chain += "+1";
+  const std::string type = "x(" + chain + ")";
+  EXPECT_EQ(Parse("(SELECT 1 ORDER BY 1) ORDER BY " + chain).status().sqlstate(), "42601");
+  EXPECT_EQ(Parse("CREATE FUNCTION f() RETURNS TABLE (a " + type + ") RETURN 1").status().sqlstate(), "54001");
+  EXPECT_EQ(Parse("CREATE AGGREGATE a (VARIADIC " + type + " ORDER BY VARIADIC " + type + ") (sfunc = f)")
+                .status()
+                .sqlstate(),
+            "54001");
 }
 
 TEST(ParserTest, RandomTokensNeverCrash) {
