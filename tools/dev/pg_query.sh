@@ -24,6 +24,10 @@ parse_edit='/^PgQueryParseResult pg_query_parse(/,$d; s/char stderr_buffer\[[^]]
 # exprLocation has none.
 stack_edit='s/^\tchar\t*stack_top_loc;$/extern bool OrreryIsStackTooDeep(void); return OrreryIsStackTooDeep(); &/'
 location_edit='/^exprLocation(/,/^\tswitch/s/if (expr == NULL)/if (expr == NULL || stack_is_too_deep())/'
+# Each thread that parses would take one of the process's 1,024 keys, and other libraries would then get none.
+key_edit='s/^static void pg_query_thread_exit(void [*]key);$/&\
+static void create_key(void) { pthread_key_create(\&pg_query_thread_exit_key, pg_query_thread_exit); }/
+s/^\tpthread_key_create(.*/static pthread_once_t once = PTHREAD_ONCE_INIT; pthread_once(\&once, create_key);/'
 
 # edit FILE SCRIPT TEXT: afterwards, exactly one line of the file has the text.
 edit() {
@@ -35,6 +39,7 @@ compile() {
   edit src/postgres/src_backend_parser_scan.c "$scanner_edit" OrreryEscapedV
   edit src/postgres/src_backend_tcop_postgres.c "$stack_edit" OrreryIsStackTooDeep
   edit src/postgres/src_backend_nodes_nodeFuncs.c "$location_edit" stack_is_too_deep
+  edit src/pg_query.c "$key_edit" 'pthread_once('
   sed -i "$parse_edit" src/pg_query_parse.c
   printf '%s\n' src/pg_query{,_parse}.c src/postgres/*.c | grep -v "$unused" |
     xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" clang-19 "${options[@]}" -c
@@ -42,7 +47,7 @@ compile() {
 }
 
 write_library() {
-  local cached edits="$scanner_edit $parse_edit $stack_edit $location_edit"
+  local cached edits="$scanner_edit $parse_edit $stack_edit $location_edit $key_edit"
   cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edits" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")

@@ -1,8 +1,11 @@
 #include "orrery/sql/parser/parser.h"
 
 #include <gtest/gtest.h>
+#include <pthread.h>
 
+#include <climits>
 #include <random>
+#include <thread>
 
 #include "orrery/sql/parser/parsed_grants.h"
 
@@ -152,6 +155,13 @@ TEST(ParserTest, TheGrammarChecksTheStack) {
                 .status()
                 .sqlstate(),
             "54001");
+}
+
+TEST(ParserTest, ThreadsThatHaveParsedLeaveNoKeysBehind) {
+  for (int i = 0; i < PTHREAD_KEYS_MAX; ++i) std::thread([] { MustParse("SELECT 1"); }).join();
+  pthread_key_t key{};
+  ASSERT_EQ(pthread_key_create(&key, nullptr), 0);
+  EXPECT_EQ(pthread_key_delete(key), 0);
 }
 
 TEST(ParserTest, RandomTokensNeverCrash) {
