@@ -21,7 +21,8 @@ LEFT_OUT = re.compile(r"stdin|subscription|orrery\.|_backend|timeout|database|al
 AS_IN_POSTGRES = re.compile(r"could not open relation with OID|unrecognized objtype|Unexpected end of string|"
                             r"Syntax error near")
 ODD = ["NULL", "''", "0", "-1", "2147483647", "(-9223372036854775807 - 1)", "'NaN'", "'infinity'", "'{}'", "ROW()",
-       "ROW(1, NULL)", "ARRAY[NULL]", "ARRAY[[1], [2]]", "''::void", "NULL::record", "random()", "count(*)", "DEFAULT"]
+       "ROW(1, NULL)", "ARRAY[NULL]", "ARRAY[[1], [2]]", "''::void", "NULL::record", "random()", "count(*)", "DEFAULT",
+       "$0", "($0 + 1)"]  # the last two fail while the parse tree is converted
 WRAPPERS = ["({})", "(SELECT {})", "ARRAY[{}]", "ROW({})", "to_jsonb({})", "coalesce({}, NULL)", "{}::text", "({}).*",
             "max({})", "lag({}) OVER ()", "unnest(ARRAY[{}])", '{} COLLATE "C"', "CASE WHEN random() < 2 THEN {} END"]
 

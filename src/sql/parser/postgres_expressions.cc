@@ -22,7 +22,7 @@ ParsedExprPtr PostgresQueryTree::Expression(const ::Node* node) {
   if (!node || !state_.status().ok()) return nullptr;
   const auto level = state_.EnterExpression();
   ParsedExprPtr out = state_.TooDeep() ? nullptr : ExpressionOfKind(node);
-  if (!out) return out;
+  if (!out || !state_.status().ok()) return nullptr;  // an operand that has failed is null
   out->in_routine = state_.limits().in_routine;
   out->is_stored = state_.limits().is_stored;
   return out;

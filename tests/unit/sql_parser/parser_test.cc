@@ -164,6 +164,10 @@ TEST(ParserTest, ThreadsThatHaveParsedLeaveNoKeysBehind) {
   EXPECT_EQ(pthread_key_delete(key), 0);
 }
 
+TEST(ParserTest, AFailedOperandIsNotExamined) {
+  EXPECT_EQ(Parse("UPDATE t SET (a, b) = $0 + 1").status().sqlstate(), "42P02");
+}
+
 TEST(ParserTest, RandomTokensNeverCrash) {
   static constexpr const char* kTokens[] = {
       "SELECT", "FROM", "WHERE", "(", ")", ",", "1", "'x'", "t", "a.b", "*", "=", "+", "CASE", "WHEN", "THEN", "END",
