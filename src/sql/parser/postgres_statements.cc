@@ -90,6 +90,28 @@ bool IsAboutRoles(const ::Node* node) {
     if (nodeTag(node) == tag) return true;
   return false;
 }
+
+// Unlike PostgreSQL, libpg_query accepts a parameter as a password and as the value of a setting. Null if there is none.
+const ::ParamRef* FindStrayParameter(const void* node) {
+  if (node == nullptr) return nullptr;
+  const auto* const tagged = static_cast<const ::Node*>(node);
+  switch (nodeTag(tagged)) {
+    case T_ParamRef: return As<::ParamRef>(tagged);
+    case T_DefElem: return FindStrayParameter(As<::DefElem>(tagged)->arg);
+    case T_VariableSetStmt: return FindStrayParameter(As<::VariableSetStmt>(tagged)->args);
+    case T_AlterRoleSetStmt: return FindStrayParameter(As<::AlterRoleSetStmt>(tagged)->setstmt);
+    case T_AlterDatabaseSetStmt: return FindStrayParameter(As<::AlterDatabaseSetStmt>(tagged)->setstmt);
+    case T_CreateRoleStmt: return FindStrayParameter(As<::CreateRoleStmt>(tagged)->options);
+    case T_AlterRoleStmt: return FindStrayParameter(As<::AlterRoleStmt>(tagged)->options);
+    case T_CreateFunctionStmt: return FindStrayParameter(As<::CreateFunctionStmt>(tagged)->options);
+    case T_AlterFunctionStmt: return FindStrayParameter(As<::AlterFunctionStmt>(tagged)->actions);
+    case T_List:
+      for (int i = 0; i < list_length(As<::List>(tagged)); ++i)
+        if (const ::ParamRef* const found = FindStrayParameter(Element<::Node>(As<::List>(tagged), i))) return found;
+      return nullptr;
+    default: return nullptr;
+  }
+}
 }  // namespace
 
 ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
@@ -99,6 +121,10 @@ ParsedNode PostgresTree::Execute(const ::ExecuteStmt* node) {
 }
 
 ParsedNode PostgresTree::StatementOfKind(const ::Node* node) {
+  if (const ::ParamRef* const stray = FindStrayParameter(node)) {
+    state_.SyntaxError("syntax error at or near \"$" + std::to_string(stray->number) + "\"", stray->location);
+    return ParsedUnsupported{state_.status()};
+  }
   if (IsA(node, RuleStmt)) return RuleToCreate(As<::RuleStmt>(node));
   if (auto routine = ConvertRoutineStatement(node, state_, queries_)) return std::move(*routine);
   if (StatisticsStatementPtr statistics = Statistics(node)) return statistics;

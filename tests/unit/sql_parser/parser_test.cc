@@ -168,6 +168,16 @@ TEST(ParserTest, AFailedOperandIsNotExamined) {
   EXPECT_EQ(Parse("UPDATE t SET (a, b) = $0 + 1").status().sqlstate(), "42P02");
 }
 
+// The library's grammar accepts these, but PostgreSQL's does not.
+TEST(ParserTest, PasswordsAndSettingsTakeNoParameters) {
+  for (const char* text :
+       {"CREATE ROLE r PASSWORD $1", "ALTER ROLE r LOGIN ENCRYPTED PASSWORD $1", "SET app.tenant = $1",
+        "SET search_path = a, $1", "SET SCHEMA $1", "SET ROLE $1", "SET SESSION AUTHORIZATION $1", "SET TIME ZONE $1",
+        "ALTER ROLE r SET a.b = $1", "ALTER DATABASE d SET a.b = $1", "ALTER FUNCTION f SET a.b = $1",
+        "CREATE FUNCTION f(int) RETURNS int SET a.b = $1 RETURN 1"})
+    EXPECT_EQ(Parse(text).status().message(), "syntax error at or near \"$1\"") << text;
+}
+
 TEST(ParserTest, RandomTokensNeverCrash) {
   static constexpr const char* kTokens[] = {
       "SELECT", "FROM", "WHERE", "(", ")", ",", "1", "'x'", "t", "a.b", "*", "=", "+", "CASE", "WHEN", "THEN", "END",
