@@ -5,6 +5,8 @@
 
 import random
 
+from harness.run import IS_LATER
+
 NAMES = ("routes", "stops", "signs")
 ROWS = tuple(f"SELECT * FROM {name} t ORDER BY t" for name in NAMES)
 FILL = (
@@ -73,6 +75,12 @@ def _move(rng: random.Random, table: str) -> str:
 def _merge(rng: random.Random, table: str) -> str:
     action = rng.choice(("UPDATE SET n = n + 1", "UPDATE SET id = 8", "DELETE"))
     missing = rng.choice(("", f" WHEN NOT MATCHED THEN INSERT VALUES {_new_row(rng, table, 6)}"))
+    # A row whose key changes meanwhile loses its source. There is no INSERT, which PostgreSQL 17 would also run for a
+    # row without a source that was deleted meanwhile.
+    if IS_LATER and rng.randrange(2):
+        return (f"MERGE INTO {table} USING (SELECT {rng.choice((1, 1, 2))}) one (k) ON id = k"
+                f" WHEN MATCHED THEN {action} WHEN NOT MATCHED BY SOURCE THEN UPDATE SET n = n + 10"
+                " RETURNING merge_action(), *")
     return f"MERGE INTO {table} USING (SELECT 1) one ON {_one_row(rng)} WHEN MATCHED THEN {action}{missing}"
 
 

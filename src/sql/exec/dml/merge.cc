@@ -102,6 +102,10 @@ class MergeOperator final : public RowOperator {
   // Null: none of them.
   StatusOr<const Action*> ActionFor(ExecState& state, std::span<const Datum> row) const {
     ASSIGN_OR_RETURN(const Action::Match match, MatchOf(state, row));
+    return ActionFor(state, row, match);
+  }
+
+  StatusOr<const Action*> ActionFor(ExecState& state, std::span<const Datum> row, Action::Match match) const {
     for (const Action& action : node_.actions) {
       if (action.match != match) continue;
       bool holds = true;
@@ -177,10 +181,9 @@ class MergeOperator final : public RowOperator {
     return OkStatus();
   }
 
-  Status TakeWithoutSource(ExecState& state, const std::string& key, std::span<const Datum> joined) {
-    std::vector<Datum> row(joined.size());
-    std::copy_n(joined.begin(), width_, row.begin());
-    ASSIGN_OR_RETURN(const Action* const action, ActionFor(state, row));
+  // As in PostgreSQL, RETURNING shows the source row that had matched.
+  Status TakeWithoutSource(ExecState& state, const std::string& key, std::span<const Datum> row) {
+    ASSIGN_OR_RETURN(const Action* const action, ActionFor(state, row, Action::Match::kTargetOnly));
     return action != nullptr ? Take(state, *action, key, row) : OkStatus();
   }
 
