@@ -199,6 +199,7 @@ struct BoundCopy {
   std::vector<std::string> column_names;  // as copied, for HEADER
   std::vector<Type> column_types;
   std::vector<std::shared_ptr<const CastPath>> column_checks;  // FROM: of domains; null where there are none
+  std::vector<bool> has_default;                               // FROM: whether the option DEFAULT may mark the column
   // FROM: an INSERT whose input has a kExternal leaf of these columns. With the option DEFAULT, a boolean for each
   // follows, which asks for its default. TO: a query.
   std::shared_ptr<const BoundStatement> statement;

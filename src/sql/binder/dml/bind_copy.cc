@@ -239,15 +239,8 @@ StatusOr<bool> HasOwnOrDomainDefault(BindContext& context, const ColumnDescripto
   return type != nullptr && type->default_sql.has_value();
 }
 
-// The value of a copied column, or its default where the input has the marker of the option DEFAULT. `fallback` is null
-// if the column has no default.
-ExprPtr ValueOrDefault(const RelationColumn& marker, const ColumnDescriptor& column, ExprPtr value, ExprPtr fallback) {
-  if (!fallback) {
-    const auto error = New(Expr::Kind::kRaise, value->type, -1);
-    error->error = Status(Code::kInvalidArgument, "22P04", "unexpected default marker in COPY data")
-                       .WithDetail("Column \"" + column.name + "\" has no default value.");
-    fallback = error;
-  }
+// The value of a copied column, or its default where the input has the marker of the option DEFAULT.
+ExprPtr ValueOrDefault(const RelationColumn& marker, ExprPtr value, ExprPtr fallback) {
   const auto choice = New(Expr::Kind::kCase, value->type, -1);
   choice->args = {MakeColumn(marker.id, marker.type, marker.name), std::move(fallback), std::move(value)};
   return choice;
@@ -268,9 +261,8 @@ StatusOr<BoundInsert> DmlBinder::CopyInsert(const ParsedCopy& copy, const TableP
     ASSIGN_OR_RETURN(ExprPtr value, coercer_.Ruled(MakeColumn(column.id, column.type, column.name)));
     if (has_markers) {
       rows->columns.push_back({context_.NewColumn(), "default", {oid::kBool}});
-      const ColumnDescriptor& target = table->columns()[columns[i]];
-      ASSIGN_OR_RETURN(const bool has_default, HasOwnOrDomainDefault(context_, target));
-      value = ValueOrDefault(rows->columns.back(), target, value, has_default ? exprs[columns[i]] : nullptr);
+      ASSIGN_OR_RETURN(const bool has_default, HasOwnOrDomainDefault(context_, table->columns()[columns[i]]));
+      if (has_default) value = ValueOrDefault(rows->columns.back(), value, exprs[columns[i]]);
     }
     exprs[columns[i]] = std::move(value);
   }
@@ -322,9 +314,12 @@ Status DmlBinder::CopyTable(const ParsedCopy& copy, const TablePtr& table, Bound
     if (hides_rows)
       return context_.Error("0A000", "COPY FROM not supported with row-level security")
           .WithHint("Use INSERT statements instead.");
-    for (const Type type : out.column_types) {
-      ASSIGN_OR_RETURN(const ExprPtr checked, coercer_.Ruled(MakeConstant(type, Datum())));
+    for (const uint32_t ordinal : columns) {
+      const ColumnDescriptor& column = table->columns()[ordinal];
+      ASSIGN_OR_RETURN(const ExprPtr checked, coercer_.Ruled(MakeConstant(column.full_type(), Datum())));
       out.column_checks.push_back(checked->cast);
+      ASSIGN_OR_RETURN(const bool has_default, HasOwnOrDomainDefault(context_, column));
+      out.has_default.push_back(has_default);
     }
     leaf->kind = Relation::Kind::kExternal;
     ASSIGN_OR_RETURN(inner.node, CopyInsert(copy, table, std::move(leaf), columns));

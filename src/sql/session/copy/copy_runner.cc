@@ -52,6 +52,16 @@ bool NamesObjects(const std::vector<Type>& types) {
   return std::any_of(types.begin(), types.end(), [](const Type& type) { return IsOidType(type.oid); });
 }
 
+// A misplaced marker is a fault of the format, so it precedes any invalid value, and ON_ERROR does not skip it.
+Status CheckDefaultMarkers(const BoundCopy& copy, std::span<const CopyField> fields) {
+  for (size_t i = 0; copy.options.default_text && i < fields.size(); ++i) {
+    if (!fields[i].is_default || copy.has_default[i]) continue;
+    return Status(Code::kInvalidArgument, "22P04", "unexpected default marker in COPY data")
+        .WithDetail("Column \"" + copy.column_names[i] + "\" has no default value.");
+  }
+  return OkStatus();
+}
+
 class CopyOutSink final : public RowSink {
  public:
   CopyOutSink(ResultSink& sink, const BoundCopy& copy, const FormatContext& format, Encoding client)
@@ -305,6 +315,8 @@ StatusOr<bool> CopyRunner::ReadCopyRow(const BoundCopy& copy, std::span<Datum> r
     auto found = copy_in_->parser->NextRow(fields);
     if (!found.ok()) return CopyErrorAt(found.status(), copy_in_->parser->Where());
     if (!*found) return false;
+    if (const Status marked = CheckDefaultMarkers(copy, fields); !marked.ok())
+      return CopyErrorAt(marked, copy_in_->parser->Where());
     size_t column = 0;
     const Status status = ConvertFields(copy, row, column);
     if (status.ok()) return true;
