@@ -34,6 +34,15 @@ bool IsGlobalOption(std::string_view option) {
   return value.ok() && value->as_bool();
 }
 
+// Rows are copied as they are, although the OID of their table changes.
+bool DependsOnOwnOid(const TableDescriptor& table) {
+  const auto is_stored = [](const ColumnDescriptor& column) {
+    return column.generated == Generated::kStored && UsesColumn(column.default_sql.value_or(""), "tableoid");
+  };
+  const auto is_checked = [](const CheckDescriptor& check) { return UsesColumn(check.sql, "tableoid"); };
+  return std::ranges::any_of(table.columns, is_stored) || std::ranges::any_of(table.checks, is_checked);
+}
+
 // Empty if there is nothing in the way.
 std::string_view ObstacleToRegions(const TableDescriptor& table) {
   const auto is_vector = [](const IndexDescriptor& index) { return MetricOf(index).has_value(); };
@@ -46,6 +55,7 @@ std::string_view ObstacleToRegions(const TableDescriptor& table) {
   if (std::ranges::any_of(table.indexes, is_vector)) return "a table with a vector index";
   if (std::ranges::any_of(table.indexes, &IndexDescriptor::is_exclusion)) return "a table with an exclusion constraint";
   if (std::ranges::any_of(table.checks, &CheckDescriptor::no_inherit)) return "a table with a NO INHERIT constraint";
+  if (DependsOnOwnOid(table)) return "a table with tableoid in a generated column or a check constraint";
   if (std::ranges::any_of(table.foreign_keys, &ForeignKeyDescriptor::not_valid))
     return "a table with a NOT VALID foreign key";
   return "";
