@@ -241,11 +241,12 @@ StatusOr<TablePtr> CreateRegionPartition(const DdlContext& ddl, DescriptorId par
   ASSIGN_OR_RETURN(const TablePtr parent, LoadRelative(ddl, parent_id));
   RETURN_IF_ERROR(CheckStrictTableAllows(*parent, region));
   CreateTableCommand command = DefineRegionPartition(*parent, region);
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
   for (int attempt = 0;; ++attempt) {
     command.descriptor.name = MakeObjectName(parent->name(), "", region + (attempt > 0 ? std::to_string(attempt) : ""));
     ASSIGN_OR_RETURN(const NamespaceRecord taken,
                      ddl.lookup.FindRelation(ddl.context, parent->schema_name, command.descriptor.name));
-    if (!taken.id) break;
+    if (!taken.id && access->FindType(parent->descriptor.schema, command.descriptor.name) == nullptr) break;
   }
   DdlResult created;
   RETURN_IF_ERROR(TableDdl(ddl.WithResult(created)).Run(command));
