@@ -1,8 +1,10 @@
 #include "orrery/sql/session/index_check.h"
 
 #include <algorithm>
+#include <memory>
 #include <vector>
 
+#include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/table_audit.h"
@@ -46,6 +48,11 @@ Status CheckForeignKeys(const runtime::Context& context, kv::Database& database,
                         const TablePtr& table) {
   WorkerGuard guard(context);
   EvalContext eval;
+  const auto open_partition = [&](DescriptorId id) -> StatusOr<TablePtr> {
+    ASSIGN_OR_RETURN(const TableUse partition, catalog.FindTableById(context, id));
+    if (!partition.table) return DataLossError("partition " + ToString(id) + " of a referenced table is missing");
+    return partition.table;
+  };
   const std::vector<ForeignKeyDescriptor>& keys = table->descriptor.foreign_keys;
   for (uint32_t i = 0; i < keys.size(); ++i) {
     if (keys[i].not_valid) continue;
@@ -55,7 +62,9 @@ Status CheckForeignKeys(const runtime::Context& context, kv::Database& database,
       if (!parent.table) return DataLossError("the table that foreign key " + keys[i].name + " refers to is missing");
       use.parent = parent.table;
     }
-    if (ParentsHaveKeys(use)) RETURN_IF_ERROR(FindOrphan(context, database, use, eval));
+    if (use.parent->descriptor.is_partitioned())
+      use.parent_partitions = std::make_shared<PartitionMap>(use.parent->descriptor);
+    if (HaveLikeKeyTypes(use)) RETURN_IF_ERROR(FindOrphan(context, database, use, eval, open_partition));
   }
   return OkStatus();
 }

@@ -542,5 +542,25 @@ TEST_F(RestoreTest, ForeignKeysAreComparedWithTheirTables) {
   EXPECT_TRUE(restore({.verify = false}).ok());
 }
 
+TEST_F(PartitionedRestoreTest, ForeignKeysAreComparedWithPartitions) {
+  EXPECT_EQ(from_.Run("CREATE TABLE notes (id int8, day int2, FOREIGN KEY (day, id) REFERENCES log (day, id));"
+                      "INSERT INTO notes SELECT id, day FROM log; UPDATE log SET up = id"),
+            "");
+  const auto restore = [&] {
+    MemoryRepository backup;
+    backup.Take(context_, from_.db());
+    Cluster to(context_);
+    return RestoreJob(context_, to.deps(), backup, {}, nullptr).Run().status();
+  };
+  EXPECT_EQ(restore().ToString(), OkStatus().ToString());
+  // An orphan in a nested partition, in the default one, and of a partition that refers to its own root.
+  for (const std::string orphan : {"INSERT INTO notes VALUES (99, 3)", "INSERT INTO notes VALUES (3, 15)",
+                                   "UPDATE log SET up = 99 WHERE day = 15"}) {
+    EXPECT_EQ(from_.Run("SET LOCAL session_replication_role = replica;" + orphan), "");
+    EXPECT_EQ(restore().sqlstate(), "23503") << orphan;
+    EXPECT_EQ(from_.Run("DELETE FROM notes; UPDATE log SET up = id"), "");
+  }
+}
+
 }  // namespace
 }  // namespace orrery::backup

@@ -15,8 +15,10 @@
 namespace orrery::sql {
 
 // 23503 names the first row without one. Of rows that are committed, or were written beside a transaction: nobody
-// changes either table meanwhile. Precondition: ParentsHaveKeys(use).
-Status FindOrphan(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use, EvalContext& eval);
+// changes either table meanwhile. `open_table` returns the partitions of the parent. Keys that only a query could find
+// in them are not checked. Precondition: HaveLikeKeyTypes(use); a partitioned parent has `use.parent_partitions`.
+Status FindOrphan(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use, EvalContext& eval,
+                  const TableOpener& open_table);
 
 // For each key, whether a parent has it.
 using ParentFinder = std::function<StatusOr<std::vector<bool>>(std::span<const ForeignKeyChange>)>;

@@ -19,7 +19,7 @@ Status CheckIndexes(const runtime::Context& context, kv::Database& database, con
                     const TimeZoneDatabase* time_zones, CatalogTxn& catalog, const TablePtr& table,
                     ComputedEntries computed);
 // Each row has the parents that it needs: 23503 names the first that has not. Keys that are NOT VALID are passed by,
-// and those whose parent is partitioned or has columns of other types.
+// and those whose parent has columns of other types.
 Status CheckForeignKeys(const runtime::Context& context, kv::Database& database, CatalogReader& catalog,
                         const TablePtr& table);
 

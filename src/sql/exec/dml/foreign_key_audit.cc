@@ -11,6 +11,7 @@
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/types/collation.h"
+#include "sql/exec/dml/referenced_keys.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/table_rows.h"
 
@@ -68,15 +69,21 @@ class ForeignKeyAudit {
 
 }  // namespace
 
-Status FindOrphan(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use,
-                  EvalContext& eval) {
-  ForeignKeyAudit audit(use, eval, [&](std::span<const ForeignKeyChange> keys) -> StatusOr<std::vector<bool>> {
+Status FindOrphan(const runtime::Context& context, kv::Database& database, const ForeignKeyUse& use, EvalContext& eval,
+                  const TableOpener& open_table) {
+  const auto find = [&](const ForeignKeyUse& stored,
+                        std::span<const ForeignKeyChange> keys) -> StatusOr<std::vector<bool>> {
     std::vector<bool> found;
     RETURN_IF_ERROR(database.RunTxn(context, "foreign key audit", [&](kv::Txn& txn) -> Status {
-      ASSIGN_OR_RETURN(found, ReadParents(context, txn, use, keys));
+      ASSIGN_OR_RETURN(found, ReadParents(context, txn, stored, keys));
       return OkStatus();
     }));
     return found;
+  };
+  ForeignKeyAudit audit(use, eval, [&](std::span<const ForeignKeyChange> keys) -> StatusOr<std::vector<bool>> {
+    if (!use.parent->descriptor.is_partitioned()) return find(use, keys);
+    ASSIGN_OR_RETURN(auto found, AskPartitions(use, keys, open_table, find));
+    return std::move(found).value_or(std::vector(keys.size(), true));
   });
   const std::string prefix = use.child->key_prefix();
   for (std::optional rest = kv::Span{prefix, ordered::PrefixEnd(prefix)}; rest;) {

@@ -91,10 +91,9 @@ const Table::Index* ReferencedIndex(const ForeignKeyUse& use) {
   return copy == partition.indexes.end() ? nullptr : &*copy;
 }
 
-StatusOr<std::optional<std::vector<bool>>> FindParentsInPartitions(const runtime::Context& context, ExecEnv& env,
-                                                                   const ForeignKeyUse& use,
-                                                                   std::span<const ForeignKeyChange> changes,
-                                                                   const TableOpener& open_table) {
+StatusOr<std::optional<std::vector<bool>>> AskPartitions(const ForeignKeyUse& use,
+                                                         std::span<const ForeignKeyChange> changes,
+                                                         const TableOpener& open_table, PartitionFinder find) {
   using Found = std::optional<std::vector<bool>>;
   if (!HaveLikeKeyTypes(use)) return Found();
   struct Group {
@@ -120,10 +119,19 @@ StatusOr<std::optional<std::vector<bool>>> FindParentsInPartitions(const runtime
   }
   std::vector<bool> found(changes.size());
   for (const auto& [id, group] : groups) {
-    ASSIGN_OR_RETURN(const std::vector<bool> here, FindParents(context, env, group.use, group.changes));
+    ASSIGN_OR_RETURN(const std::vector<bool> here, find(group.use, group.changes));
     for (size_t i = 0; i < here.size(); ++i) found[group.positions[i]] = here[i];
   }
   return Found(std::move(found));
+}
+
+StatusOr<std::optional<std::vector<bool>>> FindParentsInPartitions(const runtime::Context& context, ExecEnv& env,
+                                                                   const ForeignKeyUse& use,
+                                                                   std::span<const ForeignKeyChange> changes,
+                                                                   const TableOpener& open_table) {
+  return AskPartitions(use, changes, open_table, [&](const ForeignKeyUse& of_partition, auto keys) {
+    return FindParents(context, env, of_partition, keys);
+  });
 }
 
 }  // namespace orrery::sql
