@@ -23,6 +23,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/session/runner/restricted_operation.h"
+#include "sql/session/runner/session_foreign_keys.h"
 
 namespace orrery::sql {
 namespace {
@@ -143,7 +144,8 @@ class RegionalConversion {
     std::string sql = "UPDATE " + RegionalTableSql(*follower.table) + " c SET " + own + " = " + parents + " FROM " +
                       RegionalTableSql(*table_) + " p WHERE c." + own + " OPERATOR(pg_catalog.<>) " + parents;
     for (size_t i = 0; i < follower.key.columns.size(); ++i) {
-      sql += " AND c." + SqlOfPart(follower.table->descriptor, {follower.key.columns[i]}) + " = p." +
+      sql += " AND c." + SqlOfPart(follower.table->descriptor, {follower.key.columns[i]}) +
+             ComparedAsParent(*follower.table, follower.key, *table_, i) + " = p." +
              SqlOfPart(table_->descriptor, {follower.key.parent_columns[i]});
     }
     SessionState& state = parts_.state;

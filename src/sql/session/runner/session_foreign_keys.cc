@@ -72,12 +72,16 @@ std::string ValuesOfKeys(size_t rows, size_t width) {
   return sql;
 }
 
-// A child's column is compared under the collation of the parent's, if that has another equality.
-std::string CollateAsParent(const ForeignKeyUse& use, size_t position) {
-  const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
-  const Oid collation = NondeterministicCollation(ColumnById(*use.parent, key.parent_columns[position]).collation);
-  if (collation == 0 || collation == ColumnById(*use.child, key.columns[position]).collation) return "";
-  return " COLLATE " + std::string(kCollationsByOid) + ".\"" + std::to_string(collation) + "\"";
+// The cast that gives a child's value the equality of the referenced key, where "=" would choose another operator.
+std::string_view CastToReferencedType(Oid child, Oid parent) {
+  if (parent == oid::kFloat4 && child != oid::kFloat4 && child != oid::kFloat8) return "::pg_catalog.float4";
+  if (parent == oid::kBpchar && child == oid::kText) return "::pg_catalog.bpchar";
+  if (parent == oid::kVarchar && child == oid::kBpchar) return "::pg_catalog.text";
+  return "";
+}
+
+std::string AsParent(const ForeignKeyUse& use, size_t position) {
+  return ComparedAsParent(*use.child, use.child->descriptor.foreign_keys[use.foreign_key], *use.parent, position);
 }
 
 // `new_keys`: k3 and k4, or $3 and $4, are what the keys become.
@@ -110,12 +114,23 @@ KeyQuery QueryOf(const Table& table, std::span<const uint32_t> columns, std::spa
     const std::string column = "t." + QuoteIdentifier(ColumnById(table, columns[i]).name);
     if (i > 0) out.condition += " AND ";
     if (!many && value(changes[0]).is_null()) out.condition += NullTestOperand(column, type) + " IS NULL";
-    else
-      out.condition += column + (of_child ? CollateAsParent(*of_child, i) : "") + (many ? " = k.k" : " = $") + number;
+    else out.condition += column + (of_child ? AsParent(*of_child, i) : "") + (many ? " = k.k" : " = $") + number;
   }
   if (many)
     out.source =
         (as_arrays ? "unnest(" + arguments + ")" : ValuesOfKeys(changes.size(), width)) + " AS k(" + names + ")";
+  return out;
+}
+
+// The query for the parent of one key, whose values have these types.
+KeyQuery QueryOfParent(const ForeignKeyUse& use, std::span<const Oid> types, const ForeignKeyChange& change) {
+  const std::vector<uint32_t>& columns = use.child->descriptor.foreign_keys[use.foreign_key].parent_columns;
+  KeyQuery out{.parameters = change.key, .types = {types.begin(), types.end()}};
+  for (size_t i = 0; i < columns.size(); ++i) {
+    const ColumnDescriptor& column = ColumnById(*use.parent, columns[i]);
+    out.condition += (i > 0 ? " AND t." : "t.") + QuoteIdentifier(column.name) + " = $" + std::to_string(i + 1);
+    out.condition += CastToReferencedType(types[i], BaseTypeOf(column.type));
+  }
   return out;
 }
 
@@ -180,6 +195,16 @@ bool MayRejectDefault(const Table& child, const ColumnDescriptor& column) {
 
 }  // namespace
 
+std::string ComparedAsParent(const Table& child, const ForeignKeyDescriptor& key, const Table& parent,
+                             size_t position) {
+  const ColumnDescriptor& from = ColumnById(child, key.columns[position]);
+  const ColumnDescriptor& to = ColumnById(parent, key.parent_columns[position]);
+  std::string cast(CastToReferencedType(BaseTypeOf(from.type), BaseTypeOf(to.type)));
+  const Oid collation = NondeterministicCollation(to.collation);
+  if (collation == 0 || collation == from.collation) return cast;
+  return cast + " COLLATE " + std::string(kCollationsByOid) + ".\"" + std::to_string(collation) + "\"";
+}
+
 // One look at keys of one foreign key, and what it makes the statements change.
 class ForeignKeyEnforcer::Round {
  public:
@@ -213,7 +238,7 @@ class ForeignKeyEnforcer::Round {
       }
       columns += column;
       is_set += NullTestOperand(column, ColumnById(*use.child, key.columns[i]).type) + " IS NOT NULL";
-      match += of_parent + " = " + column + CollateAsParent(use, i);
+      match += of_parent + " = " + column + AsParent(use, i);
     }
     FirstRow orphan;
     RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + QualifiedName(*use.child) + " c WHERE (" + is_set +
@@ -226,10 +251,9 @@ class ForeignKeyEnforcer::Round {
   // One statement for each key, whose values have these types.
   StatusOr<std::vector<bool>> QueryParents(const ForeignKeyUse& use, const std::vector<Oid>& types, Changes changes,
                                            const char* locking) {
-    const ForeignKeyDescriptor& key = use.child->descriptor.foreign_keys[use.foreign_key];
     std::vector<bool> out;
     for (const ForeignKeyChange& change : changes) {
-      const KeyQuery query = QueryOf(*use.parent, key.parent_columns, types, {&change, 1}, false);
+      const KeyQuery query = QueryOfParent(use, types, change);
       FirstRow parent;
       RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition + locking,
                           query.parameters, query.types, parent));
@@ -265,7 +289,7 @@ class ForeignKeyEnforcer::Round {
     FirstRow parent;
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*work.use.parent) + " t WHERE t." +
                             QuoteIdentifier(ColumnById(*work.use.parent, work.key().parent_columns[0]).name) + " = (" +
-                            *column.default_sql + ")::" + FormatType(column.full_type()),
+                            *column.default_sql + ")::" + FormatType(column.full_type()) + AsParent(work.use, 0),
                         {}, {}, parent));
     return !parent.found;
   }
@@ -405,8 +429,7 @@ class ForeignKeyEnforcer::Round {
   // transaction began, as far as clocks tell: its snapshot moves up for such a row, and only for that here.
   Status CheckHadNoParent(const ForeignKeyWork& work, const ForeignKeyChange& change) {
     const Table& parent = *work.use.parent;
-    const KeyQuery query =
-        QueryOf(parent, work.key().parent_columns, TypesOf(*work.use.child, work.key().columns), {&change, 1}, false);
+    const KeyQuery query = QueryOfParent(work.use, TypesOf(*work.use.child, work.key().columns), change);
     FirstRow was;
     const Timestamp snapshot = txn_.read_timestamp();
     RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(parent) + " t WHERE " + query.condition, query.parameters,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "orrery/base/status_or.h"
@@ -13,6 +14,10 @@ class CurrentTransaction;
 class SessionCatalog;
 struct SessionState;
 class StatementRunner;
+
+// The SQL text that follows a value of the foreign key's column at `position`, so that "=" compares it as the
+// referenced key does: a cast, a collation, both or neither.
+std::string ComparedAsParent(const Table& child, const ForeignKeyDescriptor& key, const Table& parent, size_t position);
 
 class ForeignKeyEnforcer {
  public:
