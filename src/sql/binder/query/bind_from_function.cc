@@ -51,7 +51,8 @@ StatusOr<std::vector<ExprPtr>> QueryBinder::FunctionCalls(const ParsedExpr& call
   const ParsedExpr* const outer = std::exchange(context_.nesting().expr, &call);
   const absl::Cleanup restore = [&] { context_.nesting().expr = outer; };
   std::vector<ExprPtr> out;
-  if (call.kind == ParsedExpr::Kind::kFunction && !call.over) {
+  const bool is_of_several_arrays = call.names.size() == 1 && call.names[0] == "unnest" && call.args.size() > 1;
+  if (call.kind == ParsedExpr::Kind::kFunction && !call.over && !is_of_several_arrays) {
     ASSIGN_OR_RETURN(ExpressionBinder::BoundCall routine, expressions_.ResolveCall(call, scope));
     if (routine.call != nullptr && !routine.call->aggregate) {
       RETURN_IF_ERROR(functions_.NoAggregateSyntax(call));

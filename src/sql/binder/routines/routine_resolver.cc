@@ -2,15 +2,19 @@
 
 #include <algorithm>
 #include <functional>
+#include <initializer_list>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/overloads.h"
+#include "orrery/sql/types/range_types.h"
 #include "orrery/sql/types/stored_objects.h"
+#include "orrery/sql/types/text_search.h"
 #include "sql/binder/catalog_resolver.h"
 
 namespace orrery::sql {
@@ -45,6 +49,41 @@ RoutineChoice MatchArguments(const RoutinePtr& routine, const CallShape& call) {
   for (const size_t at : passed)
     if (all[at].default_sql.empty() && std::ranges::count(out.parameters, at) == 0) return {};
   return out;
+}
+
+// The built-in functions that the binder resolves itself. The function catalog lacks these signatures, but they compete
+// with routines of the same name like any other.
+void AddBinderSignatures(std::string_view name, size_t count, std::vector<std::vector<Oid>>& out) {
+  const auto add = [&](std::vector<Oid> types) {
+    if (types.size() == count && std::ranges::count(out, types) == 0) out.push_back(std::move(types));
+  };
+  const auto is_one_of = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::count(names, name) > 0;
+  };
+  if (name == "generate_series") {
+    for (const Oid number : {oid::kInt4, oid::kInt8, oid::kNumeric}) {
+      add({number, number});
+      add({number, number, number});
+    }
+    for (const Oid time : {oid::kTimestamp, oid::kTimestamptz}) add({time, time, oid::kInterval});
+  } else if (name == "generate_subscripts") {
+    add({oid::kAnyarray, oid::kInt4});
+    add({oid::kAnyarray, oid::kInt4, oid::kBool});
+  } else if (name == "unnest") {
+    for (const Oid type : {oid::kAnyarray, kAnymultirange, kTsVector}) add({type});
+  } else if (name == "array_agg") {
+    for (const Oid type : {oid::kAnyarray, oid::kAnynonarray}) add({type});
+  } else if (is_one_of({"regexp_split_to_table", "string_to_table"})) {
+    add({oid::kText, oid::kText});
+    add({oid::kText, oid::kText, oid::kText});
+  } else if (is_one_of({"row_number", "rank", "dense_rank", "percent_rank", "cume_dist", "unique_rowid"})) {
+    add({});
+  } else if (name == "ntile") {
+    add({oid::kInt4});
+  }
+  if (is_one_of({"lag", "lead", "first_value", "last_value"})) add({oid::kAnyelement});
+  if (is_one_of({"lag", "lead", "nth_value"})) add({oid::kAnyelement, oid::kInt4});
+  if (is_one_of({"lag", "lead"})) add({oid::kAnycompatible, oid::kInt4, oid::kAnycompatible});
 }
 
 // A routine in a schema that the search path names before pg_catalog replaces a built-in one of the same signature.
@@ -168,7 +207,10 @@ StatusOr<RoutineChoice> RoutineResolver::Choose(std::span<const std::string> nam
                                                 const std::vector<RoutinePtr>& visible, const CallShape& call) const {
   const FunctionCatalog& functions = context_.options().functions;
   std::vector<std::vector<Oid>> built_in;
-  if (name.size() == 1 && call.names.empty()) built_in = BuiltInSignatures(functions, name[0], call.types.size());
+  if (name.size() == 1 && call.names.empty()) {
+    built_in = BuiltInSignatures(functions, name[0], call.types.size());
+    AddBinderSignatures(name[0], call.types.size(), built_in);
+  }
   HideBuiltIns(context_.options().catalog, visible, call, built_in);
   return ChooseAmong(functions, std::move(built_in), visible, call, [&] {
     const std::string kind = call.with_outputs ? "procedure" : "function";
