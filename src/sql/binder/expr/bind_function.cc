@@ -190,6 +190,19 @@ Oid FormOf(Oid type) {
   return element == oid::kInvalid ? form : ArrayTypeOf(form);
 }
 
+// Returns the user-defined type that a call of array_agg collects, if any, and converts the argument to its form.
+Oid CollectAsForm(std::string_view name, std::vector<ExprPtr>& args) {
+  if (name != "array_agg" || args.size() != 1 || args[0]->type.oid < kFirstUserOid) return oid::kInvalid;
+  const Oid collected = args[0]->type.oid;
+  args[0] = Represented(args[0], FormOf(collected));
+  return collected;
+}
+
+ExprPtr AsArrayOf(Oid collected, const ExprPtr& array) {
+  if (collected == oid::kInvalid) return array;
+  return Represented(array, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));
+}
+
 // pgcrypto has an alias of the built-in gen_random_uuid().
 StatusOr<bool> IsAliasInExtension(const BindContext& context, const ParsedExpr& call) {
   if (call.names.size() != 2 || call.names[1] != "gen_random_uuid") return false;
@@ -273,13 +286,9 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
     inner->in_aggregate = true;
   }
   ASSIGN_OR_RETURN(std::vector<ExprPtr> args, Arguments(expr, inner ? *inner : scope));
+  const Oid collected = CollectAsForm(name, args);
   std::vector<Oid> types;
   for (const ExprPtr& arg : args) types.push_back(arg->type.oid);
-  const Oid collected = name == "array_agg" && args.size() == 1 && types[0] >= kFirstUserOid ? types[0] : oid::kInvalid;
-  if (collected != oid::kInvalid) {
-    args[0] = Represented(args[0], FormOf(collected));
-    types[0] = args[0]->type.oid;
-  }
   if (name == "pg_collation_for" && args.size() == 1) return collations_.CollationFor(args[0], expr.position);
   if (ExprPtr field = args.size() == 1 ? CallAsField(expr, args[0]) : nullptr) return field;
   if (args.size() == 1 && !aggregate) {
@@ -302,9 +311,8 @@ StatusOr<ExprPtr> ExpressionBinder::Function(const ParsedExpr& expr, const Scope
   if (resolved->function->kind == FunctionKind::kAggregate) {
     if (IsRangeOrMultirange(BaseTypeOf(collected)) || HasFieldSortedByRules(collected))
       args[0] = args[0]->args[0];  // DISTINCT must compare by the type itself
-    ASSIGN_OR_RETURN(ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
-    if (collected == oid::kInvalid) return value;
-    return Represented(value, ElementTypeOf(collected) != oid::kInvalid ? collected : ArrayTypeOf(collected));
+    ASSIGN_OR_RETURN(const ExprPtr value, Aggregate(expr, *resolved, std::move(args), scope));
+    return AsArrayOf(collected, value);
   }
   return functions_.ScalarCall(expr, *resolved, std::move(args));
 }
@@ -693,18 +701,23 @@ StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Sco
   Scope inner = scope;
   inner.in_window = true;
   WindowCall call = std::move(of_form);
+  Oid collected = oid::kInvalid;
   ASSIGN_OR_RETURN(BoundCall routine, call.function != nullptr ? BoundCall() : ResolveCall(expr, inner));
   if (routine.call == nullptr && call.function == nullptr) {
     std::vector<ExprPtr> args;
     for (const ParsedExprPtr& arg : expr.args) {
       ASSIGN_OR_RETURN(args.emplace_back(), Argument(expr, *arg, inner));
     }
+    // Views of earlier releases have an array of the base type for a domain over a built-in type.
+    if (!args.empty() && BaseTypeOf(args[0]->type.oid) >= kFirstUserOid)
+      collected = CollectAsForm(expr.names.back(), args);
     RETURN_IF_ERROR(functions_.WindowFunctionOf(expr, args, call));
   } else if (routine.call != nullptr) {
-    call.function = &routine.call->scalar;
-    context_.NoteCall(*call.function);
+    Type type{routine.call->scalar.result};
+    call.function = collations_.CollatedAggregate(&routine.call->scalar, routine.args, type);
+    context_.NoteCall(routine.call->scalar);
     call.args = std::move(routine.args);
-    call.output = {.id = context_.NewColumn(), .name = expr.names.back(), .type = {call.function->result}};
+    call.output = {.id = context_.NewColumn(), .name = expr.names.back(), .type = type};
   }
   if (expr.filter) {
     inner.Enter("FILTER");
@@ -722,7 +735,7 @@ StatusOr<ExprPtr> ExpressionBinder::WindowExpr(const ParsedExpr& expr, const Sco
   }
   const ExprPtr out = MakeColumn(call.output.id, call.output.type, call.output.name);
   scope.query->window_calls.push_back({std::move(call), window});
-  return out;
+  return AsArrayOf(collected, out);
 }
 
 // The column stands for the call until the groups are known (GroupingValues).

@@ -55,13 +55,14 @@ StatusOr<ExprPtr> ExpressionBinder::WithinGroup(const ParsedExpr& expr, const Sc
         std::to_string(direct) + ") must match the number of ordering columns (here " +
         std::to_string(call.order_by.size()) + ").");
   for (size_t i = 0; i < types.size(); ++i) {
-    Oid type = resolved->argument_types[i];
+    types[i] = resolved->argument_types[i];
     if (IsHypothetical(*set)) {  // the row compares with the others
       const ExprPtr pair[] = {call.order_by[i % direct].expr, call.args[i % direct]};
-      ASSIGN_OR_RETURN(type, coercer_.CommonTypeOf(pair, "WITHIN GROUP"));
+      ASSIGN_OR_RETURN(types[i], coercer_.CommonTypeOf(pair, "WITHIN GROUP"));
     }
-    types[i] = type;
   }
+  Type type{resolved->result};
+  if (IsCollatable(type.oid)) type.collation = collations_.MergedCollation(all) & ~kExplicitCollation;
   for (size_t i = 0; i < types.size(); ++i) {
     ExprPtr& value = i < direct ? call.args[i] : call.order_by[i - direct].expr;
     ASSIGN_OR_RETURN(value, coercer_.Coerce(value, {types[i]}, CastContext::kImplicit));
@@ -70,7 +71,7 @@ StatusOr<ExprPtr> ExpressionBinder::WithinGroup(const ParsedExpr& expr, const Sc
     }
   }
   const bool returns_key = !IsHypothetical(*set) && call.order_by[0].expr->function == &DefaultFieldCollation();
-  ASSIGN_OR_RETURN(ExprPtr result, AddAggregate(expr, std::move(call), {resolved->result}, scope));
+  ASSIGN_OR_RETURN(ExprPtr result, AddAggregate(expr, std::move(call), type, scope));
   return returns_key ? WithFieldCollation(result, 0) : result;
 }
 

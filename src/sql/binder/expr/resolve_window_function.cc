@@ -9,6 +9,7 @@
 #include "sql/binder/bind_context.h"
 #include "sql/binder/expr/collation_resolver.h"
 #include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/json_casts.h"
 #include "sql/binder/expr/type_coercer.h"
 
 namespace orrery::sql {
@@ -90,6 +91,7 @@ Status FunctionResolver::WindowFunctionOf(const ParsedExpr& expr, std::vector<Ex
   for (size_t i = 0; i < args.size(); ++i) {
     ASSIGN_OR_RETURN(args[i], coercer_.Coerce(args[i], {resolved->argument_types[i]}, CastContext::kImplicit));
   }
+  if (context_.mode().folds) AddJsonCasts(context_, *call.function, args);
   Type type{resolved->result};
   call.function = collations_.CollatedAggregate(call.function, args, type);
   call.args = std::move(args);
