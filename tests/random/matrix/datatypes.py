@@ -22,10 +22,11 @@ LITERALS = {
     "regclass": "pg_class", "regtype": "integer", "regproc": "now", "regprocedure": "now()", "regrole": "pg_monitor",
     "regnamespace": "pg_catalog", "regconfig": "simple", "refcursor": "c", "aclitem": "=r/pg_monitor",
     "int4[]": "{1,NULL}", "shade": "dark", "duo": "(1,b)", "positive": "1", "void": "", "cstring": "c",
-    "cube": "(1,2),(3,4)", "isbn": "0-393-04002-X", "ean13": "4006381333931",
+    "cube": "(1,2),(3,4)", "isbn": "0-393-04002-X", "ean13": "4006381333931", "hstore": "a=>b",
+    "citext": "Ab", "ltree": "a.b", "lquery": "a.*", "ltxtquery": "a & b",
 }
 if IS_LATER:
-    LITERALS.update({"halfvec": "[1.1,-2]", "interval": "-infinity", "int8": "0x1_F"})
+    LITERALS.update({"halfvec": "[1.1,-2]", "vector": "[1,2]", "interval": "-infinity", "int8": "0x1_F"})
 PSEUDO_TYPES = ["anyelement", "anyarray", "trigger", "internal", "record"]
 VALUES = {
     **{name: f"'{text}'::{name}" for name, text in LITERALS.items()},
@@ -49,8 +50,7 @@ SETUP = [
     "CREATE TYPE shade AS ENUM ('dark')",
     "CREATE TYPE duo AS (a int, b text)",
     "CREATE DOMAIN positive AS int CHECK (VALUE > 0)",
-    "CREATE EXTENSION cube",
-    "CREATE EXTENSION isn",
+    *(f"CREATE EXTENSION {name}" for name in ("citext", "cube", "hstore", "isn", "ltree")),
 ]
 if IS_LATER:
     SETUP.append("CREATE EXTENSION vector")

@@ -128,18 +128,6 @@ Status FromArrays(EvalContext&, Args a, Datum* out) {
   return OkStatus();
 }
 
-std::string JsonOf(const Datum& value) {
-  std::string out = "{";
-  for (const HstorePair& pair : HstorePairs(value)) {
-    if (out.size() > 1) out += ", ";
-    AppendJsonString(pair.key, out);
-    out += ": ";
-    if (pair.value) AppendJsonString(*pair.value, out);
-    else out += "null";
-  }
-  return out + "}";
-}
-
 StatusOr<const UserType*> TypeOfRowArgument(const EvalContext& context) {
   const Oid type = BaseTypeOf(context.argument_types[0]);
   const UserType* const made = FindUserType(type);
@@ -287,9 +275,9 @@ void RegisterHstore(EvaluatorTable& table) {
     };
     return Without(a[0], goes, out);
   });
-  table.Add("hstore_to_json", [](EvalContext&, Args a, Datum* out) { return SetText(JsonOf(a[0]), out); });
+  table.Add("hstore_to_json", [](EvalContext&, Args a, Datum* out) { return SetText(JsonOfHstore(a[0]), out); });
   table.Add("hstore_to_jsonb", [](EvalContext&, Args a, Datum* out) -> Status {
-    ASSIGN_OR_RETURN(*out, ParseJsonb(JsonOf(a[0])));
+    ASSIGN_OR_RETURN(*out, ParseJsonb(JsonOfHstore(a[0])));
     return OkStatus();
   });
 }

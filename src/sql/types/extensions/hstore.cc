@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/json_text.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/text/utf8.h"
 #include "sql/types/type_forms.h"
@@ -140,6 +142,18 @@ std::vector<HstorePair> HstorePairs(const Datum& value) {
   BinaryReader in(value.as_bytes());
   auto pairs = ReadPairs(in);
   return pairs.ok() ? std::move(*pairs) : std::vector<HstorePair>();
+}
+
+std::string JsonOfHstore(const Datum& value) {
+  std::string out = "{";
+  for (const HstorePair& pair : HstorePairs(value)) {
+    if (out.size() > 1) out += ", ";
+    AppendJsonString(pair.key, out);
+    out += ": ";
+    if (pair.value) AppendJsonString(*pair.value, out);
+    else out += "null";
+  }
+  return out + "}";
 }
 
 Datum MakeHstore(std::vector<HstorePair> pairs) {

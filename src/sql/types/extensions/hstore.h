@@ -21,6 +21,8 @@ struct HstorePair {
 
 // Borrows from the datum. Requires a valid one.
 std::vector<HstorePair> HstorePairs(const Datum& value);
+// The text of an object whose values are strings or nulls.
+std::string JsonOfHstore(const Datum& value);
 // Of several pairs with one key the first counts.
 Datum MakeHstore(std::vector<HstorePair> pairs);
 // Null: there is no such key.

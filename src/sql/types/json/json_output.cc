@@ -3,17 +3,19 @@
 #include <algorithm>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/json_values.h"
 #include "orrery/sql/types/numeric.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/text_io.h"
 #include "sql/types/containers/record_fields.h"
 #include "sql/types/errors.h"
+#include "sql/types/extensions/hstore.h"
 
 namespace orrery::sql {
 namespace {
 
-enum class JsonForm : uint8_t { kBool, kNumber, kTime, kJson, kJsonb, kArray, kRecord, kText };
+enum class JsonForm : uint8_t { kBool, kNumber, kTime, kJson, kJsonb, kArray, kRecord, kHstore, kText };
 
 JsonForm JsonFormOf(Oid type) {
   switch (BaseTypeOf(type)) {
@@ -30,6 +32,7 @@ JsonForm JsonFormOf(Oid type) {
     case oid::kJson: return JsonForm::kJson;
     case oid::kJsonb: return JsonForm::kJsonb;
     case oid::kRecord: return JsonForm::kRecord;
+    case kHstore: return JsonForm::kHstore;  // it has a cast to json
     default:
       if (RepresentedAs(type) == oid::kRecord) return JsonForm::kRecord;
       return ElementTypeOf(BaseTypeOf(type)) != oid::kInvalid ? JsonForm::kArray : JsonForm::kText;
@@ -124,6 +127,11 @@ Status AppendJsonRecord(const EvalContext& context, Oid type, const Datum& value
   return OkStatus();
 }
 
+Status WriteJsonText(std::string_view json, JsonbWriter& out) {
+  ASSIGN_OR_RETURN(const JsonText text, JsonText::Parse(json, JsonText::Strings::kUnescaped));
+  return WriteJson(text, out);
+}
+
 Status WriteJsonbRecord(const EvalContext& context, Oid type, const Datum& value, JsonbWriter& out) {
   const std::vector<RowField> fields = FieldsOf(type, value);
   out.BeginObject();
@@ -154,6 +162,7 @@ Status AppendJson(const EvalContext& context, Oid type, const Datum& value, std:
     case JsonForm::kTime: AppendJsonString(JsonTime(context, type, value), out); return OkStatus();
     case JsonForm::kArray: return AppendJsonArray(context, value, out, breaks);
     case JsonForm::kRecord: return AppendJsonRecord(context, type, value, out, breaks);
+    case JsonForm::kHstore: out += JsonOfHstore(value); return OkStatus();
     case JsonForm::kNumber: {
       const std::string text = FormatText(type, value, context.format);
       if (IsJsonNumber(text)) out += text;
@@ -187,10 +196,8 @@ Status WriteJsonb(const EvalContext& context, Oid type, const Datum& value, Json
     case JsonForm::kJsonb: out.Value(Jsonb::Of(value)); return OkStatus();
     case JsonForm::kTime: out.String(JsonTime(context, type, value)); return OkStatus();
     case JsonForm::kRecord: return WriteJsonbRecord(context, type, value, out);
-    case JsonForm::kJson: {
-      ASSIGN_OR_RETURN(const JsonText text, JsonText::Parse(value.as_bytes(), JsonText::Strings::kUnescaped));
-      return WriteJson(text, out);
-    }
+    case JsonForm::kJson: return WriteJsonText(value.as_bytes(), out);
+    case JsonForm::kHstore: return WriteJsonText(JsonOfHstore(value), out);
     case JsonForm::kArray: {
       const Array array = Array::Unpack(value);
       size_t next = 0;
