@@ -149,6 +149,8 @@ constexpr FunctionRow kCitextFunctions[] = {
     {14543, "text_to_citext", "citext_same", "25", 14490, 'f', 'i', true, false, 0},
     {14544, "varchar_to_citext", "citext_same", "1043", 14490, 'f', 'i', true, false, 0},
     {14545, "citext", "rtrim1", "1042", 14490, 'f', 'i', true, false, 0},
+    {14546, "regexp_matches", "citext_regexp_matches", "14490 14490", 1009, 'f', 'i', true, false, 0, 26},
+    {14547, "regexp_matches", "citext_regexp_matches", "14490 14490 25", 1009, 'f', 'i', true, false, 0, 26},
 };
 
 constexpr OperatorRow kCitextOperators[] = {

@@ -354,6 +354,7 @@ static Status IgnoringCase(EvalContext& c, Args a, Datum* out) {
 
 void RegisterRegexpFunctions(EvaluatorTable& table) {
   table.Add("citext_regexp_match", &IgnoringCase<&RegexpMatch, 2>);
+  table.Add("citext_regexp_matches", &IgnoringCase<&RegexpMatches, 2>);
   table.Add("citext_regexp_split_to_array", &IgnoringCase<&RegexpSplit, 2>);
   table.Add("citext_regexp_replace", &IgnoringCase<&RegexpReplace, 3>);
   for (const char* prefix : {"text", "bpchar", "name"}) {
