@@ -221,7 +221,16 @@ Oid ElementTypeOf(Oid array) {
 
 StatusOr<Datum> ReceiveArray(Type element, std::string_view bytes) {
   ASSIGN_OR_RETURN(const Array array, Read(bytes, element, ArrayForm::kWire));
+  RETURN_IF_ERROR(CheckUpperBounds(array.dimensions));
   return array.Pack();
+}
+
+Status CheckUpperBounds(std::span<const ArrayDimension> dimensions) {
+  for (const ArrayDimension& d : dimensions) {
+    if (int64_t{d.lower} + d.length > INT32_MAX)
+      return {Code::kResourceExhausted, "54000", "array lower bound is too large: " + std::to_string(d.lower)};
+  }
+  return OkStatus();
 }
 
 std::strong_ordering CompareArrays(const Datum& a, const Datum& b) { return CompareArraysAs(oid::kInvalid, a, b); }

@@ -20,6 +20,7 @@ Status SetNull(Datum* out) {
   return OkStatus();
 }
 Status SetArray(const Array& array, Datum* out) {
+  RETURN_IF_ERROR(CheckUpperBounds(array.dimensions));
   *out = array.Pack();
   return OkStatus();
 }

@@ -29,4 +29,7 @@ class PackedList {
   bool has_nulls_ = false;
 };
 
+// 54000 unless each upper bound is below the largest integer, as in PostgreSQL.
+Status CheckUpperBounds(std::span<const ArrayDimension> dimensions);
+
 }  // namespace orrery::sql
