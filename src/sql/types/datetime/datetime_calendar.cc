@@ -151,7 +151,10 @@ StatusOr<Interval> FitInterval(const Interval& interval, int32_t typmod) {
   } else if (range != kFull && (range & kMinute) != 0 && (range & kSecond) == 0) {
     fitted.micros = interval.micros / kMicrosPerMinute * kMicrosPerMinute;
   }
-  if (precision != 0xFFFF) fitted.micros = RoundTo(fitted.micros, precision);
+  if (precision >= 6) return fitted;
+  const int64_t micros_max = INT64_MAX - kPowersOfTen[6 - precision] / 2;  // which rounding can take
+  if (fitted.micros > micros_max || fitted.micros < -micros_max) return IntervalOutOfRange();
+  fitted.micros = RoundTo(fitted.micros, precision);
   return fitted;
 }
 
