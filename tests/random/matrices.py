@@ -30,6 +30,14 @@ def extended(text: str, parameters: bytes, result_format: int) -> bytes:
     return b"".join(client.packet(letter, body) for letter, body in parts.items())
 
 
+def damaged(row: bytes, step: Binary) -> bytes:
+    count, length = struct.unpack_from("!hi", row)
+    if step.damage is None or length < 0:
+        return row
+    value = step.damage(row[struct.calcsize("!hi"):])
+    return struct.pack("!hi", count, len(value)) + value
+
+
 def run_elsewhere(first: client.Connection, url: str, step: Elsewhere) -> Answer:
     second = client.connect(url, 60)
     send(second, client.query("SET search_path = matrix"))
@@ -56,7 +64,7 @@ def run_step(pair: Pair, side: int, step: Step) -> Answer:
     send(connection, client.query("SAVEPOINT step"))
     found = send(connection, client.query(step) if isinstance(step, str) else extended(step.query, bytes(2), 1))
     if isinstance(step, Binary) and found.rows:
-        found = send(connection, extended(step.echo, found.rows[0], 0))
+        found = send(connection, extended(step.echo, damaged(found.rows[0], step), 0))
     if found.error:
         send(connection, client.query("ROLLBACK TO step"))
     return found

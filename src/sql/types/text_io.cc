@@ -425,7 +425,9 @@ std::string FormatText(Oid type, const Datum& value, const FormatContext& contex
 
 StatusOr<Datum> ReceiveBinary(Type type, std::string_view bytes) {
   BinaryReader in(bytes);
-  ASSIGN_OR_RETURN(Datum value, ReceiveValue(type, in));
+  StatusOr<Datum> received = ReceiveValue(type, in);
+  RETURN_IF_ERROR(in.fault());  // the reader has supplied zeros for missing bytes
+  ASSIGN_OR_RETURN(Datum value, std::move(received));
   RETURN_IF_ERROR(ApplyTypmod(type, CastContext::kAssignment, &value));
   if (!in.empty()) return BadBinary();
   return value;

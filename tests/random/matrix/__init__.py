@@ -1,6 +1,6 @@
 """The cells of matrices.py."""
 
-from typing import NamedTuple, Sequence
+from typing import Callable, NamedTuple, Optional, Sequence
 
 
 class Binary(NamedTuple):
@@ -8,6 +8,7 @@ class Binary(NamedTuple):
 
     query: str
     echo: str
+    damage: Optional[Callable[[bytes], bytes]] = None  # changes the value in between
 
 
 class Elsewhere(NamedTuple):

@@ -1,7 +1,7 @@
 """Every type in rows, arrays, domains, JSON and both wire formats."""
 
 import itertools
-from typing import Iterator
+from typing import Callable, Iterator
 
 from harness.run import IS_LATER
 
@@ -33,6 +33,12 @@ VALUES = {
     **{name: f"NULL::{name}" for name in PSEUDO_TYPES},
     "record": "ROW(1, 'b'::text)",
 }
+DAMAGES: tuple[Callable[[bytes], bytes], ...] = (
+    lambda value: b"",
+    lambda value: value[:4],
+    lambda value: value[:-1],
+    lambda value: value[:-1] + b"\xff",
+)
 USES: dict[str, list[str | Binary]] = {
     "row": ["SELECT ROW({v}, 1)", "SELECT s, s IS NULL FROM (SELECT {v} AS x) s", "SELECT ROW(ROW({v}))"],
     "array": ["SELECT ARRAY[{v}, NULL]", "SELECT unnest(ARRAY[{v}])", "SELECT array_agg({v})"],
@@ -43,6 +49,7 @@ USES: dict[str, list[str | Binary]] = {
     "variable": ["DO $$DECLARE r record; BEGIN SELECT {v} AS x INTO r; PERFORM r::text; END$$"],
     "polymorphic": ["SELECT {v}::anyelement", "SELECT {v}::anycompatiblearray", "SELECT {v}::anyrange"],
     "binary": [Binary("SELECT {v}", "SELECT $1::{t}")],
+    "binary_damaged": [Binary("SELECT {v}", "SELECT $1::{t} IS NULL", damage) for damage in DAMAGES],
     "binary_array": [Binary("SELECT ARRAY[{v}]", "SELECT $1::{t}[]")],
     "binary_row": ["CREATE TYPE c AS (x {t})", Binary("SELECT ROW({v})", "SELECT $1::c")],
 }
@@ -62,8 +69,11 @@ if IS_LATER:
 
 def cells() -> Iterator[Cell]:
     for (name, value), (use, steps) in itertools.product(VALUES.items(), USES.items()):
+        if use == "binary_damaged" and name in PSEUDO_TYPES:
+            continue
         words = {"t": name, "v": value}
         yield Cell(f"{name}/{use}", [
-            step.format(**words) if isinstance(step, str) else Binary(*(text.format(**words) for text in step))
+            step.format(**words) if isinstance(step, str)
+            else Binary(step.query.format(**words), step.echo.format(**words), step.damage)
             for step in steps
         ])

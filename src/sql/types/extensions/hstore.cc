@@ -185,6 +185,10 @@ const TypeForms kHstoreForms = {
     .append_text = &AppendText,
     .receive = [](BinaryReader& in) -> StatusOr<Datum> {
       ASSIGN_OR_RETURN(std::vector<HstorePair> pairs, ReadPairs(in));
+      for (const HstorePair& pair : pairs) {
+        RETURN_IF_ERROR(CheckText(pair.key));
+        if (pair.value) RETURN_IF_ERROR(CheckText(*pair.value));
+      }
       return MakeHstore(std::move(pairs));
     },
     .append_binary = [](const Datum& value, std::string& out) { out += value.as_bytes(); },

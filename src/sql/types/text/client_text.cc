@@ -1,6 +1,7 @@
 #include "orrery/sql/types/client_text.h"
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
@@ -27,10 +28,11 @@ class Recoder {
     }
     const bool row = RepresentedAs(type) == oid::kRecord;
     const Oid element = ElementTypeOf(type);
-    if (!row && !(IsText(element) || IsVersioned(element) || RepresentedAs(element) == oid::kRecord))
-      return std::string(binary);
+    if (!HasText(type) && !HasText(element)) return std::string(binary);
     std::string out;
-    ASSIGN_OR_RETURN(const bool whole, row ? Row(binary, out) : Elements(element, binary, out));
+    ASSIGN_OR_RETURN(const bool whole, type == kHstore ? Pairs(binary, out)
+                                       : row           ? Row(binary, out)
+                                                       : Elements(element, binary, out));
     return whole ? out : std::string(binary);
   }
 
@@ -38,6 +40,9 @@ class Recoder {
   static bool IsText(Oid type) { return IsStringType(type) || type == oid::kJson || FindEnum(type) != nullptr; }
   // A byte with a version, and text.
   static bool IsVersioned(Oid type) { return type == oid::kJsonb || type == oid::kJsonpath; }
+  static bool HasText(Oid type) {
+    return IsText(type) || IsVersioned(type) || type == kHstore || RepresentedAs(type) == oid::kRecord;
+  }
   StatusOr<std::string> String(std::string_view bytes) {
     if (direction_ == TextDirection::kFromClient) return DecodeText(bytes, client_);
     std::string out;
@@ -65,11 +70,18 @@ class Recoder {
   StatusOr<bool> Elements(Oid element, std::string_view rest, std::string& out) {
     if (rest.size() < 12 || LoadUint32(rest) > Array::kDimensionsMax) return false;
     const size_t header = 12 + size_t{8} * LoadUint32(rest);
+    return Fields(element, header, rest, out);
+  }
+
+  // Of an hstore: their number, and then keys and values.
+  StatusOr<bool> Pairs(std::string_view rest, std::string& out) { return Fields(oid::kText, 4, rest, out); }
+
+  StatusOr<bool> Fields(Oid type, size_t header, std::string_view rest, std::string& out) {
     if (rest.size() < header) return false;
     out.assign(rest.substr(0, header));
     rest.remove_prefix(header);
     while (!rest.empty()) {
-      ASSIGN_OR_RETURN(const bool whole, Field(element, rest, out));
+      ASSIGN_OR_RETURN(const bool whole, Field(type, rest, out));
       if (!whole) return false;
     }
     return true;
