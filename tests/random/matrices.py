@@ -11,10 +11,10 @@ from concurrent import futures
 import client
 import options as option
 from compare import Answer, answer, values
-from matrix import Binary, Cell, Elsewhere, Reported, Step, datatypes, dependents, expressions
+from matrix import Binary, Cell, Elsewhere, Reported, Step, calls, datatypes, dependents, expressions, keys
 from pair import Pair
 
-MATRICES = {"expressions": expressions, "types": datatypes, "dependents": dependents}
+MATRICES = {"expressions": expressions, "types": datatypes, "dependents": dependents, "keys": keys, "calls": calls}
 CLEAN = ["DROP SCHEMA IF EXISTS matrix CASCADE", "DROP ROLE IF EXISTS matrix_user, matrix_owner"]
 SETUP = ["CREATE ROLE matrix_user", "CREATE ROLE matrix_owner", "CREATE SCHEMA matrix AUTHORIZATION matrix_user"]
 
@@ -28,6 +28,14 @@ def extended(text: str, parameters: bytes, result_format: int) -> bytes:
     bind = b"\0\0" + struct.pack("!hh", 1, 1) + parameters + struct.pack("!hh", 1, result_format)
     parts = {"P": b"\0" + text.encode() + bytes(3), "B": bind, "E": bytes(5), "S": b""}
     return b"".join(client.packet(letter, body) for letter, body in parts.items())
+
+
+def damaged(row: bytes, step: Binary) -> bytes:
+    count, length = struct.unpack_from("!hi", row)
+    if step.damage is None or length < 0:
+        return row
+    value = step.damage(row[struct.calcsize("!hi"):])
+    return struct.pack("!hi", count, len(value)) + value
 
 
 def run_elsewhere(first: client.Connection, url: str, step: Elsewhere) -> Answer:
@@ -56,7 +64,7 @@ def run_step(pair: Pair, side: int, step: Step) -> Answer:
     send(connection, client.query("SAVEPOINT step"))
     found = send(connection, client.query(step) if isinstance(step, str) else extended(step.query, bytes(2), 1))
     if isinstance(step, Binary) and found.rows:
-        found = send(connection, extended(step.echo, found.rows[0], 0))
+        found = send(connection, extended(step.echo, damaged(found.rows[0], step), 0))
     if found.error:
         send(connection, client.query("ROLLBACK TO step"))
     return found

@@ -1,7 +1,7 @@
 """Every type in rows, arrays, domains, JSON and both wire formats."""
 
 import itertools
-from typing import Iterator
+from typing import Callable, Iterator
 
 from harness.run import IS_LATER
 
@@ -22,16 +22,23 @@ LITERALS = {
     "regclass": "pg_class", "regtype": "integer", "regproc": "now", "regprocedure": "now()", "regrole": "pg_monitor",
     "regnamespace": "pg_catalog", "regconfig": "simple", "refcursor": "c", "aclitem": "=r/pg_monitor",
     "int4[]": "{1,NULL}", "shade": "dark", "duo": "(1,b)", "positive": "1", "void": "", "cstring": "c",
-    "cube": "(1,2),(3,4)", "isbn": "0-393-04002-X", "ean13": "4006381333931",
+    "cube": "(1,2),(3,4)", "isbn": "0-393-04002-X", "ean13": "4006381333931", "hstore": "a=>b",
+    "citext": "Ab", "ltree": "a.b", "lquery": "a.*", "ltxtquery": "a & b",
 }
 if IS_LATER:
-    LITERALS.update({"halfvec": "[1.1,-2]", "interval": "-infinity", "int8": "0x1_F"})
+    LITERALS.update({"halfvec": "[1.1,-2]", "vector": "[1,2]", "interval": "-infinity", "int8": "0x1_F"})
 PSEUDO_TYPES = ["anyelement", "anyarray", "trigger", "internal", "record"]
 VALUES = {
     **{name: f"'{text}'::{name}" for name, text in LITERALS.items()},
     **{name: f"NULL::{name}" for name in PSEUDO_TYPES},
     "record": "ROW(1, 'b'::text)",
 }
+DAMAGES: tuple[Callable[[bytes], bytes], ...] = (
+    lambda value: b"",
+    lambda value: value[:4],
+    lambda value: value[:-1],
+    lambda value: value[:-1] + b"\xff",
+)
 USES: dict[str, list[str | Binary]] = {
     "row": ["SELECT ROW({v}, 1)", "SELECT s, s IS NULL FROM (SELECT {v} AS x) s", "SELECT ROW(ROW({v}))"],
     "array": ["SELECT ARRAY[{v}, NULL]", "SELECT unnest(ARRAY[{v}])", "SELECT array_agg({v})"],
@@ -42,6 +49,7 @@ USES: dict[str, list[str | Binary]] = {
     "variable": ["DO $$DECLARE r record; BEGIN SELECT {v} AS x INTO r; PERFORM r::text; END$$"],
     "polymorphic": ["SELECT {v}::anyelement", "SELECT {v}::anycompatiblearray", "SELECT {v}::anyrange"],
     "binary": [Binary("SELECT {v}", "SELECT $1::{t}")],
+    "binary_damaged": [Binary("SELECT {v}", "SELECT $1::{t} IS NULL", damage) for damage in DAMAGES],
     "binary_array": [Binary("SELECT ARRAY[{v}]", "SELECT $1::{t}[]")],
     "binary_row": ["CREATE TYPE c AS (x {t})", Binary("SELECT ROW({v})", "SELECT $1::c")],
 }
@@ -49,8 +57,7 @@ SETUP = [
     "CREATE TYPE shade AS ENUM ('dark')",
     "CREATE TYPE duo AS (a int, b text)",
     "CREATE DOMAIN positive AS int CHECK (VALUE > 0)",
-    "CREATE EXTENSION cube",
-    "CREATE EXTENSION isn",
+    *(f"CREATE EXTENSION {name}" for name in ("citext", "cube", "hstore", "isn", "ltree")),
 ]
 if IS_LATER:
     SETUP.append("CREATE EXTENSION vector")
@@ -62,8 +69,11 @@ if IS_LATER:
 
 def cells() -> Iterator[Cell]:
     for (name, value), (use, steps) in itertools.product(VALUES.items(), USES.items()):
+        if use == "binary_damaged" and name in PSEUDO_TYPES:
+            continue
         words = {"t": name, "v": value}
         yield Cell(f"{name}/{use}", [
-            step.format(**words) if isinstance(step, str) else Binary(*(text.format(**words) for text in step))
+            step.format(**words) if isinstance(step, str)
+            else Binary(step.query.format(**words), step.echo.format(**words), step.damage)
             for step in steps
         ])

@@ -1,8 +1,11 @@
 #include "orrery/sql/parser/parser.h"
 
-#include <random>
-
 #include <gtest/gtest.h>
+#include <pthread.h>
+
+#include <climits>
+#include <random>
+#include <thread>
 
 #include "orrery/sql/parser/parsed_grants.h"
 
@@ -139,6 +142,40 @@ TEST(ParserTest, LimitsLengthAndNesting) {
   for (int i = 0; i < 500; ++i) explains += "SELECT (";
   EXPECT_FALSE(Parse(explains).ok());
   EXPECT_EQ(Parse(std::string_view("SELECT \0 1", 10)).status().sqlstate(), "22021");
+}
+
+// The grammar itself walks over these expressions, to copy or compare them or to report their position.
+TEST(ParserTest, TheGrammarChecksTheStack) {
+  std::string chain = "1";
+  for (int i = 0; i < 1'000'000; ++i) chain += "+1";
+  const std::string type = "x(" + chain + ")";
+  EXPECT_EQ(Parse("(SELECT 1 ORDER BY 1) ORDER BY " + chain).status().sqlstate(), "42601");
+  EXPECT_EQ(Parse("CREATE FUNCTION f() RETURNS TABLE (a " + type + ") RETURN 1").status().sqlstate(), "54001");
+  EXPECT_EQ(Parse("CREATE AGGREGATE a (VARIADIC " + type + " ORDER BY VARIADIC " + type + ") (sfunc = f)")
+                .status()
+                .sqlstate(),
+            "54001");
+}
+
+TEST(ParserTest, ThreadsThatHaveParsedLeaveNoKeysBehind) {
+  for (int i = 0; i < PTHREAD_KEYS_MAX; ++i) std::thread([] { MustParse("SELECT 1"); }).join();
+  pthread_key_t key{};
+  ASSERT_EQ(pthread_key_create(&key, nullptr), 0);
+  EXPECT_EQ(pthread_key_delete(key), 0);
+}
+
+TEST(ParserTest, AFailedOperandIsNotExamined) {
+  EXPECT_EQ(Parse("UPDATE t SET (a, b) = $0 + 1").status().sqlstate(), "42P02");
+}
+
+// The library's grammar accepts these, but PostgreSQL's does not.
+TEST(ParserTest, PasswordsAndSettingsTakeNoParameters) {
+  for (const char* text :
+       {"CREATE ROLE r PASSWORD $1", "ALTER ROLE r LOGIN ENCRYPTED PASSWORD $1", "SET app.tenant = $1",
+        "SET search_path = a, $1", "SET SCHEMA $1", "SET ROLE $1", "SET SESSION AUTHORIZATION $1", "SET TIME ZONE $1",
+        "ALTER ROLE r SET a.b = $1", "ALTER DATABASE d SET a.b = $1", "ALTER FUNCTION f SET a.b = $1",
+        "CREATE FUNCTION f(int) RETURNS int SET a.b = $1 RETURN 1"})
+    EXPECT_EQ(Parse(text).status().message(), "syntax error at or near \"$1\"") << text;
 }
 
 TEST(ParserTest, RandomTokensNeverCrash) {

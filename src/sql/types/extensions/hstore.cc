@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/json_text.h"
+#include "orrery/sql/types/text_io.h"
 #include "sql/types/binary_reader.h"
 #include "sql/types/text/utf8.h"
 #include "sql/types/type_forms.h"
@@ -142,6 +144,18 @@ std::vector<HstorePair> HstorePairs(const Datum& value) {
   return pairs.ok() ? std::move(*pairs) : std::vector<HstorePair>();
 }
 
+std::string JsonOfHstore(const Datum& value) {
+  std::string out = "{";
+  for (const HstorePair& pair : HstorePairs(value)) {
+    if (out.size() > 1) out += ", ";
+    AppendJsonString(pair.key, out);
+    out += ": ";
+    if (pair.value) AppendJsonString(*pair.value, out);
+    else out += "null";
+  }
+  return out + "}";
+}
+
 Datum MakeHstore(std::vector<HstorePair> pairs) {
   std::stable_sort(pairs.begin(), pairs.end(),
                    [](const HstorePair& a, const HstorePair& b) { return ComesBefore(a.key, b.key); });
@@ -171,6 +185,10 @@ const TypeForms kHstoreForms = {
     .append_text = &AppendText,
     .receive = [](BinaryReader& in) -> StatusOr<Datum> {
       ASSIGN_OR_RETURN(std::vector<HstorePair> pairs, ReadPairs(in));
+      for (const HstorePair& pair : pairs) {
+        RETURN_IF_ERROR(CheckText(pair.key));
+        if (pair.value) RETURN_IF_ERROR(CheckText(*pair.value));
+      }
       return MakeHstore(std::move(pairs));
     },
     .append_binary = [](const Datum& value, std::string& out) { out += value.as_bytes(); },
