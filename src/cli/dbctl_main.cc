@@ -235,6 +235,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddFaultsCommands(app);
   orrery::cli::AddExamples(app);
   orrery::cli::AddVersionCommand(app, "dbctl");
+  orrery::cli::RefuseEmptyValues(app);
   if (const std::string wrong = orrery::cli::WrongWords(app, {argv + 1, argv + argc}); !wrong.empty()) {
     std::fprintf(stderr, "dbctl: %s\n", wrong.c_str());
     return 2;

@@ -198,7 +198,7 @@ void AddUpgradeCommands(CLI::App& app) {
     CLI::App* const command = AddCommand(
         *upgrade, name, help, [=](const Settings& s) { return ChangeUpgrade(s, action, *is_dry_run, *cluster); });
     command->add_flag("--dry-run", *is_dry_run, kDryRunHelp);
-    command->add_option("--cluster", *cluster, kClusterHelp)->check(RefuseEmpty);
+    command->add_option("--cluster", *cluster, kClusterHelp);
   };
   add("hold", "Keep the cluster version, so that nodes can return to the previous release", UpgradeAction::kHold);
   add("finalize", "End the hold and raise the cluster version; this cannot be undone", UpgradeAction::kFinalize);

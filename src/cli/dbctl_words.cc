@@ -2,6 +2,8 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
+#include <string_view>
 
 #include "cli/suggest.h"
 
@@ -79,6 +81,16 @@ std::string WrongWords(const CLI::App& app, const std::vector<std::string>& word
   std::vector<std::string> all;
   AddCommands(*command, path.empty() ? "" : path + " ", all);
   return "a command is missing: " + Joined(all, ", ");
+}
+
+void RefuseEmptyValues(CLI::App& app) {
+  // All but the last are values of SQL. An empty --certs overrides the environment.
+  constexpr std::array<std::string_view, 5> kMayBeEmpty = {"parameters", "value", "--check", "--null", "--certs"};
+  for (CLI::Option* const option : app.get_options()) {
+    if (option->get_items_expected_max() == 0 || std::ranges::count(kMayBeEmpty, option->get_name()) > 0) continue;
+    option->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });
+  }
+  for (CLI::App* const command : app.get_subcommands([](CLI::App*) { return true; })) RefuseEmptyValues(*command);
 }
 
 }  // namespace orrery::cli

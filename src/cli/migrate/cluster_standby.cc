@@ -426,9 +426,7 @@ void AddStandbyCommands(CLI::App& app) {
   const auto add = [&](const char* name, const char* help, Status (StandbyTool::*run)()) {
     CLI::App* const command = group.add_subcommand(name, help);
     if (run != &StandbyTool::Forget)
-      command->add_option("--standby", options->standby, "URL of the standby, as a superuser")
-          ->required()
-          ->check(RefuseEmpty);
+      command->add_option("--standby", options->standby, "URL of the standby, as a superuser")->required();
     command->add_option("--format", options->format, "Output format")->check(CLI::IsMember({"table", "json"}));
     return command->callback([options, run] {
       SetExitCode(RunInterruptibly([&](const runtime::Context& context) {
@@ -460,9 +458,7 @@ void AddStandbyCommands(CLI::App& app) {
   CLI::App* const forget =
       add("forget", "Stop retaining history for a standby that will not return", &StandbyTool::Forget);
   for (CLI::App* const command : {create, switchover, rejoin, forget})
-    command->add_option("--primary", options->primary, "URL of the primary, as a superuser")
-        ->required()
-        ->check(RefuseEmpty);
+    command->add_option("--primary", options->primary, "URL of the primary, as a superuser")->required();
   for (CLI::App* const command : {create, switchover, rejoin})
     command->add_option("--peer-url", options->peer_url, "URL by which the new standby's nodes reach their primary");
   for (CLI::App* const command : {create, switchover, promote, rejoin, forget})

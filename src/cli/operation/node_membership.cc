@@ -155,7 +155,7 @@ void AddMembershipCommands(CLI::App& node) {
     });
     command->add_option("node", options->nodes, "Node IDs from node status")->required();
     command->add_flag("--dry-run", options->is_dry_run, kDryRunHelp);
-    command->add_option("--cluster", options->cluster, kClusterHelp)->check(RefuseEmpty);
+    command->add_option("--cluster", options->cluster, kClusterHelp);
     return command;
   };
   CLI::App* const remove =

@@ -15,8 +15,6 @@ namespace orrery::cli {
 inline constexpr char kDryRunHelp[] = "Check and show the steps, and change nothing";
 
 inline constexpr char kClusterHelp[] = "Refuse unless the cluster has this ID";
-// Validates an option. An unset variable of a script must not switch a check off.
-inline std::string RefuseEmpty(const std::string& value) { return value.empty() ? "must not be empty" : ""; }
 
 // Prints a line of progress to standard error.
 void ReportStep(const std::string& line);
