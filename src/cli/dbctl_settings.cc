@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cli/api_client.h"
+#include "cli/operation/terminal_text.h"
 #include "cli/table_printer.h"
 #include "orrery/v1/admin.pb.h"
 
@@ -50,7 +51,11 @@ int SetSetting(const ApiSettings& settings, const Change& change, bool reset) {
   request.set_database(change.database);
   const auto answer = AskApi<v1::SetSettingResponse>(settings, "Admin/SetSetting", request);
   if (!answer.ok()) return Fail(answer.status());
-  std::puts(settings.format == "json" ? "{}" : "The change applies to new sessions.");
+  // --database only says where to connect, and is easily mistaken for --in-database.
+  const std::string done = "The change applies to new sessions of " +
+                           (change.user.empty() ? "all users" : "user " + change.user) + " in " +
+                           (change.database.empty() ? "all databases" : "database " + change.database) + ".";
+  std::puts(settings.format == "json" ? "{}" : ForTerminal(done).c_str());
   return 0;
 }
 

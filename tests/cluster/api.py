@@ -279,7 +279,8 @@ def from_the_shell(run, cluster):
     listed = {user["user"]: user for user in json.loads(dbctl("user", "list", "--format", "json"))}
     check(listed["carl"]["login"] is True and listed["carl"]["member_of"] == "pg_monitor", f"user list: {listed}")
     check("new password" in dbctl("user", "passwd", "carl", given="another\n"), "user passwd")
-    check("new sessions" in dbctl("settings", "set", "statement_timeout", "5s", "--for-user", "carl"), "settings set")
+    said = dbctl("settings", "set", "statement_timeout", "5s", "--for-user", "carl", "--database", "postgres")
+    check("new sessions of user carl in all databases" in said, f"settings set: {said}")
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "5000ms\n", "settings get")
     check("new sessions" in dbctl("settings", "reset", "statement_timeout", "--for-user", "carl"), "settings reset")
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "0ms\n", "settings get after reset")
