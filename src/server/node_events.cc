@@ -65,15 +65,15 @@ sql::ServerViews NodeImpl::MakeViews() {
   AddCacheViews(views);
   teams_ = sql::NewTeams(runtime::ProcessorCount());
   views.push_back(sql::ProvideTeamUsage(teams_));
-  return {.ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
-          .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
-          .provide_residence =
-              [this](const Context& c, const kv::Residence& wanted) {
-                return ResidenceProvider(client_->database(), client_->sender(), *placement_, *rule_keeper_)
-                    .Provide(c, wanted);
-              },
-          .built_in_rules = ChooseBuiltInRules(),
-          .provided = std::move(views)};
+  return {
+      .ranges = [this](const Context& c, const auto& request) { return AdministerRanges(c, request); },
+      .on_schema_change = [this](bool has_placement) { rule_keeper_->OnSchemaChange(has_placement); },
+      .provide_residence = [this](const Context& c, const kv::Residence& wanted) -> StatusOr<kv::ResidenceId> {
+        RETURN_IF_ERROR(CheckHasNoStandby(c, client_->database(), *catalog_));
+        return ResidenceProvider(client_->database(), client_->sender(), *placement_, *rule_keeper_).Provide(c, wanted);
+      },
+      .built_in_rules = ChooseBuiltInRules(),
+      .provided = std::move(views)};
 }
 
 }  // namespace orrery::server

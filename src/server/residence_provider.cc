@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "orrery/base/wire.h"
+#include "orrery/replication/successors.h"
 #include "server/range_admin.h"
 
 namespace orrery::server {
@@ -23,6 +24,13 @@ std::string LocationsText(const kv::Residence& residence) {
 }
 
 }  // namespace
+
+Status CheckHasNoStandby(const runtime::Context& context, kv::Database& database, sql::Catalog& catalog) {
+  ASSIGN_OR_RETURN(const auto successors, replication::ListSuccessors(context, database, catalog));
+  if (std::ranges::none_of(successors, [](const auto& one) { return one.database.empty(); })) return OkStatus();
+  return Status(Code::kFailedPrecondition, "55000", "a cluster that has a standby cannot have strict tables")
+      .WithHint("If the standby will not return, use dbctl standby forget.");
+}
 
 Status ResidenceProvider::CheckNodes(const kv::Residence& wanted) const {
   const std::vector<kv::PlacementNode> nodes = placement_.Nodes();

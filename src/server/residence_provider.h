@@ -4,9 +4,13 @@
 
 #include "orrery/kv/api/residence.h"
 #include "orrery/kv/api/sender.h"
+#include "orrery/sql/catalog/catalog.h"
 #include "server/rule_keeper.h"
 
 namespace orrery::server {
+
+// Fails with 55000 if a standby follows the cluster, because a strict table would stop it.
+Status CheckHasNoStandby(const runtime::Context& context, kv::Database& database, sql::Catalog& catalog);
 
 class ResidenceProvider {
  public:

@@ -50,6 +50,10 @@ class StandbyTool {
 
   Status Create() {
     ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
+    if (of_standby_["role"] == "primary") {
+      const Status checked = Call(primary_, "check_tables").status();
+      if (checked.sqlstate() != "22023") RETURN_IF_ERROR(checked);  // an earlier release lacks the command
+    }
     operation_.Add({.title = "Make the standby read-only, and let it follow the primary",
                     .run = [&] { return Call(standby_, "follow", url).status(); },
                     .is_final = true});

@@ -100,6 +100,7 @@ class StandbyCommand {
     else if (command == "fence_first") RETURN_IF_ERROR(FenceFirst(argument));
     else if (command == "forget") RETURN_IF_ERROR(Forget(argument));
     else if (command == "check_commit") RETURN_IF_ERROR(CheckCommit());
+    else if (command == "check_tables") RETURN_IF_ERROR(CheckTables());
     else if (command == "probe") return Probe(argument);
     else if (command != "status") return Status(Code::kInvalidArgument, "22023", "unknown command of orrery.standby()");
     return Describe();
@@ -276,6 +277,13 @@ class StandbyCommand {
   Status CheckCommit() const {
     if (record_.role == StandbyRole::kPrimary || record_.role == StandbyRole::kFrozen) return OkStatus();
     return {Code::kFailedPrecondition, "25006", "cannot commit, because another cluster accepts the writes"};
+  }
+
+  // Fails if this cluster has a table that no standby can copy.
+  Status CheckTables() const {
+    ASSIGN_OR_RETURN(const sql::CopiedRecords catalog,
+                     StandbySource::Local(context_, sources_).ReadCatalog({}, database_.Now()));
+    return AddressedSpans().Apply(catalog);
   }
 
   Status CheckIsNew() const {
