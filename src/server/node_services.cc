@@ -9,6 +9,7 @@
 #include "server/cluster_id.h"
 #include "server/node.h"
 #include "server/range_admin.h"
+#include "server/residence_provider.h"
 
 namespace orrery::server {
 
@@ -118,6 +119,7 @@ void NodeImpl::RegisterHandlers() {
                         RangeSplitRequest request;
                         RETURN_IF_ERROR(wire::Decode(bytes, request));
                         if (!ready_) return Unready();
+                        RETURN_IF_ERROR(CheckResidencesExist(c, client_->database(), request.keys));
                         RETURN_IF_ERROR(SplitRangesAt(c, client_->sender(), std::move(request.keys)));
                         return std::string();
                       });

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/replication/successors.h"
+#include "orrery/services/cluster_records.h"
 #include "server/range_admin.h"
 
 namespace orrery::server {
@@ -30,6 +32,16 @@ Status CheckHasNoStandby(const runtime::Context& context, kv::Database& database
   if (std::ranges::none_of(successors, [](const auto& one) { return one.database.empty(); })) return OkStatus();
   return Status(Code::kFailedPrecondition, "55000", "a cluster that has a standby cannot have strict tables")
       .WithHint("If the standby will not return, use dbctl standby forget.");
+}
+
+Status CheckResidencesExist(const runtime::Context& context, kv::Database& database,
+                            const std::vector<std::string>& keys) {
+  const auto last = std::ranges::max_element(keys, {}, [](const std::string& key) { return kv::ResidenceAround(key); });
+  if (last == keys.end() || !kv::ResidenceAround(*last)) return OkStatus();
+  ASSIGN_OR_RETURN(const auto known,
+                   services::ReadClusterRecord<kv::Residences>(context, database, kv::kResidencesRecord));
+  if (kv::ResidenceAround(*last).value() <= known.all.size()) return OkStatus();
+  return InvalidArgumentError("splitting at " + Printable(*last) + ": no strict table has this key");
 }
 
 Status ResidenceProvider::CheckNodes(const kv::Residence& wanted) const {

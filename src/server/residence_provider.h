@@ -2,6 +2,9 @@
 // (docs/design/residency.md). Every step is idempotent, so any node may repeat or complete it. Thread-safe.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "orrery/kv/api/residence.h"
 #include "orrery/kv/api/sender.h"
 #include "orrery/sql/catalog/catalog.h"
@@ -11,6 +14,10 @@ namespace orrery::server {
 
 // Fails with 55000 if a standby follows the cluster, because a strict table would stop it.
 Status CheckHasNoStandby(const runtime::Context& context, kv::Database& database, sql::Catalog& catalog);
+
+// Fails if one of the keys lies in a residence that does not exist, whose ranges no node could repair or move.
+Status CheckResidencesExist(const runtime::Context& context, kv::Database& database,
+                            const std::vector<std::string>& keys);
 
 class ResidenceProvider {
  public:

@@ -13,6 +13,7 @@
 #include "kv/placement/range_mover.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/residence.h"
 #include "orrery/runtime/for_each.h"
 
 namespace orrery::kv {
@@ -265,6 +266,7 @@ class BalancerImpl final : public Balancer {
     }
     if (state.rules.FindBorder(range[-1].start, range->end))
       return FailedPreconditionError("the ranges have different placement rules");
+    if (IsResidenceBorder(range->start)) return FailedPreconditionError("the ranges have different residency");
     RETURN_IF_ERROR(Unpin(context, *range));
     return Execute(context,
                    {range->range, MoveReason::kOperator, range->voters, range[-1].voters, {}, range[-1].range});
