@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/str_join.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/residence.h"
 #include "orrery/server/admin_messages.h"
@@ -27,6 +28,20 @@ bool MayBeOn(const kv::RangeDescriptor& range, NodeId node) {
   const kv::ResidenceId residence = kv::ResidenceAround(range.start);
   return range.FindNode(node) != nullptr ||
          (residence && !kv::ResidenceOfData(range.start) && kv::LocatorOf(range.end) == residence);
+}
+
+// Only the nodes of its locations can take a replica of a strict range, however many others there are.
+bool MayMoveTo(const kv::RuleMap* rules, const kv::RangeDescriptor& range, const kv::NodeState& node) {
+  if (!CanTakeReplicas(node) || range.FindNode(node.descriptor.node) != nullptr) return false;
+  return rules == nullptr || !kv::ResidenceOfRange(range.start, range.end) ||
+         rules->Find(range.start).Allows(kv::Locality(node.descriptor.locality));
+}
+
+Status LastNodesOfResidence(const kv::RangeDescriptor& range, const kv::PlacementRule& rule) {
+  return FailedPreconditionError(
+      "range " + ToString(range.range) + " is for strict tables and cannot leave \"" +
+      absl::StrJoin(rule.regions, ",") +
+      "\", where no live node would remain; add that location to the locality of three other nodes first");
 }
 
 StatusOr<kv::RetiredNodes> Parse(const kv::Batch& batch) {
@@ -108,6 +123,26 @@ Status NodeRetirement::CheckRedundancy(const runtime::Context& context, const st
   return OkStatus();
 }
 
+// Even --force cannot move these replicas, and without them no later decommissioning would complete. Dead nodes can
+// always be given up.
+Status NodeRetirement::CheckResidencesRemain(const runtime::Context& context,
+                                             const std::vector<NodeId>& leaving) const {
+  const auto rules = placement_.rules();
+  std::vector<kv::PlacementNode> others = placement_.Nodes();
+  std::erase_if(others, [](const auto& node) { return !node.live || !node.stays(); });
+  const auto is_leaving = [&](const auto& node) { return std::ranges::count(leaving, node.node) > 0; };
+  if (std::erase_if(others, is_leaving) == 0 || !rules) return OkStatus();
+  ASSIGN_OR_RETURN(const auto ranges,
+                   database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
+  for (const kv::RangeDescriptor& range : ranges) {
+    if (!kv::ResidenceOfRange(range.start, range.end) || std::ranges::none_of(range.replicas, is_leaving)) continue;
+    const kv::PlacementRule& rule = rules->Find(range.start);
+    if (std::ranges::none_of(others, [&](const auto& node) { return rule.Allows(node.locality); }))
+      return LastNodesOfResidence(range, rule);
+  }
+  return OkStatus();
+}
+
 // A node of an earlier release would go on removing the replicas.
 Status NodeRetirement::CheckAllCanRecommission(const runtime::Context& context) const {
   for (const kv::NodeState& node : membership_.Nodes()) {
@@ -144,7 +179,8 @@ Status NodeRetirement::Change(const runtime::Context& context, std::string_view 
   if (request.recommissions) RETURN_IF_ERROR(CheckAllCanRecommission(context));
   else if (std::ranges::none_of(nodes, remains))
     return FailedPreconditionError("no other live node would remain in the cluster");
-  else if (!request.is_forced) RETURN_IF_ERROR(CheckRedundancy(context, changed));
+  else RETURN_IF_ERROR(CheckResidencesRemain(context, changed));
+  if (!request.recommissions && !request.is_forced) RETURN_IF_ERROR(CheckRedundancy(context, changed));
   if (request.only_checks) return OkStatus();
   for (const NodeId id : changed) RETURN_IF_ERROR(Record(context, {id, 0, request.recommissions ? 1U : 0U}));
   return OkStatus();
@@ -167,14 +203,14 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   if (!state->retired) RETURN_IF_ERROR(Change(context, wire::Encode(MembershipRequest{{request.node}})));
   const bool shrinks_to_one = std::ranges::count_if(placement_.Nodes(), &kv::PlacementNode::stays) == 1;
   response.live = state->live;
+  const auto rules = placement_.rules();
   ASSIGN_OR_RETURN(const auto ranges, database_.ListRanges(context, all));
   for (const kv::RangeDescriptor& range : ranges) {
     if (!MayBeOn(range, request.node)) continue;
     ++response.replicas_left;
-    response.stuck +=
-        state->live && !shrinks_to_one && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
-          return CanTakeReplicas(n) && n.descriptor.node != request.node && !range.FindNode(n.descriptor.node);
-        });
+    response.stuck += state->live && !shrinks_to_one && std::ranges::none_of(nodes, [&](const kv::NodeState& n) {
+                        return n.descriptor.node != request.node && MayMoveTo(rules.get(), range, n);
+                      });
   }
   // What is removed from a range is still on its disk for a moment.
   if (state->live) response.replicas_left = std::max(response.replicas_left, state->load.range_count);

@@ -33,6 +33,7 @@ class NodeRetirement {
  private:
   // That the other nodes can hold as many replicas as the ranges have and need.
   Status CheckRedundancy(const runtime::Context& context, const std::vector<NodeId>& leaving) const;
+  Status CheckResidencesRemain(const runtime::Context& context, const std::vector<NodeId>& leaving) const;
   Status CheckAllCanRecommission(const runtime::Context& context) const;
   // Adds it to the record, if it is news. Its `decision` is 0 or 1.
   Status Record(const runtime::Context& context, kv::RetiredNode node);
