@@ -122,9 +122,12 @@ Diagnosis MeasureHealth(const runtime::Context& context, Monitor& monitor) {
     const uint64_t lacking = census.ok() ? CountLackingRanges(*census, diagnosis.responses) : 1;
     Alert alert = NewAlert(AlertRuleNamed("ranges_under_replicated"), self.value(), "", double(lacking));
     if (!census.ok()) alert.summary = "The replicas of the ranges could not be counted";
+    const bool refuses_writes = census.ok() && census->outside > 0;
+    if (refuses_writes)
+      alert.summary = "Strict tables refuse writes, because a node's --locality is outside their regions";
     alert.raised = Duration(context.runtime().clock().WallNowNs()) / 1s;
     diagnosis.has_single_replicas = census.ok() && census->unreplicated > 0;
-    if (lacking > 0) own->alerts.push_back(std::move(alert));
+    if (lacking > 0 || refuses_writes) own->alerts.push_back(std::move(alert));
   }
   diagnosis.alerts = MergeAlerts(diagnosis.responses);
   diagnosis.time = context.runtime().clock().MonoNow();

@@ -31,6 +31,7 @@ struct ReplicaCensus {
   uint64_t stores = 0;
   uint64_t unreplicated = 0;  // they have a single replica, which is normal on a single node
   uint64_t lacking = 0;       // all others
+  uint64_t outside = 0;       // strict ranges with a replica outside their regions, whether or not they lack one
 };
 
 struct MonitorSources {

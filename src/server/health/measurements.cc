@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/kv/api/residence.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/sql/session/local_sql.h"
 
@@ -58,6 +59,10 @@ StatusOr<monitoring::ReplicaCensus> CompareReplicasWithRules(const runtime::Cont
   single.voters = 1;
   monitoring::ReplicaCensus census{.stores = uint64_t(std::ranges::count_if(nodes, &kv::PlacementNode::stays))};
   for (const kv::RangeDescriptor& range : ranges) {
+    const auto is_outside = [&](const kv::ReplicaDescriptor& replica) {
+      return placement.Residency(range, replica.node) == kv::NodeResidency::kOutside;
+    };
+    if (kv::ResidenceOfData(range.start) && std::ranges::any_of(range.replicas, is_outside)) ++census.outside;
     if (!kv::LacksReplica(rules ? rules->Find(range.start) : usual, nodes, range)) continue;
     const bool is_single = range.VoterCount() == 1 && !kv::LacksReplica(single, nodes, range);
     ++(is_single ? census.unreplicated : census.lacking);
