@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/centroid_reference.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/online_ddl.h"
@@ -27,8 +28,10 @@ Status ChooseCentroids(const OnlineParts& parts, const Table& table, DescriptorI
   ASSIGN_OR_RETURN(const PhysicalPlanPtr plan, Optimize(bound, {.functions = parts.catalog.Functions()}));
   MemoryAccount memory = parts.state.NewStatementMemory();
   ExecEnv env = parts.runner.MakeEnv({}, parts.transaction.txn.get(), memory);
-  const bool has_rows = parts.state.IsActive(kCentroidRows) &&
-                        !SeedChooses(parts.state.workspace.settings.seed, SeededChoice::kFlatCentroids);
+  // R17: all regions store the descriptor.
+  const bool has_rows =
+      parts.state.IsActive(kCentroidRows) &&
+      (kv::ResidenceOf(storage) || !SeedChooses(parts.state.workspace.settings.seed, SeededChoice::kFlatCentroids));
   ASSIGN_OR_RETURN(index.centroids, TrainVectorIndex(parts.state.context, *plan, env, target->indexes.back(),
                                                      has_rows ? CentroidPlace::kRows : CentroidPlace::kDescriptor));
   return OkStatus();
