@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "orrery/base/wire.h"
 #include "orrery/kv/api/residence.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -35,6 +36,23 @@ Status CheckResidencyOptions(const TableDescriptor& relation) {
   return invalid("has no regions").WithHint("Set its parameter \"regions\" or \"lease_region\".");
 }
 
+// A residence is never removed, not even by a rollback, so an ordinary role must not be able to use up all of them.
+Status CheckMayAddResidence(const DdlContext& ddl, const kv::Residence& wanted) {
+  constexpr size_t kOrdinaryResidencesMax = 32;
+  if (ddl.scope.role() == kRoleOid) return OkStatus();
+  ASSIGN_OR_RETURN(const AccessPtr access, ddl.schemas.FindAccess(ddl.context));
+  if (access->IsSuperuser(ddl.scope.role())) return OkStatus();
+  kv::Batch read;
+  read.Get(kv::ClusterKey(kv::kResidencesRecord));
+  RETURN_IF_ERROR(ddl.scope.catalog().db().Read(ddl.context, read));
+  kv::Residences known;
+  RETURN_IF_ERROR(wire::Decode(std::get<kv::GetResponse>(read.responses[0]).value.value_or(""), known));
+  if (known.all.size() < kOrdinaryResidencesMax || std::ranges::count(known.all, wanted) > 0) return OkStatus();
+  return Status(Code::kResourceExhausted, "54000",
+                "strict tables have had " + std::to_string(known.all.size()) + " different lists of regions")
+      .WithHint("A superuser must create the first strict table with another list.");
+}
+
 }  // namespace
 
 Status PlaceStorage(const DdlContext& ddl, TableDescriptor& relation) {
@@ -42,6 +60,7 @@ Status PlaceStorage(const DdlContext& ddl, TableDescriptor& relation) {
   kv::ResidenceId residence;
   if (const std::optional<kv::Residence> wanted = ResidenceWantedBy(relation)) {
     if (!ddl.scope.catalog().has_version_26()) return AwaitsUpgrade("strict residency");
+    RETURN_IF_ERROR(CheckMayAddResidence(ddl, *wanted));
     ASSIGN_OR_RETURN(residence, ddl.scope.catalog().ProvideResidence(ddl.context, *wanted));
   }
   relation.storage = kv::InResidence(residence, relation.storage);
