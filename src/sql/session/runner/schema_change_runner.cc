@@ -432,8 +432,11 @@ StatusOr<bool> SchemaChangeRunner::PostponeReindex(const DdlCommand& command) {
     for (const DescriptorId id : tables) {
       ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, id));
       if (!use.table) continue;
+      // The job will take its caller for a superuser, so this must guard the owner's code.
+      using enum RestrictedOperation::Path;
+      const bool is_owner = roles_.known()->IsMember(roles_.acting(), OwnerOf(use.table->descriptor));
       const RestrictedOperation as_server(state_, transaction_, *roles_.known(), kRoleOid,
-                                          RestrictedOperation::Path::kUnchanged);
+                                          is_owner ? kUnchanged : kGuarded);
       NoAnswer no_notices;
       DdlResult result;
       RETURN_IF_ERROR(
