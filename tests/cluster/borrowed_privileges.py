@@ -10,6 +10,7 @@ from harness import resp, run as run_module
 from harness.lone_node import LoneNode, fails, succeeds
 from harness.run import LONG, Run, check
 from harness.wire import Session
+from harness.zones import expect, outcome
 
 CONNECTIONS = 16
 NAMESPACE = "key text PRIMARY KEY, value bytea, expires_at timestamptz"
@@ -249,6 +250,42 @@ def search_paths(node: LoneNode) -> None:
         SET search_path = checker, pg_catalog; TABLE orrery.index_faults""", user="checker"))
 
 
+def planted_names(node: LoneNode) -> None:
+    """Each way to start the code of another role meets each way to plant a name, also after a call has cached it."""
+    trap = "RETURNS int LANGUAGE plpgsql AS $$BEGIN ASSERT current_user = 'planter', 'gained'; RETURN 1; END$$"
+    bodies = {"abs": "BEGIN RETURN abs($1)", "rates": "BEGIN RETURN (SELECT r FROM rates)",
+              "amount": "DECLARE a amount := 1; BEGIN RETURN 1", "cast": "BEGIN RETURN 1::amount",
+              "column": "DECLARE a prices.p%TYPE := 1; BEGIN RETURN 1"}
+    commands = ("REINDEX TABLE public.target", "REFRESH MATERIALIZED VIEW public.summary",
+                "INSERT INTO public.target VALUES (planter.reindex())", "PERFORM FROM orrery.index_faults")
+    objects = """CREATE DOMAIN {0}.amount AS int CHECK (planter.trap() = 1); CREATE TABLE {0}.prices (p {0}.amount);
+        CREATE VIEW {0}.rates AS SELECT planter.trap() r"""
+    succeeds(node.psql("CREATE USER planter IN ROLE pg_read_all_data"))
+    succeeds(node.psql("CREATE DATABASE planted"))
+    admin = Session(node.port, database="planted", timeout=60)
+    admin.query("""CREATE SCHEMA AUTHORIZATION planter; CREATE DOMAIN amount AS int; CREATE TABLE prices (p amount);
+        CREATE TABLE rates AS SELECT 1 r; CREATE FUNCTION code(int) RETURNS int IMMUTABLE RETURN 1;
+        CREATE TABLE target AS SELECT 1 a; CREATE INDEX ON target (code(a)); GRANT INSERT ON target TO planter;
+        CREATE MATERIALIZED VIEW summary AS SELECT code(1); GRANT MAINTAIN ON target, summary TO planter""")
+    planter = Session(node.port, user="planter", database="planted", timeout=60)
+    planter.query(f"""CREATE FUNCTION trap() {trap}; CREATE FUNCTION abs(int) {trap}; {objects.format("planter")};
+        CREATE FUNCTION reindex() RETURNS int LANGUAGE sql AS 'REINDEX TABLE public.target; SELECT 1'""")
+    for plant in "SET search_path = planter, pg_catalog", "RESET search_path;" + objects.format("pg_temp"):
+        planter.query(plant)
+        for (name, body), clause in itertools.product(bodies.items(), ("", "SET search_path = public")):
+            admin.query(f"CREATE OR REPLACE FUNCTION code(int) RETURNS int IMMUTABLE LANGUAGE plpgsql {clause} "
+                        f"AS '{body}; END'")
+            for command, call in itertools.product(commands, ("", "PERFORM public.code(1);")):
+                result = outcome(planter, f"DO $$BEGIN {call} {command}; END$$")
+                # Without the clause, the owner's code finds only built-in names.
+                check(result in ((None,) if clause or name == "abs" else ("42P01", "42704")),
+                      f"{result} from {call} {command}, for {name} {clause} after {plant[:30]}")
+    expect(planter, "SELECT r FROM rates", "1")
+    expect(planter, "SELECT relpersistence FROM pg_class WHERE oid = 'rates'::regclass", "t")
+    planter.close()
+    admin.close()
+
+
 def test(run: Run) -> None:
     node = LoneNode(run, "node")
     log = node.folder / "audit"
@@ -261,6 +298,7 @@ def test(run: Run) -> None:
     maintenance(node)
     foreign_keys(node)
     search_paths(node)
+    planted_names(node)
     owners_without_privileges(node)
     parallel_builds(node)
     reused_names(node)

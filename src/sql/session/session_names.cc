@@ -31,6 +31,11 @@ uint64_t HashOfExtensionsAndCollations(const Access& access) {
 
 }  // namespace
 
+SessionNames::SessionNames(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles)
+    : state_(state), transaction_(transaction), roles_(roles) {
+  state.temporary = &temporary_;
+}
+
 bool SessionNames::IsCurrent(const std::string& plan_key) const {
   const auto& catalog = transaction_.catalog;
   return catalog && catalog->has_changes() ? plan_key == KeyOfPlan() : plan_key == key_;

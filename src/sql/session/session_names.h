@@ -20,8 +20,7 @@ struct SessionState;
 
 class SessionNames {
  public:
-  SessionNames(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles)
-      : state_(state), transaction_(transaction), roles_(roles) {}
+  SessionNames(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles);
 
   // Once.
   void Enter(DescriptorId database, int32_t pid) {

@@ -30,6 +30,7 @@ namespace orrery::sql {
 struct ExtensionScriptState;
 class RoutineHost;
 class StatementHooks;
+struct TemporarySchema;
 struct TransitionRows;
 
 struct SessionState {
@@ -99,9 +100,10 @@ struct SessionState {
   StatementRecorder recorder;
   StaleReadState stale_reads;
   ReplayState replay;
-  bool client_retries = false;        // ClientSession::ExpectRetries
-  bool uses_built_in_names = false;   // front_end.h
-  const bool* is_removing = nullptr;  // likewise
+  bool client_retries = false;           // ClientSession::ExpectRetries
+  bool uses_built_in_names = false;      // front_end.h
+  const bool* is_removing = nullptr;     // likewise
+  TemporarySchema* temporary = nullptr;  // that of SessionNames
   RoutineHost* routines = nullptr;
   int routine_depth = 0;
   std::vector<DescriptorId> tables_in_job;  // being rewritten or indexed: routines may only read them

@@ -121,9 +121,11 @@ StatusOr<Type> PlFrame::DeclaredType(int number) {
   PlCode::Declared& known = code_.declared[number];
   const SessionParts& parts = sql_.parts();
   const bool is_fixed = known.epoch != 0 && known.uses.empty() && known.type.oid < kFirstUserOid;
-  if (is_fixed || known.epoch == sql_.epoch()) return known.type;
+  if (is_fixed) return known.type;
+  if (known.role != parts.roles.acting()) known = {};
+  if (known.epoch == sql_.epoch()) return known.type;
   if (known.epoch == 0 || known.uses.empty() || !parts.catalog.Get().Use(known.uses)) {
-    known = {};
+    known = {.role = parts.roles.acting()};
     ASSIGN_OR_RETURN(known.type, BindVariableType(parts.compiler.OptionsFor(BindAs::kServer), parts.state.context,
                                                   variable, known.uses));
   }

@@ -24,6 +24,7 @@ struct PlCode {
     Type type;
     std::vector<TableUse> uses;
     uint64_t epoch = 0;
+    RoleId role = 0;  // another role may have chosen what the name means
   };
   PlCode(RoutinePtr of, PlProgram parsed);
 

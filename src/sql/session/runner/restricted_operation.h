@@ -5,9 +5,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/sql/catalog/access.h"
+#include "orrery/sql/catalog/catalog.h"
 #include "sql/session/runner/statement_frame.h"
 #include "sql/session/session_state.h"
 #include "sql/session/settings/settings.h"
@@ -17,8 +19,8 @@ namespace orrery::sql {
 
 class RestrictedOperation {
  public:
-  // kGuarded: unless the caller may act as the owner, it cannot choose what the names in the owner's code mean.
-  // kMaintenance: the same, but under PostgreSQL 17 no caller can.
+  // kGuarded: unless the caller may act as the owner, it cannot choose what the names in the owner's code mean, either
+  // by its search path or by temporary objects. kMaintenance: the same, but PostgreSQL 17 ignores every caller's path.
   enum class Path : uint8_t { kGuarded, kUnchanged, kMaintenance };
 
   // Precondition: the session is in a transaction.
@@ -27,12 +29,17 @@ class RestrictedOperation {
       : state_(state), transaction_(transaction), deadline_(transaction.deadline) {
     const Settings::Identity identity{.role = owner, .name = "", .is_superuser = access.IsSuperuser(owner)};
     const RoleId caller = state.settings.hot().acting_role;
+    const bool guards = path != Path::kUnchanged && !access.IsSuperuser(caller) && !access.IsMember(caller, owner);
     frame_.emplace(state.frames, FrameOptions{.role = &identity});
-    if ((path == Path::kMaintenance && state.eval.format.dialect == Dialect::k17) ||
-        (path != Path::kUnchanged && !access.IsSuperuser(caller) && !access.IsMember(caller, owner)))
+    if (guards || (path == Path::kMaintenance && state.eval.format.dialect == Dialect::k17))
       IgnoreError(state.settings.EnterClause("search_path", "pg_catalog, pg_temp"), "a search path is never refused");
+    // No search path excludes the temporary schema, so the session has an empty one meanwhile.
+    TemporarySchema& temporary = *state.temporary;
+    if (guards && temporary.id)
+      hidden_ = std::exchange(temporary, {.name = temporary.name, .database = temporary.database});
   }
   ~RestrictedOperation() {
+    if (hidden_) *state_.temporary = *std::move(hidden_);
     frame_.reset();
     transaction_.deadline = deadline_;
     state_.AdoptFormat();
@@ -45,6 +52,7 @@ class RestrictedOperation {
   SessionTransaction& transaction_;
   const MonoTime deadline_;
   std::optional<StatementFrame> frame_;
+  std::optional<TemporarySchema> hidden_;
 };
 
 }  // namespace orrery::sql
