@@ -26,6 +26,7 @@
 #include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/partitions/inherited_columns.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/partitions/region_settings.h"
 #include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/dependency_graph.h"
@@ -334,6 +335,7 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOptionsCommand& action) {
     a.descriptor.unlogged = *action.unlogged;
     return OkStatus();
   }
+  RETURN_IF_ERROR(ShareOptionsWithRegions(ddl_, a.table, {a.descriptor.options, action.options}));
   a.descriptor.options = action.options;
   if (ChangesResidence(a.table->descriptor, a.descriptor)) {
     a.rewrites = true;
@@ -382,7 +384,7 @@ Status AlterTableDdl::Apply(Alteration& a, const SetOwnerCommand& action) {
 Status AlterTableDdl::Apply(Alteration& a, const SetRowSecurityCommand& action) {
   a.descriptor.row_security = action.enabled.value_or(a.descriptor.row_security);
   a.descriptor.force_row_security = action.forced.value_or(a.descriptor.force_row_security);
-  return OkStatus();
+  return ShareRowSecurityWithRegions(ddl_, a.table, a.descriptor);
 }
 
 Status AlterTableDdl::Apply(Alteration& a, const AddIndexCommand& action) { return IndexDdl(ddl_).Apply(a, action); }

@@ -19,6 +19,7 @@
 #include "sql/catalog/ddl/table_ddl.h"
 #include "sql/catalog/dependencies/dependency_search.h"
 #include "sql/catalog/partitions/inherited_parts.h"
+#include "sql/catalog/partitions/region_settings.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/writers/descriptor_writer.h"
@@ -184,7 +185,7 @@ CreateTableCommand DefineRegionPartition(const Table& parent, const std::string&
   table.next_column_id = from.next_column_id;
   table.unlogged = from.unlogged;
   for (const std::string& option : from.options)  // TableDdl copies strict residency; the rest is inherited
-    if (option != kRegionalOption && !IsPlacementOption(option)) table.options.push_back(option);
+    if (IsSharedWithRegions(option)) table.options.push_back(option);
   table.options.push_back("lease_region=" + region);
   return command;
 }
@@ -193,7 +194,9 @@ CreateTableCommand DefineRegionPartition(const Table& parent, const std::string&
 void AlignWithParent(const Table& parent, TableDescriptor& partition) {
   const TableDescriptor& from = parent.descriptor;
   partition.owner = from.owner;
-  partition.grants.reset();  // default privileges would open a way around the parent's policies
+  partition.grants.reset();                    // default privileges would open a way around the parent's policies
+  partition.row_security = from.row_security;  // and so would pg_read_all_data
+  partition.force_row_security = from.force_row_security;
   partition.next_column_id = from.next_column_id;
   partition.values_apart = from.values_apart;
   partition.small_values_apart = from.small_values_apart;
