@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "orrery/jobs/job.h"
@@ -60,6 +61,11 @@ StatusOr<std::optional<CronHome>> FindCronHome(const runtime::Context& context, 
   return home;
 }
 
+struct ClaimedRun {
+  std::string id;
+  sql::RoleId role = 0;  // it had the job's user name when the job was last altered
+};
+
 class LastTagSink final : public sql::NoAnswer {
  public:
   void CommandComplete(std::string_view tag) override { tag_ = tag; }
@@ -83,14 +89,23 @@ StatusOr<std::unique_ptr<sql::ClientSession>> OpenBookkeeping(const runtime::Con
 
 // The session is like that of a client with the job's role, whose right to log in and connect is checked.
 StatusOr<std::string> RunCronCommand(const runtime::Context& context, sql::SessionFactory& sessions,
-                                     sql::LocalSql& books, const std::string& run) {
+                                     sql::LocalSql& books, const ClaimedRun& claimed) {
+  const std::string& run = claimed.id;
   std::vector<std::string> values;
   for (const char* column : {"username", "database", "command"}) {
     ASSIGN_OR_RETURN(values.emplace_back(),
                      books.Print(absl::StrCat("SELECT ", column, " FROM cron.job_run_details WHERE runid = ", run)));
   }
-  const sql::SessionStart start{
-      .user = values[0], .database = values[1], .parameters = {{"application_name", "pg_cron"}}, .peer = "unix:node"};
+  // Names can be reused, and after a restore into another cluster so can OIDs.
+  ASSIGN_OR_RETURN(const std::string name,
+                   books.Print(absl::StrCat("SELECT rolname FROM pg_roles WHERE oid = ", claimed.role)));
+  if (name.empty() || name != values[0])
+    return Status(Code::kPermissionDenied, "28000", "role \"" + values[0] + "\" is not the role that had this job");
+  const sql::SessionStart start{.user = values[0],
+                                .database = values[1],
+                                .parameters = {{"application_name", "pg_cron"}},
+                                .peer = "unix:node",
+                                .role = claimed.role};
   ASSIGN_OR_RETURN(const auto session, sessions.Open(context, start));
   RETURN_IF_ERROR(books.Run(absl::StrCat("UPDATE cron.job_run_details SET status = 'running', start_time = now(), ",
                                          "job_pid = ", session->backend_pid(), " WHERE runid = ", run)));
@@ -103,14 +118,14 @@ StatusOr<std::string> RunCronCommand(const runtime::Context& context, sql::Sessi
 }
 
 Status RunAndRecord(const runtime::Context& context, sql::SessionFactory& sessions, const CronHome& home,
-                    const std::string& run) {
+                    const ClaimedRun& run) {
   ASSIGN_OR_RETURN(const auto session, OpenBookkeeping(context, sessions, home));
   sql::LocalSql books(context, *session);
   const StatusOr<std::string> tag = RunCronCommand(context, sessions, books, run);
   const std::string message = tag.ok() ? *tag : "ERROR:  " + std::string(tag.status().message());
   return books
       .Execute("UPDATE cron.job_run_details SET status = $1, return_message = $2, end_time = now() WHERE runid = $3",
-               {tag.ok() ? "succeeded" : "failed", message, run})
+               {tag.ok() ? "succeeded" : "failed", message, run.id})
       .status();
 }
 
@@ -181,22 +196,27 @@ class CronRuns {
                          "WHERE j.jobid = n.jobid AND n.due <= now() AND n.jobid IN (",
                          due,
                          " FOR UPDATE OF n SKIP LOCKED) "
-                         "RETURNING j.*) INSERT INTO cron.job_run_details (jobid, database, username, command, status) "
-                         "SELECT jobid, database, username, command, 'starting' FROM claimed RETURNING jobid, runid")));
+                         "RETURNING j.*, planned_for), "
+                         "runs AS (INSERT INTO cron.job_run_details (jobid, database, username, command, status) "
+                         "SELECT jobid, database, username, command, 'starting' FROM claimed RETURNING jobid, runid) "
+                         "SELECT jobid, runid, planned_for FROM runs JOIN claimed USING (jobid)")));
     for (const absl::string_view line : absl::StrSplit(started, '\n', absl::SkipEmpty())) {
-      const std::pair<std::string, std::string> ids = absl::StrSplit(line, '|');
-      Start(by_job_[ids.first], ids.second);
+      const std::vector<std::string> ids = absl::StrSplit(line, '|');
+      sql::RoleId role = 0;
+      if (!absl::SimpleAtoi(ids.back(), &role)) role = 0;  // the run then fails
+      Start(by_job_[ids[0]], {ids[1], role});
     }
     return OkStatus();
   }
 
-  void Start(Run& run, const std::string& id) {
-    run.id = id;
-    run.task = scope_.context.runtime().scheduler().Spawn(
-        scope_.context, {.name = "cron run", .stack_bytes = size_t{8} << 20}, [this, &run](const runtime::Context& c) {
-          run.is_recorded = RunAndRecord(c, sessions_, home_, run.id).ok();
-          run.is_done = true;
-        });
+  void Start(Run& run, const ClaimedRun& claimed) {
+    run.id = claimed.id;
+    run.task =
+        scope_.context.runtime().scheduler().Spawn(scope_.context, {.name = "cron run", .stack_bytes = size_t{8} << 20},
+                                                   [this, &run, claimed](const runtime::Context& c) {
+                                                     run.is_recorded = RunAndRecord(c, sessions_, home_, claimed).ok();
+                                                     run.is_done = true;
+                                                   });
   }
 
   const runtime::Context::Cancellable scope_;

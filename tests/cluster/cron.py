@@ -38,6 +38,19 @@ def own_jobs(run: Run, cluster: servers.Cluster) -> None:
     expect(admin, "SELECT count(*) FROM cron.job", "2")
 
 
+def reused_name(run: Run, cluster: servers.Cluster) -> None:
+    admin = cluster.session(1)
+    admin.query("CREATE USER deployer; GRANT USAGE ON SCHEMA cron TO deployer")
+    with Session(cluster.nodes[2].port, user="deployer", timeout=60) as deployer:
+        deployer.query("SELECT cron.schedule('left', '1 second', $$INSERT INTO ticks VALUES ('left')$$)")
+    admin.query("DROP OWNED BY deployer; DROP USER deployer; CREATE USER deployer SUPERUSER")
+    await_rows(run, admin, "SELECT FROM cron.job_run_details WHERE return_message ~ 'not the role that had this job'")
+    expect(admin, "SELECT count(*) FROM ticks WHERE name = 'left'", "0")
+    admin.query("SELECT cron.alter_job(jobid, username => 'deployer') FROM cron.job WHERE jobname = 'left'")
+    await_rows(run, admin, "SELECT FROM ticks WHERE name = 'left' AND who = 'deployer'")
+    admin.query("DELETE FROM cron.job WHERE jobname = 'left'")
+
+
 def other_servers(cluster: servers.Cluster) -> None:
     admin = cluster.session(1)
     expect(admin, "UPDATE cron.job SET nodename = 'elsewhere'", "0A000")
@@ -80,6 +93,7 @@ def test(run: Run) -> None:
     cluster.session(1).query(SETUP)
     cluster.session(1).query("CREATE DATABASE copied TEMPLATE postgres")  # its jobs must not run as well
     own_jobs(run, cluster)
+    reused_name(run, cluster)
     other_servers(cluster)
     for _ in range(2):
         kill_scheduler(run, cluster)

@@ -73,7 +73,7 @@ CREATE TABLE cron.job_run_details (
   return_message text,
   start_time timestamptz,
   end_time timestamptz);
-CREATE TABLE cron.next_run (jobid bigint PRIMARY KEY, due timestamptz, planned_in name);
+CREATE TABLE cron.next_run (jobid bigint PRIMARY KEY, due timestamptz, planned_in name, planned_for oid);
 ALTER TABLE cron.job ENABLE ROW LEVEL SECURITY;
 ALTER TABLE cron.job_run_details ENABLE ROW LEVEL SECURITY;
 CREATE POLICY cron_job_policy ON cron.job USING (username OPERATOR(pg_catalog.=) current_user);
@@ -87,6 +87,8 @@ SELECT pg_catalog.pg_extension_config_dump(name::regclass, '')
 
 CREATE FUNCTION cron.plan_next_run() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  runner oid := coalesce((SELECT oid FROM pg_roles WHERE rolname = NEW.username), 0);
 BEGIN
   IF TG_OP <> 'DELETE' AND NEW.nodename NOT IN ('localhost', '') THEN
     RAISE feature_not_supported USING MESSAGE = 'a job for another host (nodename) is not supported';
@@ -101,13 +103,14 @@ BEGIN
   END IF;
   IF TG_OP = 'UPDATE' AND (OLD.jobid, OLD.schedule, OLD.active) = (NEW.jobid, NEW.schedule, NEW.active)
      AND EXISTS (SELECT FROM cron.next_run WHERE jobid = OLD.jobid AND planned_in = current_database()) THEN
+    UPDATE cron.next_run SET planned_for = runner WHERE jobid = OLD.jobid AND planned_for <> runner;
     RETURN NULL;
   END IF;
   IF TG_OP <> 'INSERT' THEN DELETE FROM cron.next_run WHERE jobid = OLD.jobid; END IF;
   IF TG_OP <> 'DELETE' THEN
     INSERT INTO cron.next_run
-      VALUES (NEW.jobid, orrery.next_cron_time(NEW.schedule, clock_timestamp()), current_database())
-      ON CONFLICT (jobid) DO UPDATE SET due = excluded.due, planned_in = excluded.planned_in;
+      VALUES (NEW.jobid, orrery.next_cron_time(NEW.schedule, clock_timestamp()), current_database(), runner)
+      ON CONFLICT (jobid) DO UPDATE SET due = excluded.due, planned_in = excluded.planned_in, planned_for = runner;
   END IF;
   RETURN NULL;
 END $$;
