@@ -43,6 +43,8 @@ def reused_name(run: Run, cluster: servers.Cluster) -> None:
     admin.query("CREATE USER deployer; GRANT USAGE ON SCHEMA cron TO deployer")
     with Session(cluster.nodes[2].port, user="deployer", timeout=60) as deployer:
         deployer.query("SELECT cron.schedule('left', '1 second', $$INSERT INTO ticks VALUES ('left')$$)")
+        expect(deployer, "SELECT cron.schedule(repeat('1,', 500) || '1 * * * *', '')", "54000")
+        expect(deployer, "SELECT cron.schedule('1 second', repeat(' ', 1000001))", "54000")
     admin.query("DROP OWNED BY deployer; DROP USER deployer; CREATE USER deployer SUPERUSER")
     await_rows(run, admin, "SELECT FROM cron.job_run_details WHERE return_message ~ 'not the role that had this job'")
     expect(admin, "SELECT count(*) FROM ticks WHERE name = 'left'", "0")

@@ -90,6 +90,9 @@ SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   runner oid := coalesce((SELECT oid FROM pg_roles WHERE rolname = NEW.username), 0);
 BEGIN
+  IF octet_length(NEW.schedule) > 1000 OR octet_length(NEW.command) > 1000000 THEN
+    RAISE program_limit_exceeded USING MESSAGE = 'a schedule can have 1000 bytes, and a command 1000000';
+  END IF;
   IF TG_OP <> 'DELETE' AND NEW.nodename NOT IN ('localhost', '') THEN
     RAISE feature_not_supported USING MESSAGE = 'a job for another host (nodename) is not supported';
   END IF;
