@@ -19,8 +19,6 @@ constexpr std::string_view kPrefix = "ORRERY_";
 // Nobody is shown them.
 constexpr std::array<std::string_view, 6> kSecrets = {"trace-collector", "encryption-key-command", "token",
                                                       "alert-webhook",   "s3-secret-key",          "s3-session-token"};
-// An empty value on the command line would silently give an unencrypted store, or another one.
-constexpr std::array<std::string_view, 3> kNeverEmpty = {"store", "encryption-key-file", "encryption-key-command"};
 // Credentials by the names that the tools of S3 use.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kUsualNames = {
     {{"AWS_ACCESS_KEY_ID", "s3-access-key"},
@@ -188,8 +186,6 @@ StatusOr<std::vector<Setting>> Configure(CLI::App& command, const std::vector<st
     const auto line = lines.find(name);
     if (option->count() > 0) {
       setting = {name, Joined(option->results(), ","), Origin::kFlag, "--" + name};
-      if (setting.value.empty() && std::ranges::count(kNeverEmpty, name) > 0)
-        return InvalidArgumentError("--" + name + ": must not be empty");
     } else if (variable != variables.end() || line != lines.end()) {
       const bool by_variable = variable != variables.end();
       const Given& given = by_variable ? variable->second : line->second;

@@ -84,8 +84,9 @@ std::string WrongWords(const CLI::App& app, const std::vector<std::string>& word
 }
 
 void RefuseEmptyValues(CLI::App& app) {
-  // All but the last are values of SQL. An empty --certs overrides the environment.
-  constexpr std::array<std::string_view, 5> kMayBeEmpty = {"parameters", "value", "--check", "--null", "--certs"};
+  // The first four are values of SQL. Empty credentials override the environment, and the server checks the result.
+  constexpr std::array<std::string_view, 6> kMayBeEmpty = {"parameters", "value",   "--check",
+                                                           "--null",     "--certs", "--password-file"};
   for (CLI::Option* const option : app.get_options()) {
     if (option->get_items_expected_max() == 0 || std::ranges::count(kMayBeEmpty, option->get_name()) > 0) continue;
     option->check([](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); });

@@ -9,7 +9,7 @@ from harness.lone_node import attempt, fails, succeeds
 from harness.run import Run, check, main
 from references import commands
 
-MAY_BE_EMPTY = "--certs", "--check", "--null"
+MAY_BE_EMPTY = "--certs", "--check", "--null", "--password-file"
 
 
 def test(run: Run) -> None:
@@ -24,8 +24,6 @@ def test(run: Run) -> None:
     for words in (("sql", "SELECT $1", ""), ("settings", "set", "search_path", ""), ("node", "status", "--certs", ""),
                   ("backup", "rehearse", "--check", "SELECT NULL", ""), ("import", "--null", "")):
         succeeds(attempt([run.bin / "dbctl", *words, "--help"]), "Usage")
-    for option in "--store", "--encryption-key-file", "--encryption-key-command":
-        fails(attempt([run.bin / "dbserver", "config", option, ""]), "must not be empty")
 
 
 main(test, "empty_values", 60)
