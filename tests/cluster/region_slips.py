@@ -22,7 +22,7 @@ DATA_START = r"\x08\x05{}\x00\x00\x00\x01"
 def standby(run: Any, primary: LoneNode, session: Any) -> None:
     """A standby cannot copy a strict table, so whichever of the two comes second is refused."""
     copy = LoneNode(run, "standby")
-    copy.start()
+    copy.start("--locality=region=eu")
     urls = [f"postgresql://postgres@127.0.0.1:{node.port}/postgres" for node in (primary, copy)]
     create = [run.bin / "dbctl", "standby", "create", "--primary", urls[0], "--standby", urls[1]]
     session.query(STRICT.format("first", "eu"))
@@ -34,6 +34,10 @@ def standby(run: Any, primary: LoneNode, session: Any) -> None:
     expect(session, STRICT.format("second", "eu"), "55000")
     expect(session, "ALTER TABLE plain SET (residency = strict, regions = 'eu')", "55000")
     name = suite.dbctl(run, 0, "standby", "status", "--standby", urls[1])["cluster"]
+    suite.dbctl(run, 0, "standby", "promote", "--force", "--no-fence", "--standby", urls[1])
+    succeeds(copy.psql(STRICT.format("promoted", "eu")))
+    rejoin = [run.bin / "dbctl", "standby", "rejoin", "--primary", urls[1], "--standby", urls[0]]
+    fails(attempt([*rejoin, "--dry-run"]), 'strict table "promoted"')
     copy.stop()
     suite.dbctl(run, 0, "standby", "forget", name, "--force", "--primary", urls[0])
     session.query(STRICT.format("second", "eu"))

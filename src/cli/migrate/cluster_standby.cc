@@ -50,10 +50,7 @@ class StandbyTool {
 
   Status Create() {
     ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
-    if (of_standby_["role"] == "primary") {
-      const Status checked = Call(primary_, "check_tables").status();
-      if (checked.sqlstate() != "22023") RETURN_IF_ERROR(checked);  // an earlier release lacks the command
-    }
+    if (of_standby_["role"] == "primary") RETURN_IF_ERROR(CheckTablesOfPrimary());
     operation_.Add({.title = "Make the standby read-only, and let it follow the primary",
                     .run = [&] { return Call(standby_, "follow", url).status(); },
                     .is_final = true});
@@ -164,6 +161,7 @@ class StandbyTool {
     }
     if (!TakesOptions(of_standby_)) return FailedPreconditionError("the former primary runs an earlier release");
     ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
+    RETURN_IF_ERROR(CheckTablesOfPrimary());
     ReportStep("Looking for commits that the primary lacks");
     ASSIGN_OR_RETURN(Json lost, Call(standby_, "rejoin", Json{{"url", url}}.dump()));
     NoteLosses(lost);
@@ -227,6 +225,11 @@ class StandbyTool {
     RETURN_IF_ERROR(ClaimMigration(side, "of the cluster"));
     ASSIGN_OR_RETURN(status, Call(side, "status"));
     return OkStatus();
+  }
+
+  Status CheckTablesOfPrimary() {
+    const Status checked = Call(primary_, "check_tables").status();
+    return checked.sqlstate() == "22023" ? OkStatus() : checked;  // an earlier release lacks the command
   }
 
   // Returns the URL by which the nodes of `side` reach the cluster with that status.
