@@ -9,6 +9,7 @@
 #include "orrery/kv/api/residence.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/services/cluster_records.h"
+#include "orrery/services/logged_cause.h"
 
 namespace orrery::audit {
 namespace {
@@ -217,7 +218,8 @@ void RunStandingAudit(const Context& context, const Sources& sources, Duration i
   for (Duration pause = idle; context.runtime().scheduler().SleepFor(context, pause).ok();) {
     const StatusOr<bool> goes_on = is_responsible() ? Slice(context, sources, interval).Run() : false;
     if (!goes_on.ok() && !context.cancelled())
-      sources.data.log.Info("the standing audit was interrupted", {{"cause", goes_on.status()}});
+      sources.data.log.Info("the standing audit was interrupted",
+                            {{"cause", services::CauseWithoutValues(goes_on.status())}});
     pause = goes_on.ok() && *goes_on ? 0s : idle;
   }
 }

@@ -6,6 +6,7 @@
 #include "orrery/backup_jobs/job_views.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
+#include "orrery/services/logged_cause.h"
 #include "orrery/services/store_survey.h"
 #include "orrery/sql/session/index_check.h"
 #include "orrery/sql/session/index_work.h"
@@ -28,7 +29,7 @@ void NoteRestoredRows(sql::StatisticsBook& statistics, const backup::RestoreRepo
 }
 
 void LogFailedNode(observability::Logger& log, NodeId node, const Status& cause) {
-  log.Info("a job continues without a node", {{"node", node.value()}, {"cause", cause}});
+  log.Info("a job continues without a node", {{"node", node.value()}, {"cause", services::CauseWithoutValues(cause)}});
 }
 
 bool IsStrained(const observability::Health& health) {

@@ -75,6 +75,7 @@ def load(cluster, session):
     session.query("SET orrery.checkpoint_rows = 2000")
     session.query("CREATE UNIQUE INDEX CONCURRENTLY ON people (note)")
     expect(session, "ALTER TABLE people ALTER note TYPE int USING note::int", "22P02")
+    expect(session, "CREATE INDEX CONCURRENTLY ON people ((note::int))", "22P02")  # it fails on other nodes first
     session.query("ALTER TABLE people ALTER n TYPE bigint")
     session.query(f"ALTER TABLE people SPLIT AT SELECT {VALUE} || g FROM generate_series(2, 8) g")
     session.query("ANALYZE people")
