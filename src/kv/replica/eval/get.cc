@@ -38,6 +38,16 @@ StatusOr<bool> SeesRow(const Evaluation& e, const GetRequest& request, const sto
   return storage::WriteTooOldStatus(request.key, newer.ts.Next());
 }
 
+// Whether a row with a newer version is certainly missing from a snapshot that cannot move.
+StatusOr<bool> FollowsSnapshot(const Evaluation& e, const GetRequest& request) {
+  if (e.header.can_forward_read != 0) return false;
+  const auto seen = storage::MvccGet(e.reader, request.key, e.read_ts, e.ReadOptions());
+  if (seen.ok()) return !seen->has_value();
+  const bool is_open = seen.status().payload<storage::UncertaintyError>() != nullptr ||
+                       seen.status().payload<storage::LockConflictError>() != nullptr;
+  return is_open ? StatusOr<bool>(false) : StatusOr<bool>(seen.status());
+}
+
 // T34. Whether the row that the request is for has left the key: what has the key now is another row.
 StatusOr<bool> HasLeft(Evaluation& e, const GetRequest& request, GetResponse& response) {
   const storage::RowAtKey row = request.row.ts.IsZero() ? storage::RowAtKey{.ts = e.read_ts} : request.row;
@@ -83,6 +93,10 @@ StatusOr<Response> Evaluate(Evaluation& e, const GetRequest& request) {
   if (may_leave && is_newer && !names_row) {
     ASSIGN_OR_RETURN(const bool sees_row, SeesRow(e, request, *value));
     if (!sees_row) return Response(GetResponse{});
+  }
+  if (is_newer && request.mode == GetMode::kNewest && request.lock == LockStrength::kKeyShared) {
+    ASSIGN_OR_RETURN(const bool is_invisible, FollowsSnapshot(e, request));
+    if (is_invisible) return Response(GetResponse{});  // a foreign key must not refer to it, as in PostgreSQL
   }
   GetResponse response;
   if (may_leave && (is_newer || names_row)) {
