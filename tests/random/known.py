@@ -32,10 +32,11 @@ NULL_CONSTANT = "the rows differ only by nulls in the first column"
 UNUSED_NUMBERS = "a statement on several rows has failed, and only the last value differs"
 FINAL_ROWS = "the final rows are those of a serial order of what has not failed"
 SEEN_VERSIONS = "each row is that of an earlier or a later start, and nothing else differs"
+RETRY = "a retry after the other session fails alike, and the failed session has left no trace"
 EARLY_17 = "PostgreSQL is 17.10 or an earlier release of 17"
 TRAILING_ZEROS = "the rows differ only by trailing zeros of fractions"
 CONDITIONS = (SERIAL, LATE, CONFLICT, DEPENDENT, DEADLOCK, FINAL_ROWS, SEEN_VERSIONS, NOT_SCANNED, SUBQUERY_REMOVED,
-              NULL_CONSTANT, UNUSED_NUMBERS, EARLY_17, TRAILING_ZEROS)
+              NULL_CONSTANT, UNUSED_NUMBERS, EARLY_17, TRAILING_ZEROS, RETRY)
 
 _NEVER_KNOWN = ("crash", "hang", "internal error")
 _NAMES = ("kind", "look", "statement", "ours", "theirs")

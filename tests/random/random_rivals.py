@@ -325,6 +325,10 @@ class Judge(NamedTuple):
                                               lambda inner: inner == known.FINAL_ROWS and self._has_serial_rows(ours))
             return (all(row in theirs[waiter] or row in late[waiter] for row in ROW.findall(ours[waiter]))
                     and _all_alike([*ours[:waiter], theirs[waiter], *ours[waiter + 1:]], theirs))
+        if condition == known.RETRY:
+            failed = next(k for k in order if not _alike(ours[k], theirs[k]))
+            retried = self._theirs_in(sorted(order, key=lambda k: self.steps[k].session == self.steps[failed].session))
+            return _alike(ours[failed], retried[failed]) and self._may_refuse(ours, failed)
         if condition == known.DEADLOCK and not any(text.startswith("40P01") for text in theirs):
             return False
         states = ("40001",) if condition == known.SERIAL else ("40001", "40P01", "57014")

@@ -152,6 +152,12 @@ class PlantedFaults(unittest.TestCase):
         self.assertFalse(self.accepts("SERIALIZABLE", ["23503", "[1]"], early, late))
         self.assertFalse(self.accepts("READ COMMITTED", late, early, late))
 
+    def test_a_violation_that_a_retry_would_not_have(self) -> None:
+        violated, conflict = ["23503", "[of a]"], ["40001", "[of a]"]
+        self.assertTrue(self.accepts("SERIALIZABLE", violated, conflict, late=violated))
+        self.assertFalse(self.accepts("SERIALIZABLE", violated, conflict, late=["UPDATE 1", "[2]"]))
+        self.assertFalse(self.accepts("SERIALIZABLE", ["23503", "[1]"], conflict, late=violated))
+
     def test_a_needless_serialization_failure(self) -> None:
         refused, early, late = ["40001", "[of a]"], ["UPDATE 1", "[1]"], ["UPDATE 1", "[2]"]
         for level in "REPEATABLE READ", "SERIALIZABLE":
