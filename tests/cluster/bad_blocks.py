@@ -59,11 +59,17 @@ def is_replaced(cluster, before, node):
 
 def test(run):
     cluster = servers.Cluster(run)
+    for number in range(1, cluster.node_count + 1):  # no cache may hold the whole table, or it would hide the damage
+        (cluster.folder / f"node{number}").mkdir(parents=True, exist_ok=True)
+        with open(cluster.folder / f"node{number}" / "options", "a", encoding="utf-8") as options:
+            options.write("--cache=8\n")
     cluster.up()
     load(run, cluster)
     cluster.wait_whole(60)
     wanted = [str(ROWS), str(ROWS * (ROWS + 1) // 2), str(ROWS * VALUE_BYTES * 2)]
     report, node, victim = largest_range(cluster)
+    # The allocator of a new cluster is still spreading leases, but pauses for a range that an operator has moved.
+    cluster.dbctl("range", "move", report["range"], "--to", node)
     flipped = flip_bits(cluster.store(victim))
     check(flipped > 20, f"only {flipped} bytes were there to be damaged: this test would prove nothing")
     run.say(f"{flipped} bytes of node {victim}'s tables are damaged; it leads range {report['range']}")
