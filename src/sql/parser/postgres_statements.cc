@@ -91,7 +91,8 @@ bool IsAboutRoles(const ::Node* node) {
   return false;
 }
 
-// Unlike PostgreSQL, libpg_query accepts a parameter as a password and as the value of a setting. Null if there is none.
+// Unlike PostgreSQL, libpg_query accepts a parameter as a password and as the value of a setting.
+// Returns null if there is none.
 const ::ParamRef* FindStrayParameter(const void* node) {
   if (node == nullptr) return nullptr;
   const auto* const tagged = static_cast<const ::Node*>(node);
