@@ -1,16 +1,16 @@
 #include "kv/client/concurrent_blocks.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "kv/client/block_task.h"
 #include "kv/client/cold_reads.h"
 #include "kv/client/routing.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/runtime/probe.h"
 #include "orrery/runtime/runtime.h"
-#include "orrery/runtime/scheduler.h"
-#include "orrery/runtime/sync.h"
 
 namespace orrery::kv {
 
@@ -28,23 +28,18 @@ KvBlock TakeFirstPair(KvBlock& block) {
 }  // namespace
 
 struct ConcurrentBlocks::Started : SentBlock {
-  Started(const runtime::Context& context, bool outlives_context)
-      : task(outlives_context ? context.Detached() : context, "block"), is_detached(outlives_context) {}
-
   bool is_tentative() const { return batch.wait == WaitPolicy::kError; }
+  // A block that ends with its own context is awaited in any case, because its response may concern the transaction.
   void Join(const runtime::Context& context) {
-    const Status waited = is_detached ? ended.Receive(context).status() : OkStatus();
-    if (!waited.ok()) task.Cancel();
-    const Status joined = task.Join();
-    if (!waited.ok() || !joined.ok()) response = ErrorResponse(waited.ok() ? joined : waited);
+    const Status joined = task->Join(is_detached ? context : context.Detached());
+    if (!joined.ok()) response = ErrorResponse(joined);
     request.requests.swap(batch.requests);
   }
 
-  runtime::TaskGroup task;  // uses the next three until it is joined
   BatchRequest request;
   BatchResponse response;
-  runtime::Channel<bool> ended{1};  // is only closed
-  const bool is_detached;
+  std::optional<BlockTask> task;  // uses the previous two until it is joined
+  bool is_detached = false;
   Status status;  // once it has been joined
 };
 
@@ -80,7 +75,8 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock pairs, c
   // The first write has the coordinator to itself, so it is kept short.
   if (!owner_.HasSentWrites() && pairs.count() >= Knob("client.divided_changes_min"))
     RETURN_IF_ERROR(Start(context, TakeFirstPair(pairs), options));
-  auto block = std::make_unique<Started>(context, options.outlives_context);
+  auto block = std::make_unique<Started>();
+  block->is_detached = options.outlives_context;
   Batch& batch = block->batch;
   batch.lock_timeout = options.lock_timeout;
   block->span = SpanOfBlock(pairs);
@@ -92,9 +88,8 @@ Status ConcurrentBlocks::Start(const runtime::Context& context, KvBlock pairs, c
   ASSIGN_OR_RETURN(block->request.header, owner_.BeginBlock(batch));
   block->sequence = block->request.header.txn->meta.sequence;
   block->request.requests.swap(batch.requests);
-  block->task.Spawn({.name = "kv block"}, [&sender = sender_, &own = *block](const runtime::Context& c) {
-    own.response = sender.Route(c, own.request, DistSender::Pieces::kMany);
-    own.ended.Close();
+  block->task.emplace(block->is_detached ? context.Detached() : context, [this, &own = *block](const auto& c) {
+    own.response = sender_.Route(c, own.request, DistSender::Pieces::kMany);
     return OkStatus();
   });
   started_.push_back(std::move(block));
@@ -137,10 +132,7 @@ Status ConcurrentBlocks::Await(const runtime::Context& context) {
 }
 
 void ConcurrentBlocks::AbandonAfter(uint32_t sequence) {
-  for (; !started_.empty() && started_.back()->sequence > sequence; started_.pop_back()) {
-    started_.back()->task.Cancel();
-    IgnoreError(started_.back()->task.Join(), "the block was cancelled");
-  }
+  while (!started_.empty() && started_.back()->sequence > sequence) started_.pop_back();
 }
 
 }  // namespace orrery::kv

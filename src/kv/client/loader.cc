@@ -5,22 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "kv/client/block_task.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/block_writer.h"
 #include "orrery/kv/client/run_before.h"
-#include "orrery/runtime/runtime.h"
-#include "orrery/runtime/scheduler.h"
-#include "orrery/runtime/sync.h"
 
 namespace orrery::kv {
-namespace {
-
-// Blocks that wait to be written. What a load keeps in memory is these, the writers' and the one in the making.
-constexpr size_t kWaitingMax = 1;
-
-}  // namespace
 
 Status RunAlone(const runtime::Context& context, Database& db, std::string_view name, Batch& batch) {
   return RunAloneBefore(context, db, name, batch, {});
@@ -105,105 +97,25 @@ StatusOr<KvBlock> LoadedRows::Sort() const {
   return sorted;
 }
 
-struct Loader::Impl {
-  struct Block {
-    uint64_t number = 0;
-    KvBlock rows;
-  };
-
-  Impl(const runtime::Context& context, size_t count, WriteBlock w)
-      : write(std::move(w)), writers_max(count), writers(context, "loader") {}
-
-  // The body of a writer.
-  Status Run(const runtime::Context& context) {
-    WriteBlocks(context);
-    runtime::MutexLock lock(mutex);
-    --running;
-    ended.NotifyAll();
-    return OkStatus();
-  }
-  void WriteBlocks(const runtime::Context& context) {
-    for (;;) {
-      auto block = blocks.Receive(context);
-      if (!block.ok()) return Fail(kNoBlock, block.status());
-      if (!*block || HasFailed()) return;
-      const Status status = write(context, std::move((*block)->rows));
-      if (!status.ok()) return Fail((*block)->number, status);
-    }
-  }
-  // Of several errors, that of the earliest block counts: later ones may follow from it.
-  void Fail(uint64_t number, const Status& status) {
-    {
-      runtime::MutexLock lock(mutex);
-      if (error.ok() || number < failed) {
-        error = status;
-        failed = number;
-      }
-    }
-    blocks.Close();
-  }
-  bool HasFailed() const {
-    runtime::MutexLock lock(mutex);
-    return !error.ok();
-  }
-
-  static constexpr uint64_t kNoBlock = ~uint64_t{0};
-
-  const WriteBlock write;
-  const size_t writers_max;
-  runtime::Channel<Block> blocks{kWaitingMax};
-  runtime::TaskGroup writers;
-  size_t started = 0;
-  uint64_t block_count = 0;
-  bool joined = false;
-  mutable runtime::Mutex mutex{"loader"};
-  runtime::CondVar ended;
-  size_t running ABSL_GUARDED_BY(mutex) = 0;
-  Status error ABSL_GUARDED_BY(mutex);
-  uint64_t failed ABSL_GUARDED_BY(mutex) = 0;
-};
-
 Loader::Loader(const runtime::Context& context, size_t writers, WriteBlock write)
-    : impl_(std::make_unique<Impl>(context, writers, std::move(write))) {}
+    : context_(context), writers_max_(writers), write_(std::move(write)) {}
 
-Loader::~Loader() {
-  if (impl_->joined) return;
-  impl_->blocks.Close();
-  impl_->writers.Cancel();
-  (void)impl_->writers.Join().ok();
+Loader::~Loader() = default;
+
+Status Loader::DrainTo(const runtime::Context& context, size_t count) {
+  for (; started_.size() > (error_.ok() ? count : 0); started_.erase(started_.begin())) {
+    const Status status = started_.front()->Join(context);
+    if (error_.ok()) error_ = status;
+  }
+  return error_;
 }
 
 Status Loader::Write(const runtime::Context& context, KvBlock rows) {
-  Impl& impl = *impl_;
-  if (impl.HasFailed()) return Finish(context);
-  if (rows.empty()) return OkStatus();
-  if (impl.started < impl.writers_max) {
-    ++impl.started;
-    {
-      runtime::MutexLock lock(impl.mutex);
-      ++impl.running;
-    }
-    impl.writers.Spawn({.name = "loader"}, [&impl](const runtime::Context& c) { return impl.Run(c); });
-  }
-  const Status sent = impl.blocks.Send(context, {impl.block_count++, std::move(rows)});
-  return impl.HasFailed() ? Finish(context) : sent;
-}
-
-Status Loader::Finish(const runtime::Context& context) {
-  Impl& impl = *impl_;
-  Status waited;
-  if (!impl.joined) {
-    impl.blocks.Close();
-    {
-      runtime::MutexLock lock(impl.mutex);
-      waited = WaitUntil(context, impl.mutex, impl.ended, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(impl.mutex) { return impl.running == 0; });
-    }
-    if (!waited.ok()) impl.writers.Cancel();
-    (void)impl.writers.Join().ok();
-    impl.joined = true;
-  }
-  runtime::MutexLock lock(impl.mutex);
-  return impl.error.ok() ? waited : impl.error;
+  if (rows.empty()) return error_;
+  RETURN_IF_ERROR(DrainTo(context, writers_max_ - 1));
+  auto write = [this, rows = std::move(rows)](const runtime::Context& c) mutable { return write_(c, std::move(rows)); };
+  started_.push_back(std::make_unique<BlockTask>(context_, std::move(write)));
+  return OkStatus();
 }
 
 Status LoadAlone(const runtime::Context& context, Database& db, std::string_view name, KvBlock rows) {

@@ -12,6 +12,8 @@
 
 namespace orrery::kv {
 
+class BlockTask;
+
 // Runs a batch of writes as a transaction of its own, which commits with it: in one phase, without intents, if one
 // range holds all of it. Retries it on TxnRetryError, at READ COMMITTED once it has been pushed. Other errors are those
 // of Txn::RunAndCommit.
@@ -66,11 +68,17 @@ class Loader {
   // the earliest that did, and all have ended.
   Status Write(const runtime::Context& context, KvBlock rows);
   // Waits until everything is written, or has ended after an error. Nothing may be written afterwards.
-  Status Finish(const runtime::Context& context);
+  Status Finish(const runtime::Context& context) { return DrainTo(context, 0); }
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  // Leaves at most `count` blocks in flight, and none after an error.
+  Status DrainTo(const runtime::Context& context, size_t count);
+
+  const runtime::Context context_;
+  const size_t writers_max_;
+  const WriteBlock write_;
+  std::vector<std::unique_ptr<BlockTask>> started_;  // oldest first
+  Status error_;
 };
 
 // The rows in a transaction of their own.

@@ -66,7 +66,7 @@ class CopyLines {
   }
 
  private:
-  static constexpr size_t kBlocksKept = kv::Loader::kWriters + 2;  // being written, waiting, and the latest
+  static constexpr size_t kBlocksKept = kv::Loader::kWriters + 1;  // being written, and the latest
   struct Line {
     uint64_t number = 0;
     size_t begin = 0;  // in texts_
