@@ -2,6 +2,7 @@
 // docs/formats/range_local.md and raft_log.md document the bytes.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <string>
@@ -47,6 +48,15 @@ struct AppliedStateRecord {
   RaftIndex estimated_at;  // since this command `stats` are an estimate; none: they are exact (I19)
   bool mergeable = false;  // no user asked for the boundary at its start
   std::optional<FreezeRecord> freeze;
+  // An estimate proves nothing: that of a large deletion takes the locks of all other tables with it.
+  bool MayHaveLocks() const { return stats.lock_count != 0 || estimated_at; }
+  // For reports and sizes. Later exact changes can take an estimate below zero.
+  storage::MvccStats ShownStats() const {
+    storage::MvccStats shown = stats;
+    auto clamp = [](int, int64_t& count) { count = std::max<int64_t>(0, count); };
+    if (estimated_at) shown.Visit(clamp);
+    return shown;
+  }
   template <class V>
   void Visit(V& v) {
     v(1, index);

@@ -135,7 +135,7 @@ StatusOr<RangeCheckResponse> ConsistencyQueue::AuditUnlessProven(const runtime::
 }
 
 StatusOr<RangeCheckResponse> ConsistencyQueue::Audit(const runtime::Context& context, const ReplicaPtr& replica) {
-  const int64_t bytes = std::max<int64_t>(0, replica->applied_state().stats.TotalBytes());
+  const int64_t bytes = replica->applied_state().ShownStats().TotalBytes();
   const Duration reading = Duration(int64_t(double(bytes) / double(options().audit_bytes_per_second) * 1e9));
   const int64_t began_wall_ns = store().runtime().clock().WallNowNs();
   const auto before = replica->descriptor();

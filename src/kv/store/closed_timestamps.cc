@@ -213,7 +213,7 @@ std::shared_ptr<const std::vector<Timestamp>> ClosedTimestamps::ListServable() {
     const AppliedStateRecord applied = replica->applied_state();
     const Timestamp closed = range->replicas.size() == 1 ? Timestamp::Max() : ClosedAt(range->range, applied.index);
     servable->push_back(closed);
-    if (closed > stalled || applied.stats.lock_count == 0) continue;
+    if (closed > stalled || !applied.MayHaveLocks()) continue;
     // Without a leaseholder, intents are not resolved, and only reads below them succeed.
     const auto locks = storage::MvccScanLocks(deps().engine, range->start, range->end, kIntentsExaminedMax);
     for (size_t i = 0; locks.ok() && i < locks->size(); ++i) {

@@ -221,8 +221,7 @@ StatusOr<bool> CleanupQueue::CleanUpTransactions(const runtime::Context& context
       if (record.meta.write_ts < old && record.last_heartbeat < old) records.push_back(std::move(record));
     }
     RETURN_IF_ERROR(it->status());
-    const AppliedStateRecord applied = replica->applied_state();
-    if (applied.stats.lock_count > 0 || applied.estimated_at) {
+    if (replica->applied_state().MayHaveLocks()) {
       nothing = false;
       ASSIGN_OR_RETURN(locks, storage::MvccScanLocks(*snapshot, descriptor->start, descriptor->end, kLocksPerLook));
     }

@@ -108,7 +108,7 @@ Status RangeCommands::Relocate(const runtime::Context& context, const ReplicaPtr
 
 RangeActivity RangeCommands::Describe(const Replica& replica) const {
   const AppliedStateRecord applied = replica.applied_state();
-  RangeActivity range{*replica.descriptor(), applied.stats.TotalBytes(), applied.mergeable};
+  RangeActivity range{*replica.descriptor(), applied.ShownStats().TotalBytes(), applied.mergeable};
   const PlacementQuestion state = replicate_queue_.Describe(replica, range.descriptor);
   for (const ReplicaDescriptor& member : range.descriptor.replicas) {
     const bool is_active = std::ranges::count(state.active_voters, member.node) > 0;

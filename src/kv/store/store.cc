@@ -300,7 +300,7 @@ std::vector<RangeStatus> StoreImpl::ListRanges() const {
     status.lease_rests_here = !status.lease_valid_here && replica->OwnsLease();
     status.raft = replica->raft_status();
     const AppliedStateRecord applied = replica->applied_state();
-    status.stats = applied.stats;
+    status.stats = applied.ShownStats();
     status.stats_estimated = bool(applied.estimated_at);
     status.gc_threshold = applied.gc_threshold;
     status.raft_log_bytes = replica->raft_log_bytes();

@@ -114,7 +114,7 @@ ResolvedChanges StoreImpl::ResolveChanges(const runtime::Context& context, const
     const auto range = replica->descriptor();
     if (!range || !replica->OwnsLease() || WantedIn(*range, request).empty()) continue;
     const AppliedStateRecord state = replica->applied_state();
-    if (state.write_ts_max <= from && state.stats.lock_count == 0) candidates.push_back(std::move(replica));
+    if (state.write_ts_max <= from && !state.MayHaveLocks()) candidates.push_back(std::move(replica));
     else if (request.bytes_max > 0) to_export.push_back(std::move(replica));
   }
   ResolvedChanges resolved;

@@ -86,9 +86,11 @@ TEST(Statistics, AfterALargeDeletionAreCountedAnew) {
     CLUSTER_CHECK(IsExact(cluster, Key(0)));
     RETURN_IF_ERROR(Send(cluster, context, ClearRangeRequest{{Key(10), Key(90)}}));
     CLUSTER_CHECK(StatusOf(cluster, Key(0)).stats_estimated);
+    RETURN_IF_ERROR(Send(cluster, context, ClearRangeRequest{{Key(8), Key(10)}}));  // from an estimate of nothing
+    CLUSTER_CHECK(StatusOf(cluster, Key(0)).stats.TotalBytes() >= 0);
     CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return !StatusOf(cluster, Key(0)).stats_estimated; }));
     CLUSTER_CHECK(IsExact(cluster, Key(0)));
-    CLUSTER_CHECK(StatusOf(cluster, Key(0)).stats.live_count == 10);
+    CLUSTER_CHECK(StatusOf(cluster, Key(0)).stats.live_count == 8);
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();

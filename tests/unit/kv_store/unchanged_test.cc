@@ -20,8 +20,11 @@ Timestamp PastMoment(const Context& context) {
 
 class Unchanged {
  public:
-  explicit Unchanged(size_t ranges, PlantedBug planted = PlantedBug::kNone)
-      : cluster({.nodes = 3, .quiesce_after = 500ms, .planted = planted, .replication = 3}), ranges_(ranges) {}
+  explicit Unchanged(size_t ranges, PlantedBug planted = PlantedBug::kNone,
+                     std::function<void(StoreOptions&, StoreDeps&)> adjust = {})
+      : cluster(
+            {.nodes = 3, .quiesce_after = 500ms, .planted = planted, .replication = 3, .adjust = std::move(adjust)}),
+        ranges_(ranges) {}
 
   std::string Row(size_t range) const { return "\x10" + std::to_string(1000 + range); }
   // One range a row, on three nodes, and nothing going on.
@@ -151,6 +154,34 @@ TEST(Unchanged, WhatIsNamedStaysSo) {
     second.requests.push_back(PutRequest{ranges.Row(1), "late"});
     const BatchResponse put = ranges.cluster.Send(context, second);
     CLUSTER_CHECK(!put.error && put.txn->meta.write_ts > to);
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+// The estimate of a large deletion leaves a count of no locks, although other keys of the range have some.
+TEST(Unchanged, EstimatedStatisticsHideNoIntent) {
+  Unchanged ranges(1, PlantedBug::kNone, [](StoreOptions& options, StoreDeps&) {
+    options.versions_counted_max = 3;
+    options.clean_up_interval = 1h;  // no recount
+  });
+  const Status status = ranges.cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(ranges.SetUp(context));
+    const std::string row = ranges.Row(0);
+    for (const char last : std::string("abcdefgh")) RETURN_IF_ERROR(ranges.cluster.Put(context, row + last, "0"));
+    BatchRequest write;
+    write.header.txn = ranges.cluster.NewTxn(row, 0);
+    write.requests.emplace_back(PutRequest{row, "open"});
+    CLUSTER_CHECK(!ranges.cluster.Send(context, write).error);
+    BatchRequest erase;
+    erase.requests.emplace_back(ClearRangeRequest{{row + "a", row + "z"}});
+    CLUSTER_CHECK(!ranges.cluster.Send(context, erase).error);
+    CLUSTER_CHECK(ranges.cluster.Eventually(context, 60s, [&] { return ranges.cluster.AllQuiet(); }));
+    const auto all = ranges.cluster.store(ranges.cluster.LeaseholderOf(row))->ListRanges();
+    const auto range = std::ranges::find_if(all, [&](const auto& one) { return one.descriptor.ContainsKey(row); });
+    CLUSTER_CHECK(range->stats_estimated && range->stats.lock_count == 0);
+    const Timestamp from = PastMoment(context);
+    CLUSTER_CHECK(!ranges.IsNamed(context, row, from, PastMoment(context)));
     return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();

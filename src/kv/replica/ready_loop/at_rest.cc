@@ -9,7 +9,7 @@ namespace orrery::kv {
 std::optional<Closing> AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutput& out) {
   const bool leads = group_.leads() && gate_.lease().is_owned();
   if (!leads || group_.applied().freeze || group_.is_stopped()) return std::nullopt;
-  if (group_.applied().write_ts_max > from || group_.applied().stats.lock_count != 0) return std::nullopt;
+  if (group_.applied().write_ts_max > from || group_.applied().MayHaveLocks()) return std::nullopt;
   if (!BindLaterLeaders(group_.soft_state().term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *group_.descriptor();
   const StateLock lock(state_);
