@@ -30,7 +30,8 @@ enum class GetMode : uint8_t {
   kPlain = 0,
   // ConditionFailedError if there is no value, whatever the read timestamp. A commit confirms a lock with this.
   kMustExist = 1,
-  // The newest value counts, whatever the read timestamp: the lock only serves to keep the row in existence.
+  // The newest value counts, whatever the read timestamp: the lock only serves to keep the row in existence. With
+  // kKeyShared, a row that a snapshot which cannot move certainly lacks is not found, as in PostgreSQL (T23).
   kNewest = 2,
   // For statements that change the rows of their snapshot. If that has no row, the Get locks nothing, and does not wait
   // for a transaction that inserts one.
