@@ -544,6 +544,10 @@ Status NodeImpl::StartSql(const runtime::Context& context, runtime::TaskGroup& g
                              MakeViews());
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return catalog_->Start(c); }));
   RETURN_IF_ERROR(UntilItCanBeRead(context, [&](const runtime::Context& c) { return retirement_->Load(c); }));
+  group.Spawn(Named("decommission"), [this](const runtime::Context& c) {
+    retirement_->Run(c);
+    return OkStatus();
+  });
   sql::SqlServices services{.database = client_->database(), .catalog = *catalog_, .functions = *functions_,
                             .time_zones = time_zones_.get(), .node = self_.node, .version = &version_, .metrics = &metrics_,
                             .memory = &sql_memory_};

@@ -4,8 +4,10 @@
 #include <optional>
 
 #include "absl/strings/str_join.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/keys.h"
 #include "orrery/kv/api/residence.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/server/admin_messages.h"
 #include "server/administration.h"
 #include "server/api/membership_messages.h"
@@ -18,6 +20,9 @@ Status HasLeftCluster() {
 }
 
 namespace {
+
+constexpr Duration kDrainedCheckInterval = 1s;
+constexpr Duration kDrainedCheckTimeout = 10s;
 
 bool CanTakeReplicas(const kv::NodeState& node) {
   return node.live && !node.retired && node.descriptor.role != kv::NodeRole::kSql;
@@ -81,7 +86,9 @@ Status NodeRetirement::Record(const runtime::Context& context, kv::RetiredNode n
       list->erase(found);
     }
     decided = known.value_or(node);
-    is_news = known ? known->gone == 0 && (node.gone != 0 || known->is_withdrawn() != node.is_withdrawn()) : true;
+    // A node that was recommissioned may have replicas again, whatever the caller has last heard of it.
+    is_news = !known || (known->gone == 0 &&
+                         (node.gone != 0 ? !known->is_withdrawn() : known->is_withdrawn() != node.is_withdrawn()));
     if (!is_news) return OkStatus();
     decided.gone = node.gone;
     if (decided.is_withdrawn() != node.is_withdrawn()) ++decided.decision;
@@ -216,9 +223,27 @@ StatusOr<std::string> NodeRetirement::Handle(const runtime::Context& context, st
   if (state->live) response.replicas_left = std::max(response.replicas_left, state->load.range_count);
   if (response.replicas_left == 0 && !state->live) {
     RETURN_IF_ERROR(Record(context, {request.node, 1}));
-    response.gone = 1;
+    response.gone = !membership_.Find(request.node);
   }
   return wire::Encode(response);
+}
+
+Status NodeRetirement::RecordIfEmpty(const runtime::Context& context, NodeId node) {
+  ASSIGN_OR_RETURN(const auto ranges,
+                   database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
+  const bool is_used = std::ranges::any_of(ranges, [&](const auto& range) { return MayBeOn(range, node); });
+  return is_used ? OkStatus() : Record(context, {node, 1});
+}
+
+void NodeRetirement::Run(const runtime::Context& context) {
+  while (context.runtime().scheduler().SleepFor(context, kDrainedCheckInterval).ok()) {
+    for (const kv::NodeState& node : membership_.Nodes()) {
+      const bool was_drained = node.retired && node.silent_for != Duration::max() && node.load.range_count == 0;
+      if (!was_drained || node.live) continue;
+      IgnoreError(RecordIfEmpty(context.WithTimeout(kDrainedCheckTimeout), node.descriptor.node),
+                  "the next round retries");
+    }
+  }
 }
 
 }  // namespace orrery::server

@@ -1,5 +1,7 @@
 // NodeRetirement: `dbctl node decommission`. Which nodes are to leave the cluster for good is a record of range 1,
 // gossip spreads it, and placement acts on it. Thread-safe.
+//
+// Invariant: a node leaves only through that record. What one node has heard of another may be outdated.
 #pragma once
 
 #include <string>
@@ -25,6 +27,8 @@ class NodeRetirement {
 
   // What was decided before this node started.
   Status Load(const runtime::Context& context);
+  // The body of a task: lets the decommissioned nodes leave that were drained and are now silent.
+  void Run(const runtime::Context& context);
   // Handler of runtime::Method::kRetireNode.
   StatusOr<std::string> Handle(const runtime::Context& context, std::string_view request);
   // Handler of runtime::Method::kMembership.
@@ -35,6 +39,7 @@ class NodeRetirement {
   Status CheckRedundancy(const runtime::Context& context, const std::vector<NodeId>& leaving) const;
   Status CheckResidencesRemain(const runtime::Context& context, const std::vector<NodeId>& leaving) const;
   Status CheckAllCanRecommission(const runtime::Context& context) const;
+  Status RecordIfEmpty(const runtime::Context& context, NodeId node);
   // Adds it to the record, if it is news. Its `decision` is 0 or 1.
   Status Record(const runtime::Context& context, kv::RetiredNode node);
 

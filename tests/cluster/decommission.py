@@ -3,6 +3,7 @@
 A decommission that costs the redundancy is refused, or reported and undone. Three nodes become one."""
 
 import json
+import signal
 
 from harness import run as run_module, servers, slips
 from harness.lone_node import attempt, fails
@@ -10,8 +11,8 @@ from harness.run import check
 from harness.slips import problems
 
 
-def members(cluster):
-    return {node["node"]: node for node in json.loads(cluster.dbctl("node", "status"))["nodes"]}
+def members(cluster, at=None):
+    return {node["node"]: node for node in json.loads(cluster.dbctl("node", "status", at=at))["nodes"]}
 
 
 def number_of(cluster, member):
@@ -26,6 +27,22 @@ def decommission(cluster, node, at):
 def rows(cluster, at):
     with cluster.session(at, 30) as session:
         return session.value("SELECT sum(id) FROM t")
+
+
+def recommission_unnoticed(run, cluster):
+    """Node 3 misses the recommission of node 5, which it last heard as drained, and must not declare it gone."""
+    cluster.signal(3, signal.SIGSTOP)
+    run.wait_until(lambda: not members(cluster, 1)[3]["live"], 30, "the paused node is known to be silent")
+    recommission = [run.bin / "dbctl", "node", "recommission", 5, "--host", cluster.rpc_address(1)]
+    run.wait_until(lambda: attempt(recommission)[0] == 0, 60, "the recommission")
+    cluster.signal(3, signal.SIGCONT)
+
+    def has_learnt():
+        seen = members(cluster, 3).get(5)
+        check(seen and cluster.alive(5), "a recommissioned node was expelled")
+        return seen["live"] and not seen["decommissioned"]
+
+    run.wait_until(has_learnt, 30, "node 3 learns of the recommission")
 
 
 def undo_and_shrink(run, cluster):
@@ -73,6 +90,8 @@ def test(run):
     check(drained == {"node": of[5], "replicas_left": 0, "live": True, "gone": False}, f"a live node: {drained}")
     check(rows(cluster, 5) == wanted, "a drained node serves no more")
     check(members(cluster)[of[5]]["decommissioned"], "a drained node is not shown as such")
+    recommission_unnoticed(run, cluster)
+    check(decommission(cluster, of[5], at=1) == drained, "the node is not drained again")
     cluster.kill(5)
     run.wait_until(lambda: of[5] not in members(cluster), 20, "a drained node that was stopped is gone")
 

@@ -52,15 +52,8 @@ bool Membership::RetireLocked(const std::vector<RetiredNode>& nodes) {
   return changed;
 }
 
-// A retired node that was drained and is stopped now has nothing to come back for.
-void Membership::ForgetDrainedLocked(MonoTime now) {
-  std::vector<RetiredNode> gone;
-  for (const auto& [id, peer] : peers_) {
-    if (retired_.contains(id) && peer.heard && !LiveLocked(peer, now) && peer.load.range_count == 0)
-      gone.push_back({id, 1});
-  }
-  RetireLocked(gone);
-  // A SQL node leaves nothing behind. If it returns, it announces itself.
+// A SQL node leaves nothing behind. If it returns, it announces itself.
+void Membership::ForgetSqlNodesLocked(MonoTime now) {
   std::erase_if(peers_, [&](const auto& entry) {
     const Peer& peer = entry.second;
     return peer.descriptor.role == NodeRole::kSql && peer.load.range_count == 0 &&
@@ -269,7 +262,7 @@ void Membership::Round(const runtime::Context& context) {
   {
     runtime::MutexLock lock(mutex_);
     const MonoTime now = runtime_.clock().MonoNow();
-    ForgetDrainedLocked(now);
+    ForgetSqlNodesLocked(now);
     for (const auto& [id, peer] : peers_) {
       messages.emplace_back(id, wire::Encode(MessageForLocked(&peer, now)));
       alone &= !LiveLocked(peer, now);

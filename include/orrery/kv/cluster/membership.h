@@ -183,7 +183,7 @@ class Membership final : public NodeLiveness {
   void Absorb(const GossipMessage& message);
   bool RetireLocked(const std::vector<RetiredNode>& nodes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsGoneLocked(NodeId node) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ForgetDrainedLocked(MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ForgetSqlNodesLocked(MonoTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool LearnLocked(const NodeDescriptor& descriptor) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The time of its timestamps, if its wall clock agrees with ours; else 0.
   int64_t MeasureOffsetLocked(Peer& peer, const GossipMessage& message, MonoTime now);
