@@ -43,7 +43,9 @@ def test(run):
         dbctl(0, "backup", "create", backups)
         check("no recovery is needed" in dbctl(1, "dr", "plan"), "a plan for a sound cluster")
         session.query("INSERT INTO kept (n) VALUES (0)")
-        cluster.stop(3, 4, 5)
+        cluster.stop(2, 3, 4, 5)
+    cluster.start(2, "--role=sql")  # by mistake; its replicas still count
+    run.wait_until(lambda: any(node["role"] == "sql" for node in dbctl(0, "node", "status")["nodes"]), 60, "node 2")
     found = dbctl(0, "dr", "assess", "--archive", backups)
     states = {table.split(".")[-1]: r["state"] for r in found["ranges"] for table in r["tables"]}
     check([states.get(table) for table in TABLES] == [None, "unavailable", "unavailable", "lost"], f"{found}")

@@ -20,10 +20,12 @@ Status FindSurvivors(const Settings& settings, const DrOptions& options, Assessm
     if (!out.survivors.empty() && report.cluster_id != out.survivors[0].report.cluster_id)
       return FailedPreconditionError("the node at " + address + " belongs to another cluster");
     for (const kv::NodeDescriptor& node : report.known_nodes) {
-      if (node.role != kv::NodeRole::kSql && node.started_at_ns >= known[node.node].started_at_ns)
-        known[node.node] = node;
+      if (node.started_at_ns >= known[node.node].started_at_ns) known[node.node] = node;
     }
-    const bool is_storage = known.contains(report.store.node) || !report.store.replicas.empty();
+    // A node that was restarted with --role sql has replicas until other nodes can take them.
+    const auto self = known.find(report.store.node);
+    const bool is_storage =
+        (self != known.end() && self->second.role != kv::NodeRole::kSql) || !report.store.replicas.empty();
     if (is_storage && found.insert(report.store.node).second) out.survivors.push_back({address, std::move(report)});
     return OkStatus();
   };
@@ -41,7 +43,10 @@ Status FindSurvivors(const Settings& settings, const DrOptions& options, Assessm
       return status;  // it is alive
     node = known.begin();
   }
-  for (const auto& [id, node] : known) (found.contains(id) ? out.members : out.lost).push_back(node);
+  for (const auto& [id, node] : known) {
+    if (found.contains(id)) out.members.push_back(node);
+    else if (node.role != kv::NodeRole::kSql) out.lost.push_back(node);
+  }
   return OkStatus();
 }
 

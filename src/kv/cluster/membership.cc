@@ -337,7 +337,7 @@ std::vector<PeerSilence> Membership::Peers() const {
     const MonoTime heard = peer.sound.value_or(std::max(peer.known_since, started_));
     peers.push_back({.node = id,
                      .silence = now - heard,
-                     .has_store = peer.descriptor.role != NodeRole::kSql,
+                     .has_store = peer.descriptor.role != NodeRole::kSql || peer.load.range_count > 0,
                      .is_distant = peer.locality.IsDistantFrom(locality_),
                      .is_ahead = peer.clock_offset.value_or(Duration(0)) > peer.round_trip / 2});
   }

@@ -42,6 +42,22 @@ TEST(Membership, AFormerLifeStaysFormer) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// T42: a node that was restarted with --role sql still commits on its replicas, so its clock must be read.
+TEST(Membership, ASqlNodeHasAStoreWhileItHasReplicas) {
+  runtime::Simulator simulator(1, {.buggify = false});
+  const Status status = simulator.Run([](const runtime::Context& context) -> Status {
+    Membership other(context.runtime(), {.self = Node(2, 10)}, {});
+    NodeDescriptor sql = Node(1, 1);
+    sql.role = NodeRole::kSql;
+    for (const uint64_t replicas : {3U, 0U}) {
+      other.Receive(wire::Encode(GossipMessage{.self = sql, .load = {.range_count = replicas}}));
+      EXPECT_EQ(other.Peers().at(0).has_store, replicas > 0);
+    }
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST(Membership, GossipSendsOnlyChanges) {
   constexpr uint64_t kNodes = 12;
   runtime::Simulator simulator(1, {.buggify = false});
