@@ -171,9 +171,11 @@ server::NodeOptions MakeNodeOptions(const StartSettings& settings, JoinMode mode
   options.version = VersionText();
   options.init_alone = mode == JoinMode::kAlone;
   options.store.max_clock_offset = std::chrono::milliseconds(settings.max_clock_offset_ms);
-  options.store.range_bytes_max = settings.range_mib << 20;
-  options.repair_delay = std::chrono::seconds(settings.repair_delay_s);
-  options.store.audit_interval = std::chrono::minutes(settings.audit_interval_min);
+  // A huge value means "never", and must not overflow into "at once".
+  constexpr uint64_t kCenturySeconds = uint64_t{100} * 365 * 86'400;
+  options.store.range_bytes_max = std::min(settings.range_mib, uint64_t{1} << 40) << 20;
+  options.repair_delay = std::chrono::seconds(std::min(settings.repair_delay_s, kCenturySeconds));
+  options.store.audit_interval = std::chrono::minutes(std::min(settings.audit_interval_min, kCenturySeconds / 60));
   options.sql_connections_max = descriptors.sessions;
   options.sql_streams_max = descriptors.streams;
   options.descriptor_shortage = descriptors.shortage;

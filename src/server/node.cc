@@ -99,6 +99,7 @@ void NodeImpl::TellTooOld(const kv::NodeDescriptor& node) {
 kv::NodeLoad NodeImpl::Load() {
   kv::NodeLoad load;
   load.draining = phase_ == Phase::kDraining;
+  load.max_clock_offset_ms = uint64_t(options_.store.max_clock_offset / 1ms);
   // Once it is ready, `resp_` stays as it is.
   if (options_.resp_cluster && ready_ && resp_)
     load.resp_address = ToldClientAddress(options_.advertise_address, resp_->address());

@@ -17,6 +17,18 @@ Status SqlNodeNeedsUpgrade() {
       .WithHint("Finish the cluster's upgrade, then start this node with an empty store.");
 }
 
+// T2: a node that tolerates less than another one does not expect all the offsets that can occur.
+static void CompareClockOptions(const std::vector<kv::NodeState>& nodes, Duration own, observability::Health& health) {
+  const auto other = std::ranges::find_if(nodes, [&](const kv::NodeState& node) {
+    return node.live && node.load.max_clock_offset_ms > uint64_t(own / 1ms);
+  });
+  if (other == nodes.end()) return health.Clear("clock_option");
+  health.Set("clock_option", observability::Health::Effect::kWarns,
+             "--max-clock-offset is " + std::to_string(own / 1ms) + " here, but " +
+                 std::to_string(other->load.max_clock_offset_ms) + " on node " + ToString(other->descriptor.node) +
+                 ", so reads may be stale: use the same value on all nodes");
+}
+
 void NodeImpl::StartZones(runtime::TaskGroup& group) {
   metrics_.AddCallbackCounter("orrery_follower_reads_total", "Batches of reads served below a closed timestamp",
                               [this] { return store_->stale_reads().reads_served(); });
@@ -38,6 +50,7 @@ void NodeImpl::StartZones(runtime::TaskGroup& group) {
     if (!new_cluster_) news.OnRestart(started_);
     while (runtime_.scheduler().SleepFor(context, 1s).ok()) {
       news.Look(runtime_.clock().MonoNow());
+      CompareClockOptions(membership_->Nodes(), options_.store.max_clock_offset, health_);
       if (!options_.compression || !version_.IsActive(kv::Feature::kZones)) continue;
       std::set<NodeId> distant;
       for (const kv::NodeState& node : membership_->Nodes()) {

@@ -139,6 +139,22 @@ def one_ahead(run, cluster, clocks):
     run.say(f"refused a day ahead, corrected, started again: ready after {took:.1f} s")
 
 
+def other_limits(run, cluster, clocks):
+    """A node reports a limit below that of the others. A delay beyond the range of its clock never ends."""
+    kill(cluster, 3)
+    cluster.start(3, "--max-clock-offset", "400", "--repair-delay", "9999999999")
+    run.wait_until(lambda: "400 here, but 500" in condition(cluster, 3, "clock_option"), 30, "the node tells of it")
+    log = cluster.folder / "node3" / "log"
+    known = len(log.read_text())
+    other = int(re.search(r"on node (\d)", condition(cluster, 3, "clock_option"))[1])
+    kill(cluster, other)
+    run.wait_until(lambda: "from=live to=" in log.read_text()[known:], 30, "the node misses another")
+    check("to=dead" not in log.read_text()[known:], "a repair delay of centuries has passed")
+    kill(cluster, 3)
+    clocks.start(other, 3)
+    wait_ready(run, cluster, 30)
+
+
 def test(run):
     cluster = servers.Cluster(run)
     run.say(f"cluster ready after {cluster.up():.1f} s")
@@ -148,6 +164,7 @@ def test(run):
     kill(cluster)
     clocks.start()
     wait_ready(run, cluster, 60)
+    other_limits(run, cluster, clocks)
     one_ahead(run, cluster, clocks)
     all_ahead(run, cluster, clocks)
     cluster.down()

@@ -35,6 +35,7 @@ struct NodeLoad {
   std::string resp_address;  // where Redis clients that know of all nodes reach it; empty: they do not
   uint64_t client_count = 0;  // SQL connections that have said something within a second or two
   Timestamp rules_changed;    // of its last schema change that may affect placement
+  uint64_t max_clock_offset_ms = 0;  // its option; 0: it does not say
   template <class V>
   void Visit(V& v) {
     v(1, range_count);
@@ -43,6 +44,7 @@ struct NodeLoad {
     v(4, resp_address);
     v(5, client_count);
     v(12, rules_changed);
+    v(13, max_clock_offset_ms);
   }
 };
 
