@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "cli/api_client.h"
 #include "cli/operation/terminal_text.h"
 #include "cli/table_printer.h"
@@ -19,7 +20,7 @@ int ShowSettings(const ApiSettings& settings, const std::string& name) {
   TablePrinter printer(settings.format);
   bool is_found = name.empty();
   for (const v1::Setting& setting : answer->settings()) {
-    if (!name.empty() && setting.name() != name) continue;
+    if (!name.empty() && !absl::EqualsIgnoreCase(setting.name(), name)) continue;
     if (!is_found && settings.format == "table") {
       std::printf("%s%s\n", setting.value().c_str(), setting.unit().c_str());
       return 0;

@@ -31,6 +31,7 @@ StatusOr<std::string> ReadNewPassword() {
     }
     std::string line;
     std::getline(std::cin, line);
+    if (line.ends_with('\r')) line.pop_back();  // a file that was saved on Windows
     if (!asks)
       return line.empty() ? StatusOr<std::string>(InvalidArgumentError("no password on standard input")) : line;
     ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);

@@ -273,7 +273,7 @@ def from_the_shell(run, cluster):
         got = dbctl("sql", statement, "2", *options)
         check(got == wanted, f"dbctl sql {options}:\n{got}")
     check(dbctl("sql", "SELECT * FROM missing") == 'dbctl: relation "missing" does not exist\n', "dbctl sql fails")
-    check("was created" in dbctl("user", "create", "carl", "--password", given="secret\n"), "user create")
+    check("was created" in dbctl("user", "create", "carl", "--password", given="secret\r\n"), "user create")
     check("carl" in dbctl("user", "list"), "user list")
     check("member" in dbctl("user", "grant", "pg_monitor", "carl"), "user grant")
     listed = {user["user"]: user for user in json.loads(dbctl("user", "list", "--format", "json"))}
@@ -284,6 +284,14 @@ def from_the_shell(run, cluster):
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "5000ms\n", "settings get")
     check("new sessions" in dbctl("settings", "reset", "statement_timeout", "--for-user", "carl"), "settings reset")
     check(dbctl("settings", "get", "statement_timeout", "--user", "carl") == "0ms\n", "settings get after reset")
+    for name, value in (("default_transaction_read_only", "on"), ("orrery.max_staleness", "5s"),
+                        ("orrery.exact_staleness", "1ms"), ("statement_timeout", "1ms")):
+        dbctl("settings", "set", name, value)
+        check("new sessions" in dbctl("settings", "reset", name), f"the default of {name} prevents its removal")
+    for given, stored in (('"$user", app', '"$user", app'), ("App", '"App"')):
+        dbctl("settings", "set", "search_path", given)
+        check(dbctl("settings", "get", "SEARCH_PATH") == stored + "\n", f"the default search path {given}")
+    dbctl("settings", "reset", "search_path")
     check(len(json.loads(dbctl("settings", "list", "--format", "json"))) > 100, "settings list")
     check("was dropped" in dbctl("user", "drop", "carl") and "carl" not in dbctl("user", "list"), "user drop")
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "orrery/base/quoting.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/runtime.h"
@@ -187,6 +188,14 @@ Status AdminCall::SetSetting() {
   std::string name = QuotedName(request.name());
   if (const size_t dot = request.name().find('.'); dot != std::string::npos)
     name = QuotedName(request.name().substr(0, dot)) + "." + QuotedName(request.name().substr(dot + 1));
+  // A string constant would be the name of one schema. A list is therefore parsed as the setting's own value.
+  if (absl::EqualsIgnoreCase(request.name(), "search_path") &&
+      request.value().find_first_of(",\"") != std::string::npos) {
+    Answers none;
+    const std::string set = "SELECT pg_catalog.set_config('search_path', " + EscapeStringConstant(request.value());
+    RETURN_IF_ERROR(RunStatement(context_, session_, set + ", false)", {}, none));
+    return Do<v1::SetSettingResponse>(statement + " SET search_path FROM CURRENT");
+  }
   statement += request.has_value() ? " SET " + name + " = " + EscapeStringConstant(request.value()) : " RESET " + name;
   return Do<v1::SetSettingResponse>(statement);
 }

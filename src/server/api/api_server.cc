@@ -109,7 +109,14 @@ Status ApiServer::Converse(const runtime::Context& context, runtime::RpcCall& ca
 
 Status ApiServer::Administer(const runtime::Context& context, runtime::RpcCall& call) {
   CallerCredentials credentials = CredentialsOf(call);
-  credentials.settings.emplace_back("search_path", sql::kCatalogSearchPath);  // the server writes these statements
+  // The server writes these statements. That of ListSettings must show the caller's path, and does not depend on it.
+  if (call.method() != "/orrery.v1.Admin/ListSettings")
+    credentials.settings.emplace_back("search_path", sql::kCatalogSearchPath);
+  if (call.method() == "/orrery.v1.Admin/SetSetting") {  // no default may prevent its own removal
+    for (const char* name :
+         {"default_transaction_read_only", "orrery.max_staleness", "orrery.exact_staleness", "statement_timeout"})
+      credentials.settings.emplace_back(name, "0");
+  }
   ASSIGN_OR_RETURN(const auto session, services_.login.OpenSession(context, credentials));
   return ServeAdminCall(context, call, *session, services_.admin);
 }
