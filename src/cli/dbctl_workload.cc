@@ -37,7 +37,14 @@ void CreateWorkloadSchema(const WorkloadSettings& s, workload::Client& client) {
       client.Fail(exists.WithHint("dbctl did not create it and will not drop it. Use another database."));
     }
     if (!s.drops) client.Fail(exists.WithHint("Add --drop to replace it."));
-    client.Query("DROP SCHEMA " + s.name + " CASCADE");
+    // The tables go without CASCADE, which would take the user's views and foreign keys in other schemas along.
+    const std::string tables = client
+                                   .Query(
+                                       "SELECT string_agg(oid::regclass::text, ', ') FROM pg_class "
+                                       "WHERE relkind IN ('r', 'p') AND relnamespace = $1::regnamespace",
+                                       s.name)
+                                   .Text();
+    client.Query("DROP TABLE " + tables + "; DROP SCHEMA " + s.name + " CASCADE");
   }
   client.Query("CREATE SCHEMA " + s.name + "; CREATE TABLE @dbctl_workload (scale int)");
 }
