@@ -101,8 +101,12 @@ def damage(files):
             data[-1000] ^= 1
             first.write_bytes(data)
             second.write_bytes(second.read_bytes()[:20])
+        foreign.write_text("a user's file")
+    foreign = files.paths(1)[0].with_name("notes.txt")
     files.restart(meanwhile=spoil)
     files.report()
+    check(foreign.exists(), "a node has deleted a file that no node had written")
+    foreign.unlink()
     check(files.total("orrery_column_files_corrupt_total") >= 4, "corruption went unnoticed")
     files.await_built()
     for path in files.paths():

@@ -116,6 +116,8 @@ void ColumnFiles::Load(const runtime::Context& context) {
   const StatusOr<std::vector<std::string>> names = files.List(directory_);
   for (size_t i = 0; names.ok() && i < names->size(); ++i) {
     const std::string& name = (*names)[i];
+    // No node has written such a file. The store may be in a directory that has other uses.
+    if (name.find_first_not_of("0123456789-") != std::string::npos) continue;
     const char* const end = name.data() + name.size();
     uint64_t number = 0;
     const bool is_own =
