@@ -23,6 +23,7 @@ namespace {
 
 constexpr Duration kDrainedCheckInterval = 1s;
 constexpr Duration kDrainedCheckTimeout = 10s;
+constexpr Duration kTimeToBeHeard = 2s;  // several rounds of gossip
 
 bool CanTakeReplicas(const kv::NodeState& node) {
   return node.live && !node.retired && node.descriptor.role != kv::NodeRole::kSql;
@@ -232,7 +233,10 @@ Status NodeRetirement::RecordIfEmpty(const runtime::Context& context, NodeId nod
   ASSIGN_OR_RETURN(const auto ranges,
                    database_.ListRanges(context, {std::string(kv::kMinKey), std::string(kv::kMaxKey)}));
   const bool is_used = std::ranges::any_of(ranges, [&](const auto& range) { return MayBeOn(range, node); });
-  return is_used ? OkStatus() : Record(context, {node, 1});
+  if (is_used) return OkStatus();
+  // After its own pause or partition, this node takes all others for silent. It has just reached a majority again.
+  RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, kTimeToBeHeard));
+  return membership_.IsLive(node) ? OkStatus() : Record(context, {node, 1});
 }
 
 void NodeRetirement::Run(const runtime::Context& context) {

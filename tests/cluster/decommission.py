@@ -30,12 +30,17 @@ def rows(cluster, at):
 
 
 def recommission_unnoticed(run, cluster):
-    """Node 3 misses the recommission of node 5, which it last heard as drained, and must not declare it gone."""
-    cluster.signal(3, signal.SIGSTOP)
-    run.wait_until(lambda: not members(cluster, 1)[3]["live"], 30, "the paused node is known to be silent")
+    """Node 3 pauses twice, and must not declare the drained node 5 gone. In the second pause it is recommissioned."""
+    def set_paused(is_paused):
+        cluster.signal(3, signal.SIGSTOP if is_paused else signal.SIGCONT)
+        run.wait_until(lambda: members(cluster, 1)[3]["live"] != is_paused, 30, "the state of node 3 is known")
+
+    set_paused(True)
+    set_paused(False)
+    set_paused(True)
     recommission = [run.bin / "dbctl", "node", "recommission", 5, "--host", cluster.rpc_address(1)]
     run.wait_until(lambda: attempt(recommission)[0] == 0, 60, "the recommission")
-    cluster.signal(3, signal.SIGCONT)
+    set_paused(False)
 
     def has_learnt():
         seen = members(cluster, 3).get(5)
