@@ -12,6 +12,14 @@ bool ReadsColumns(const Expr& e) {
          std::ranges::any_of(e.args, [](const ExprPtr& arg) { return arg && ReadsColumns(*arg); });
 }
 
+// Any role can define an operator with the name of a comparison.
+bool CallsBuiltIn(const Expr& e) { return e.function != nullptr && e.function->oid < kFirstUserOid; }
+
+// A domain's constraints and a type modifier can reject the value.
+bool OnlyRelabels(const CastPath& cast) {
+  return cast.method == CastPath::Method::kRelabel && !cast.domain && cast.target.typmod < 0;
+}
+
 bool IsStoredColumn(const Relation& r, ColumnId id) {
   const auto column = std::ranges::find(r.columns, id, &RelationColumn::id);
   if (column == r.columns.end()) return false;
@@ -43,15 +51,17 @@ bool IsLeakproof(const Expr& expr) {
     case Expr::Kind::kOr:
     case Expr::Kind::kNot:
     case Expr::Kind::kIsNull:
-    case Expr::Kind::kBooleanTest:
+    case Expr::Kind::kBooleanTest: break;
     case Expr::Kind::kDistinct:
-    case Expr::Kind::kIn: break;
+    case Expr::Kind::kIn:
+      if (!CallsBuiltIn(expr)) return false;
+      break;
     case Expr::Kind::kFunction:
     case Expr::Kind::kAnyArray:
-      if (!compares()) return false;
+      if (!compares() || !CallsBuiltIn(expr)) return false;
       break;
     case Expr::Kind::kCast:
-      if (expr.cast->method != CastPath::Method::kRelabel) return false;
+      if (!OnlyRelabels(*expr.cast)) return false;
       break;
     default: return false;
   }
