@@ -202,7 +202,7 @@ Status TableAnalyzer::LookAtPartitions(const Table& table) {
 
 Status TableAnalyzer::LookAt(const Table& table) {
   StatisticsBook* const book = state_.shared.services.statistics;
-  if (book == nullptr) return OkStatus();
+  if (book == nullptr || table.descriptor.view.awaits_refresh) return OkStatus();
   if (table.descriptor.is_partitioned()) return LookAtPartitions(table);
   const auto default_target = size_t(std::stoul(state_.settings.Get("default_statistics_target").value_or("100")));
   std::vector<StatisticsCollector::Column> columns;
