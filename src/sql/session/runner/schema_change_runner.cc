@@ -210,6 +210,13 @@ Status CheckFenceFor(const CurrentTransaction& transaction, ChangeScope scope) {
   return transaction.CheckFence(scope == ChangeScope::kRows ? kData : kDefinition);
 }
 
+// The session's temporary types, in a restricted operation. A new one would capture a name in the caller's statements.
+StatusOr<size_t> CountRestrictedTypes(const SessionState& state, CatalogTxn& catalog) {
+  if (!state.settings.IsRestricted() || !state.temporary->id) return size_t{0};
+  ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(state.context));
+  return size_t(std::ranges::count(access->types(), state.temporary->id, &TypeDescriptor::schema));
+}
+
 }  // namespace
 
 OnlineParts SchemaChangeRunner::online_parts() const {
@@ -470,6 +477,7 @@ Status SchemaChangeRunner::RunElements(const ParsedStatement& statement, ResultS
 Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResult& ddl_result) {
   RETURN_IF_ERROR(portal_set_.CheckNotInUse(ddl.command));
   const size_t first_change = catalog_.Get().change_count();
+  ASSIGN_OR_RETURN(const size_t types_before, CountRestrictedTypes(state_, catalog_.Get()));
   if (const auto* roles = std::get_if<RoleStatementPtr>(&ddl.command)) {
     ASSIGN_OR_RETURN(const RoleStatementPtr complete, roles_.Complete(*roles));
     RETURN_IF_ERROR(catalog_.Get().RunDdl(state_.context, complete, ddl_result));
@@ -511,6 +519,8 @@ Status SchemaChangeRunner::RunDdl(const BoundDdl& ddl, ResultSink& sink, DdlResu
   const std::vector<CatalogTxn::RelationChange> changes = catalog_.Get().ChangesSince(first_change);
   for (const auto& [before, after] : changes)
     if (!before && after->descriptor.temporary) RETURN_IF_ERROR(state_.CheckUnrestricted("create temporary table"));
+  ASSIGN_OR_RETURN(const size_t types_after, CountRestrictedTypes(state_, catalog_.Get()));
+  if (types_after > types_before) RETURN_IF_ERROR(state_.CheckUnrestricted("create a type in a temporary schema"));
   const bool rebuilds = std::holds_alternative<ReindexCommand>(ddl.command);
   // A query that only reads continues in the storage that REINDEX has left.
   if (!rebuilds || !state_.tables_in_job.empty()) RETURN_IF_ERROR(portal_set_.CheckNotInUse(changes));
