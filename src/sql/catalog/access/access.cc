@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "orrery/sql/catalog/descriptor.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/writers/access_changes.h"
 
 namespace orrery::sql {
@@ -119,10 +120,15 @@ bool Access::IsSuperuser(RoleId id) const {
 }
 
 std::vector<RoleId> Access::Reachable(RoleId from, Along along) const {
+  const DatabaseDescriptor* const database = FindDatabase(objects_->database);
   std::vector<RoleId> found{from};
   for (size_t i = 0; i < found.size(); ++i) {
     const RoleDescriptor* const role = Find(found[i]);
     if (role == nullptr) continue;
+    // The owner of the view's database is an implicit member, with the default options of a grant.
+    if (database != nullptr && role->id == database->owner && role->id != kDatabaseOwner &&
+        (along != Along::kInheriting || role->InheritsBy({.role = kDatabaseOwner})))
+      found.push_back(kDatabaseOwner);
     for (const Membership& membership : role->member_of) {
       if (along == Along::kInheriting ? !role->InheritsBy(membership) : along == Along::kSettable && membership.no_set)
         continue;

@@ -128,7 +128,6 @@ std::vector<Grant> GrantsInForce(ObjectKind kind, RoleId owner, const std::optio
 
 bool IsOwner(const Access& access, RoleId role, RoleId owner) {
   if (role == owner || role == kRoleOid) return true;
-  if (owner == kDatabaseOwner && access.Inherits(role, kRoleOid)) return true;
   return access.Inherits(role, owner);
 }
 
@@ -247,12 +246,12 @@ SchemaRights RightsOf(const Access& access, DescriptorId id) {
 
 namespace {
 
-// What pg_database_owner owns and was granted is the owner's of the schema's database.
+// What pg_database_owner owns and was granted is the owner's of the schema's database, even in a view of all databases.
 SchemaRights WithDatabaseOwner(const Access& access, DescriptorId id) {
   SchemaRights out = RightsOf(access, id);
   const SchemaDescriptor* const schema = access.FindSchema(id);
   const DatabaseDescriptor* const database = schema == nullptr ? nullptr : access.FindDatabase(schema->database);
-  if (database == nullptr || database->owner == kRoleOid) return out;
+  if (database == nullptr || access.database_catalog()->database == database->id) return out;
   if (out.owner == kDatabaseOwner) out.owner = database->owner;
   for (Grant& grant : out.grants)
     if (grant.grantee == kDatabaseOwner) grant.grantee = database->owner;

@@ -145,7 +145,9 @@ void AddApplicableRoles(const CatalogView& view, bool grantable_only, std::vecto
     const RoleDescriptor* const role = view.access->Find(membership.role);
     if (role != nullptr) add(member, role->name, membership.admin);
   });
-  add(*view.access->Find(kRoleOid), kDatabaseOwner, false);
+  const DatabaseDescriptor* const database = view.access->FindDatabase(view.database);
+  if (const RoleDescriptor* const owner = database != nullptr ? view.access->Find(database->owner) : nullptr)
+    add(*owner, kDatabaseOwner, false);
 }
 void ApplicableRoles(const CatalogView& view, std::vector<Row>& rows) { AddApplicableRoles(view, false, rows); }
 void AdministrableRoles(const CatalogView& view, std::vector<Row>& rows) { AddApplicableRoles(view, true, rows); }
