@@ -75,12 +75,16 @@ bool IsSecret(const Table& table) {
 }
 bool IsSystemCatalog(const Table& table) { return table.virtual_table != nullptr && !table.is_sequence(); }
 
+// The server creates these relations for the first role, in a schema whose name is reserved.
+bool StoresLargeObjects(const Table& table) {
+  return table.schema_name == kLargeObjectSchema && OwnerOf(table.descriptor) == kRoleOid;
+}
+
 // Returns the OID of the system catalog whose privileges apply, or 0. Stored relations stand in for two catalogs.
-// The server creates them for the first role, in a schema whose name is reserved.
 Oid CatalogShownBy(const Table& table) {
   constexpr Oid kLargeObjects = 2613, kLargeObjectMetadata = 2995;
   if (IsSystemCatalog(table)) return Oid(table.id().value());
-  if (table.schema_name != kLargeObjectSchema || OwnerOf(table.descriptor) != kRoleOid) return 0;
+  if (!StoresLargeObjects(table)) return 0;
   if (table.name() == "pg_largeobject") return kLargeObjects;
   return table.name() == "pg_largeobject_metadata" ? kLargeObjectMetadata : 0;
 }
@@ -181,7 +185,8 @@ HeldPrivileges TablePrivileges(const Access& access, RoleId role, const Table& t
   if (role == kEverybody) return out;
   if (!(out.held & kSelect) && access.Inherits(role, kReadAllData)) out.held |= kSelect;
   constexpr Privileges kWrites = kInsert | kUpdate | kDelete;
-  if ((out.held & kWrites) != kWrites && !IsSystemCatalog(table) && access.Inherits(role, kWriteAllData))
+  if ((out.held & kWrites) != kWrites && !IsSystemCatalog(table) && !StoresLargeObjects(table) &&
+      access.Inherits(role, kWriteAllData))
     out.held |= kWrites & AllPrivileges(kind);
   // The list of an owner that has revoked nothing may date from before MAINTAIN.
   const bool owns_all = out.grantable == AllPrivileges(kind) && (out.held | kMaintain) == AllPrivileges(kind);
