@@ -34,7 +34,8 @@ REVOKE ALL ON FUNCTION lower(text), bit_or(int) FROM PUBLIC; REVOKE ALL ON TYPE 
 GRANT EXECUTE ON FUNCTION lower(text), bit_or(int) TO reader;
 GRANT EXECUTE ON FUNCTION lower(text) TO granter WITH GRANT OPTION;
 REVOKE ALL ON DOMAIN small FROM PUBLIC; REVOKE ALL ON LANGUAGE sql FROM PUBLIC;
-GRANT USAGE ON TYPE mood TO owner, granter WITH GRANT OPTION; GRANT USAGE ON LANGUAGE sql TO writer
+GRANT USAGE ON TYPE mood TO owner, granter WITH GRANT OPTION; GRANT USAGE ON LANGUAGE sql TO writer;
+SELECT lo_from_bytea(7, 'a'); ALTER LARGE OBJECT 7 OWNER TO owner; GRANT SELECT ON LARGE OBJECT 7 TO reader
 """
 # Those of the first group also run prepared by another role, and those that are queries from a cursor and by COPY.
 READS = (
@@ -101,6 +102,9 @@ OTHERS = (
     "GRANT USAGE ON ALL SEQUENCES IN SCHEMA public TO stranger", "GRANT CREATE ON SCHEMA public TO stranger",
     "REVOKE USAGE ON SCHEMA public FROM PUBLIC", "GRANT USAGE ON SCHEMA nothing TO stranger",
     "GRANT CREATE ON DATABASE postgres TO stranger", "REVOKE CONNECT ON DATABASE postgres FROM PUBLIC",
+    "REVOKE ALL ON t FROM reader", "REVOKE SELECT (a) ON t FROM reader", "REVOKE USAGE ON s FROM writer",
+    "REVOKE ALL ON s FROM reader", "REVOKE SELECT ON lowered FROM PUBLIC", "GRANT SELECT ON LARGE OBJECT 7 TO stranger",
+    "REVOKE SELECT ON LARGE OBJECT 7 FROM reader", "SELECT lo_get(7)", "UPDATE pg_largeobject SET data = ''",
     "SELECT lower('A')", "GRANT EXECUTE ON FUNCTION lower(text) TO stranger",
     "GRANT ALL ON FUNCTION lower(text) TO stranger",
     "REVOKE EXECUTE ON FUNCTION lower(text) FROM reader", "GRANT USAGE ON TYPE mood TO stranger",
@@ -193,6 +197,8 @@ class Server:
             result = (send or session.query)(statement)
             if statement.startswith("EXPLAIN"):
                 return "explained"
+            if statement.startswith(("GRANT", "REVOKE")) and " ALL TABLES " not in statement:
+                return f"{result.tag} {[(notice.sqlstate, notice.message) for notice in result.notices]}"
             return f"{result.tag} {result.rows}"
         except ServerError as error:
             if " ALL TABLES " in statement or " ALL SEQUENCES " in statement:  # the server chooses the first

@@ -42,6 +42,7 @@ class Result:
         self.columns = []
         self.rows = []
         self.tag = ""
+        self.notices = []
 
 
 def decode_error(body):
@@ -138,6 +139,8 @@ class Session:
                 current.tag = body[:-1].decode()
                 results.append(current)
                 current = Result()
+            elif letter == "N":
+                current.notices.append(decode_error(body))
             elif letter == "d":
                 current.rows.append(body)
             elif letter == "G":

@@ -130,7 +130,7 @@ StatusOr<Privileges> GrantDdl::Grantable(const Change& change, Privileges privil
     const HeldPrivileges any = PrivilegesOf(*access_, grantor.role, object.kind, object.owner, all);
     const Privileges of_relation =
         object.relation ? TablePrivileges(*access_, grantor.role, *object.relation).held : Privileges{0};
-    if (any.held == 0 && any.grantable == 0 && of_relation == 0)
+    if (((any.held | any.grantable | of_relation) & AllPrivileges(object.kind)) == 0)
       return object.column.empty() ? PermissionDenied(object.kind_name, object.name)
                                    : Status(Code::kPermissionDenied, "42501", "permission denied for " + of);
   }
@@ -209,11 +209,13 @@ Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privile
     if (!table.is_view() && std::ranges::count(after.system_columns, id, &ColumnDescriptor::id) == 0)
       after.system_columns.push_back({.id = id, .name = std::string(system.name), .type = system.type});
   }
-  const std::vector<ColumnDescriptor*> columns = GrantableColumns(after);
+  std::vector<ColumnDescriptor*> columns = GrantableColumns(after);
+  // The warnings come in PostgreSQL's order, where system columns have negative numbers.
+  std::ranges::stable_sort(columns, {}, [](const auto* c) { return std::min<int64_t>(kSystemColumnIds - c->id, 0); });
   std::vector<Privileges> of_columns(columns.size());
   if (change.revoke) {
     for (size_t i = 0; i < columns.size(); ++i)
-      if (columns[i]->grants) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
+      if (columns[i]->grants || !columns[i]->hidden) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
   }
   for (const GrantedPrivilege& privilege : change.of_columns) {
     Privileges some = AllPrivileges(ObjectKind::kColumn);

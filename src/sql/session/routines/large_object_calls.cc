@@ -18,6 +18,13 @@ AclItem& ItemOfGrantee(LargeObjectStore::Metadata& metadata, RoleId role) {
   return found != metadata.acl.end() ? *found : metadata.acl.emplace_back(AclItem{role, metadata.owner});
 }
 
+Privileges LargeObjectPrivileges(const Access& access, RoleId role, const LargeObjectStore::Metadata& metadata) {
+  Privileges held = 0;
+  for (const AclItem& item : metadata.acl)
+    if (item.grantee == kEverybody || access.Inherits(role, item.grantee)) held |= item.privileges;
+  return held;
+}
+
 void GiveLargeObject(LargeObjectStore::Metadata& metadata, RoleId role) {
   const RoleId former = std::exchange(metadata.owner, role);
   for (const AclItem& item : std::exchange(metadata.acl, {}))
@@ -32,10 +39,7 @@ Status LargeObjectCalls::CheckPrivileges(Oid object, Privileges wanted, RowLock 
   const RoleId role = parts_.roles.acting();
   if (access->IsSuperuser(role)) return OkStatus();
   const auto permits = [&](const LargeObjectStore::Metadata& version) {
-    Privileges missing = wanted;
-    for (const AclItem& item : version.acl)
-      if (item.grantee == kEverybody || access->Inherits(role, item.grantee)) missing &= ~item.privileges;
-    return missing == 0;
+    return (wanted & ~LargeObjectPrivileges(*access, role, version)) == 0;
   };
   bool is_permitted = permits(metadata);
   // A read of the past needs the present privileges as well. Only its owner can read an object that has been removed.
@@ -165,10 +169,26 @@ StatusOr<RoleId> LargeObjectCalls::FindRole(const ParsedRoleName& name) const {
   return Status(Code::kNotFound, "42704", "role \"" + name.name + "\" does not exist");
 }
 
+// Only the owner has grant options. A role with any other privilege gets a warning instead of an error.
+StatusOr<bool> LargeObjectCalls::MayGrant(Oid object, AlterLargeObjects::Kind kind) {
+  ASSIGN_OR_RETURN(const LargeObjectStore::Metadata metadata, store_.Find(object, RowLock::kNone));
+  const AccessPtr access = parts_.roles.known();
+  if (IsOwner(*access, parts_.roles.acting(), metadata.owner)) return true;
+  const std::string name = "large object " + std::to_string(object);
+  if (LargeObjectPrivileges(*access, parts_.roles.acting(), metadata) == 0)
+    return PermissionDenied("large object", name);  // PostgreSQL repeats the words too
+  if (kind == AlterLargeObjects::Kind::kGrant)
+    parts_.state.NoteWarning("01007", "no privileges were granted for \"" + name + "\"");
+  else parts_.state.NoteWarning("01006", "no privileges could be revoked for \"" + name + "\"");
+  return false;
+}
+
 Status LargeObjectCalls::Alter(const AlterLargeObjects& change) {
   using enum AlterLargeObjects::Kind;
   const Privileges privileges = (change.select ? privilege::kSelect : 0) | (change.update ? privilege::kUpdate : 0);
   for (const Oid object : change.objects) {
+    ASSIGN_OR_RETURN(const bool proceeds, change.kind == kOwner ? StatusOr<bool>(true) : MayGrant(object, change.kind));
+    if (!proceeds) continue;
     ASSIGN_OR_RETURN(LargeObjectStore::Metadata metadata, LockOwned(object));
     for (const ParsedRoleName& name : change.roles) {
       ASSIGN_OR_RETURN(const RoleId role, FindRole(name));

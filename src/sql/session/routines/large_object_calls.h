@@ -21,6 +21,7 @@ class LargeObjectCalls {
   Status Seek(OpenLargeObject& open, std::span<const Datum> args);
   Status CheckPrivileges(Oid object, Privileges wanted, RowLock lock);
   StatusOr<LargeObjectStore::Metadata> LockOwned(Oid object);
+  StatusOr<bool> MayGrant(Oid object, AlterLargeObjects::Kind kind);
   StatusOr<RoleId> FindRole(const ParsedRoleName& name) const;
 
   const SessionParts& parts_;
