@@ -8,6 +8,7 @@
 
 #include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_roles.h"
@@ -85,6 +86,20 @@ void DivideByDatabase(const Access& access, RoleId role, DefaultGrants::Kind kin
     if (!database.refuses_connections && std::ranges::none_of(rules, is_own))
       rules.push_back({role, database.id, kind, grants});
   }
+}
+
+// ALL TABLES grants on the partitions of a regional table, which its user has not created and would not think of.
+Status AddOwnedRegions(const DdlContext& ddl, const Access& access, std::vector<TablePtr>& tables) {
+  for (const TablePtr& table : std::vector(tables)) {
+    if (RegionColumnOf(table->descriptor) == nullptr) continue;
+    for (const ChildTable& child : table->descriptor.children) {
+      if (std::ranges::count(tables, child.id, &Table::id) > 0) continue;
+      ASSIGN_OR_RETURN(TablePtr partition, ddl.lookup.LoadById(ddl.context, child.id));
+      if (partition && IsOwner(access, ddl.scope.role(), OwnerOf(partition->descriptor)))
+        tables.push_back(std::move(partition));
+    }
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -333,7 +348,8 @@ Status GrantDdl::Run(const GrantPrivileges& statement) {
   if (statement.target == GrantTarget::kDatabase) return ChangeDatabase(statement);
   const bool of_relations = statement.target == GrantTarget::kTable || statement.target == GrantTarget::kSequence;
   if (!of_relations) return ChangeObjects(statement);
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, Relations(statement));
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, Relations(statement));
+  if (statement.revoke) RETURN_IF_ERROR(AddOwnedRegions(ddl_, *access_, tables));
   ASSIGN_OR_RETURN(const Change change, Read(statement, ObjectOf(statement.target)));
   for (const TablePtr& table : tables) RETURN_IF_ERROR(ChangeRelation(change, table, statement.target));
   return OkStatus();
