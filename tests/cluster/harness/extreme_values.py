@@ -124,6 +124,7 @@ SLOW_STATEMENTS = {
                               " || '>' || repeat('<b/>', 5000) || '</a>'"),
     "blowfish": "SELECT crypt('a', gen_salt('bf', 31))",
     "extended DES": "SELECT crypt('a', gen_salt('xdes', 16777215))",
+    "MD5 of a long password": "SELECT crypt(repeat('a', 20000000), gen_salt('md5'))",
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",

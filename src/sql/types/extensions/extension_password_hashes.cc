@@ -1,4 +1,4 @@
-// pgcrypto's crypt() and gen_salt(): hashes of passwords, by the system's libcrypt.
+// pgcrypto's crypt() and gen_salt(): hashes of passwords, mostly by the system's libcrypt.
 #include <crypt.h>
 
 #include <algorithm>
@@ -7,21 +7,25 @@
 #include "orrery/base/library_watch.h"
 #include "sql/types/errors.h"
 #include "sql/types/extensions/extension_contents.h"
+#include "sql/types/extensions/long_passwords.h"
 
 namespace orrery::sql {
 
 namespace {
 
-constexpr std::string_view kSaltCharacters = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 constexpr std::string_view kBlowfishCharacters = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
 Status BadSalt() { return InvalidParameter("invalid salt"); }
 
 Status Crypt(EvalContext&, Args a, Datum* out) {
-  const std::string password(a[0].as_bytes());
   const std::string salt(a[1].as_bytes());
   const bool is_blowfish = salt.starts_with("$2a$") || salt.starts_with("$2x$");
   if (salt.size() < 2 || (salt[0] == '$' && !is_blowfish && !salt.starts_with("$1$"))) return BadSalt();
+  if (salt.starts_with("$1$")) {
+    ASSIGN_OR_RETURN(const std::string hash, Md5Crypt({.password = a[0].as_bytes(), .salt = salt}));
+    return SetText(hash, out);
+  }
+  ASSIGN_OR_RETURN(const std::string password, ShortenPassword({.password = a[0].as_bytes(), .salt = salt}));
   const auto data = std::make_unique<crypt_data>();  // 32 KiB: too much for a session's stack
   static const LibraryCode kCode = FindLibraryCode("libcrypt.so");
   LibraryWatch watch(kCode);
