@@ -125,6 +125,8 @@ SLOW_STATEMENTS = {
     "blowfish": "SELECT crypt('a', gen_salt('bf', 31))",
     "extended DES": "SELECT crypt('a', gen_salt('xdes', 16777215))",
     "MD5 of a long password": "SELECT crypt(repeat('a', 20000000), gen_salt('md5'))",
+    "collated marks": r"""SELECT 'A' || s < 'a' || s COLLATE "vi-x-icu" FROM repeat(U&'\0301\0316', 150000) s""",
+    "collated contractions": r"""SELECT 'A' || s < 'a' || s COLLATE "und-x-icu" FROM repeat(U&'\0F71', 100000) s""",
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",

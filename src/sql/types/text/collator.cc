@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "orrery/base/assert.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/type.h"
 #include "sql/types/text/collator_cache.h"
+#include "sql/types/text/mark_runs.h"
 #include "sql/types/text/string_helpers.h"
 #include "sql/types/text/unicode.h"
 #include "sql/types/value_order.h"
@@ -32,6 +34,19 @@ const UCollator* CollatorOf(const CollationRules& rules) {
   if (rules.collator.compare_exchange_strong(known, opened, std::memory_order_acq_rel)) return opened;
   ucol_close(opened);  // another thread was quicker
   return known;
+}
+
+// Returns the text that the collator can process in linear time. `buffer` may own it.
+std::string_view WithShortMarkRuns(const UCollator* collator, std::string_view text, std::string& buffer) {
+  constexpr size_t kCheapBytesMax = 100;
+  if (text.size() <= kCheapBytesMax) [[likely]]
+    return text;
+  SpendWork(text.size());
+  if (!MayHaveLongMarkRun(text)) return text;
+  UErrorCode status = U_ZERO_ERROR;
+  const bool normalizes = ucol_getAttribute(collator, UCOL_NORMALIZATION_MODE, &status) == UCOL_ON;
+  buffer = SplitLongMarkRuns(text, normalizes ? MarkOrder::kCanonical : MarkOrder::kAsWritten);
+  return buffer;
 }
 
 using Utf16 = std::vector<UChar>;
@@ -108,9 +123,13 @@ namespace {
 // By ICU's rules, and where they see no difference by the bytes.
 std::strong_ordering CompareByRules(const CollationRules& rules, std::string_view a, std::string_view b) {
   if (a == b) return std::strong_ordering::equal;
+  const UCollator* const collator = CollatorOf(rules);
+  std::string left_buffer, right_buffer;
+  const std::string_view left = WithShortMarkRuns(collator, a, left_buffer);
+  const std::string_view right = WithShortMarkRuns(collator, b, right_buffer);
   UErrorCode status = U_ZERO_ERROR;
   const UCollationResult order =
-      ucol_strcollUTF8(CollatorOf(rules), a.data(), int32_t(a.size()), b.data(), int32_t(b.size()), &status);
+      ucol_strcollUTF8(collator, left.data(), int32_t(left.size()), right.data(), int32_t(right.size()), &status);
   if (U_SUCCESS(status) && order != UCOL_EQUAL)
     return order == UCOL_LESS ? std::strong_ordering::less : std::strong_ordering::greater;
   return rules.collation.nondeterministic ? std::strong_ordering::equal : a.compare(b) <=> 0;
@@ -122,7 +141,8 @@ void AppendSortKey(Oid collation, std::string_view text, std::string& out) {
   const CollationRules* const rules = FindRules(collation);
   ORRERY_ASSERT(rules != nullptr, "a collation is registered before keys are made by it");
   const UCollator* const collator = CollatorOf(*rules);
-  const Utf16 units = ToUtf16(text);
+  std::string buffer;
+  const Utf16 units = ToUtf16(WithShortMarkRuns(collator, text, buffer));
   const size_t begin = out.size();
   out.resize(begin + units.size() * 4 + 16);
   while (true) {
