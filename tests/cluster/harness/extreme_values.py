@@ -105,6 +105,8 @@ LARGE_STATEMENTS = {
     "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
                                              '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
 }
+SLOW_TO_COMPARE = r"""(SELECT (ARRAY['a', 'A'])[i % 2 + 1] || repeat(U&'\0F71', 300) || md5(i::text)
+                       COLLATE "und-x-icu" AS s FROM generate_series(1, 2000) i) strings"""
 SLOW_STATEMENTS = {
     "rows": "SELECT sum(length(factorial(32000 + i % 2)::text)) FROM generate_series(1, 1000) i",
     "many CTEs": "WITH " + ", ".join(f"c{i} AS (SELECT 1)" for i in range(30000)) + " SELECT 1",
@@ -127,6 +129,8 @@ SLOW_STATEMENTS = {
     "MD5 of a long password": "SELECT crypt(repeat('a', 20000000), gen_salt('md5'))",
     "collated marks": r"""SELECT 'A' || s < 'a' || s COLLATE "vi-x-icu" FROM repeat(U&'\0301\0316', 150000) s""",
     "collated contractions": r"""SELECT 'A' || s < 'a' || s COLLATE "und-x-icu" FROM repeat(U&'\0F71', 100000) s""",
+    "collated sort": f"SELECT s FROM {SLOW_TO_COMPARE} ORDER BY s OFFSET 2000",
+    "collated aggregate": f"SELECT length(string_agg(s, '' ORDER BY s)) FROM {SLOW_TO_COMPARE}",
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",

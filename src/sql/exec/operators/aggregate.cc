@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/container/flat_hash_map.h"
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/aggregates.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/collation.h"
@@ -150,7 +151,7 @@ class AggregateState {
     if (seen_) RETURN_IF_ERROR(seen_->CheckRows());
     if (space_->unseen) RETURN_IF_ERROR(TakePostponed(state, *space_->unseen));
     if (!call_->order_by.empty()) {
-      const std::vector<std::span<const Datum>> rows = Ordered();
+      ASSIGN_OR_RETURN(const std::vector<std::span<const Datum>> rows, Ordered());
       if (set_) return FinalOfSet(state, rows, out);
       const ArgumentTypes types(state.env.eval, *call_->function, call_->args);
       for (const std::span<const Datum> row : rows) {
@@ -227,12 +228,15 @@ class AggregateState {
     return space_->budget.Add(BytesOf(std::span(cells_).subspan(begin)));
   }
   // The rows that were kept: sort keys, then arguments.
-  std::vector<std::span<const Datum>> Ordered() const {
+  StatusOr<std::vector<std::span<const Datum>>> Ordered() const {
     const size_t width = call_->order_by.size() + (set_ ? 0 : call_->args.size());
     std::vector<std::span<const Datum>> rows;
     rows.reserve(cells_.size() / width);
     for (size_t i = 0; i < cells_.size(); i += width) rows.push_back(std::span(cells_).subspan(i, width));
-    std::stable_sort(rows.begin(), rows.end(), [this](const auto& a, const auto& b) { return Less(a, b); });
+    RETURN_IF_ERROR(Interruptibly(rows.size(), [&] {
+      std::stable_sort(rows.begin(), rows.end(), [this](const auto& a, const auto& b) { return Less(a, b); });
+      return OkStatus();
+    }));
     return rows;
   }
   bool Less(std::span<const Datum> a, std::span<const Datum> b) const {

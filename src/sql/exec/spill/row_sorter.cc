@@ -4,6 +4,7 @@
 #include <boost/sort/pdqsort/pdqsort.hpp>
 #include <utility>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/types/alike.h"
 #include "sql/exec/checkpoint.h"
 
@@ -107,18 +108,24 @@ Status RowSorter::Add(std::span<const Datum> head, std::span<const Datum> tail, 
   return budget_.Resize(bytes + BytesOf(mine));
 }
 
-void RowSorter::SortItems() {
-  if (exact_keys_ < keys_.size()) return boost::sort::pdqsort(items_.begin(), items_.end(), ItemOrder());
+Status RowSorter::SortItems() {
+  if (exact_keys_ < keys_.size()) {
+    return Interruptibly(items_.size(), [&] {  // a collation reports the work of its comparisons
+      boost::sort::pdqsort(items_.begin(), items_.end(), ItemOrder());
+      return OkStatus();
+    });
+  }
   boost::sort::pdqsort_branchless(items_.begin(), items_.end(), [](const Item& a, const Item& b) {
     const auto key = [](const Item& item) { return __uint128_t(item.abbreviations[0]) << 64 | item.abbreviations[1]; };
     return (int(key(a) < key(b)) | (int(key(a) == key(b)) & int(a.number < b.number))) != 0;
   });
+  return OkStatus();
 }
 
 Status RowSorter::WriteRun() {
   RETURN_IF_ERROR(Checkpoint(*state_.context));
   if (!file_) file_ = std::make_unique<SpillFile>(budget_.workspace());
-  SortItems();
+  RETURN_IF_ERROR(SortItems());
   for (const Item& item : items_) RETURN_IF_ERROR(file_->Add({CellsOf(item), width_}));
   ASSIGN_OR_RETURN(runs_.emplace_back(), file_->Finish());
   items_ = std::vector<Item>();
@@ -131,7 +138,7 @@ Status RowSorter::WriteRun() {
 Status RowSorter::Finish() {
   constexpr uint64_t kMergeBytes = uint64_t{2} << 20;
   if (!file_) {
-    SortItems();
+    RETURN_IF_ERROR(SortItems());
     for (size_t i = 1; may_be_unlike_ && i < items_.size(); ++i)
       RETURN_IF_ERROR(CheckKeys(CellsOf(items_[i - 1]), CellsOf(items_[i])));
     return OkStatus();

@@ -64,7 +64,7 @@ class RowSorter {
   std::strong_ordering Compare(const Row& a, const Row& b) const;
   auto ItemOrder() const;
   auto ReaderOrder() const;
-  void SortItems();
+  Status SortItems();
   Status WriteRun();
   Status StartMerge(std::span<const Run> runs);
   Status Enqueue(size_t number);
