@@ -105,9 +105,24 @@ LARGE_STATEMENTS = {
     "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
                                              '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
 }
+
+
+def self_applied(form: str) -> str:
+    """A query that applies `form` to its own result 40 times."""
+    before, after = form.split("@")
+    return f"SELECT {before * 40}i{after * 40} FROM generate_series(1, 2) i"
+
+
 SLOW_TO_COMPARE = r"""(SELECT (ARRAY['a', 'A'])[i % 2 + 1] || repeat(U&'\0F71', 300) || md5(i::text)
                        COLLATE "und-x-icu" AS s FROM generate_series(1, 2000) i) strings"""
+REPEATING_FORMS = ("(@ BETWEEN 0 AND 5)::int", "(1 BETWEEN SYMMETRIC 0 AND @)::int", "nullif(@, 0)",
+                   "CASE @ WHEN 7 THEN 1 WHEN 8 THEN 2 ELSE 3 END", "((@, 1) < (5, 2))::int",
+                   "(@ IN (i, 1.5, 2))::int", "((SELECT @) BETWEEN 0 AND 5)::int",
+                   "((@, 1) < ANY (SELECT 1, 2))::int", "((@, 1) < (SELECT 1, 2))::int",
+                   "length(ROW((jsonb_populate_record(NULL::pg_am, to_jsonb(@))).*)::text)")
 SLOW_STATEMENTS = {
+    **{f"nested {form}": self_applied(form) for form in REPEATING_FORMS},
+    **{f"stored {form}": "CREATE OR REPLACE TEMP VIEW v AS " + self_applied(form) for form in REPEATING_FORMS},
     "rows": "SELECT sum(length(factorial(32000 + i % 2)::text)) FROM generate_series(1, 1000) i",
     "many CTEs": "WITH " + ", ".join(f"c{i} AS (SELECT 1)" for i in range(30000)) + " SELECT 1",
     "doubling CTEs": "WITH c0 AS (SELECT 1), " + ", ".join(

@@ -25,6 +25,7 @@
 #include "sql/binder/expr/expr_nodes.h"
 #include "sql/binder/expr/expression_binder.h"
 #include "sql/binder/expr/function_resolver.h"
+#include "sql/binder/expr/repeated_operands.h"
 #include "sql/binder/expr/type_coercer.h"
 #include "sql/binder/query/query_notes.h"
 
@@ -60,6 +61,7 @@ StatusOr<ExprPtr> ExpressionBinder::Bind(const ParsedExpr& expr, const Scope& sc
   StatusOr<ExprPtr> result = BindKind(expr, scope);
   context_.nesting().expr = outer;
   ASSIGN_OR_RETURN(ExprPtr bound, std::move(result));
+  RETURN_IF_ERROR(CheckRepetition(expr, *bound));
   if (expr.kind == ParsedExpr::Kind::kCollate && !InfersOperandTypes(outer)) {
     ASSIGN_OR_RETURN(bound, coercer_.KnownType(bound));
   }
@@ -373,12 +375,12 @@ StatusOr<ExprPtr> ExpressionBinder::Test(const ParsedExpr& expr, const Scope& sc
 
 namespace {
 
-// An operand that its expression mentions several times. One with side effects is evaluated once.
+// An operand that its expression mentions several times. One that is large or has side effects is evaluated once.
 class SharedOperand {
  public:
   // Replaces `operand`, which may be null, with a reference to its value.
   SharedOperand(const BindMode& mode, ExprPtr& operand) {
-    if (!operand || !mode.folds || !HasSideEffects(*operand)) return;
+    if (!operand || !mode.folds || !(IsTooLargeToRepeat(*operand) || HasSideEffects(*operand))) return;
     const auto reference = New(Expr::Kind::kFunction, operand->type, operand->position);
     reference->function = &LetValue();
     value_ = std::exchange(operand, reference);
@@ -466,8 +468,10 @@ StatusOr<ExprPtr> ExpressionBinder::NullIf(const ParsedExpr& expr, const Scope& 
   ASSIGN_OR_RETURN(b, coercer_.Coerce(b, {resolved->right}, CastContext::kImplicit));
   auto out = New(Expr::Kind::kNullIf, a->type, expr.position);
   out->function = resolved->op->function;
-  out->args = {a, b, a};
-  return coercer_.Fold(std::move(out));
+  ExprPtr large = IsTooLargeToRepeat(*a) ? a : nullptr;  // it is evaluated once anyway
+  const SharedOperand shared(context_.mode(), large);
+  out->args = {large ? large : a, b, large ? large : a};
+  return shared.Around(coercer_.Fold(std::move(out)));
 }
 
 StatusOr<ExprPtr> ExpressionBinder::Between(const ParsedExpr& expr, const Scope& scope) {
