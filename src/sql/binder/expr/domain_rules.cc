@@ -1,5 +1,6 @@
 #include "sql/binder/expr/domain_rules.h"
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/types/soft_errors.h"
 
@@ -58,6 +59,7 @@ Status BoundDomain::Check(EvalContext& context, const Datum& value) const {
   };
   if (not_null_ && value.is_null()) return fault("23502", "domain " + name_ + " does not allow null values", "");
   // A condition may call for another domain's, and stands among the arguments of a function.
+  RETURN_IF_ERROR(CheckStackDepth());
   const Datum* const outer = std::exchange(context.checked_value, &value);
   const std::span<const Oid> types = context.argument_types;
   Status status;
