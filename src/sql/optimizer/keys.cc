@@ -266,7 +266,8 @@ bool Tighten(const BoundFields& from, const BoundFields& into, Expr::Kind choice
     into.value = from.value, into.more = from.more, into.by = from.by, into.inclusive = from.inclusive;
     return true;
   }
-  if (from.value->type.oid == into.value->type.oid && !from.by.function) {
+  constexpr size_t kBoundsMax = 100;  // each copies the earlier ones; the rest only filter
+  if (from.value->type.oid == into.value->type.oid && !from.by.function && into.value->args.size() < kBoundsMax) {
     std::vector<ExprPtr> values = into.value->kind == choice ? into.value->args : std::vector{into.value};
     values.push_back(from.value);
     into.value = MakeExpr(choice, {from.value->type.oid}, std::move(values));

@@ -101,6 +101,8 @@ LARGE_STATEMENTS = {
     "doubling domains": "".join(f"CREATE DOMAIN d{i} AS int;" for i in range(31)) + "".join(
         f"ALTER DOMAIN d{i} ADD CHECK (VALUE::d{i - 1} > 0 AND VALUE::d{i - 1} < 5);" for i in range(30, 0, -1)
     ) + "SELECT 1::d30",
+    "many bounds": "CREATE TEMP TABLE bounded (i int PRIMARY KEY); SELECT FROM bounded WHERE " + " AND ".join(
+        f"i > {i}" for i in range(50000)),
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",
