@@ -180,8 +180,24 @@ def stored_forms(run):
     node.stop()
 
 
+def ordinary_limit(run):
+    node = LoneNode(run, "limited")
+    node.start()
+    succeeds(node.psql("CREATE USER owner; GRANT CREATE ON SCHEMA public TO owner; SET ROLE owner; "
+                       "CREATE TABLE first (id int PRIMARY KEY); CREATE TABLE second (id int PRIMARY KEY); "
+                       "RESET ROLE; CREATE TABLE others (id int PRIMARY KEY)"))
+    with Session(node.port, timeout=120) as session:
+        session.query("ALTER TABLE others SPLIT AT VALUES (1)")
+        session.query("ALTER TABLE first SPLIT AT SELECT generate_series(1, 255)")
+    succeeds(node.psql("ALTER TABLE second SPLIT AT VALUES (1), (1)", user="owner"))
+    fails(node.psql("ALTER TABLE second SPLIT AT VALUES (2)", user="owner"), "more than 256 pinned range boundaries")
+    succeeds(node.psql("ALTER TABLE second SPLIT AT VALUES (2)"))
+    node.stop()
+
+
 def test(run):
     stored_forms(run)
+    ordinary_limit(run)
     cluster = servers.Cluster(run, 4)
     cluster.up()
     cluster.wait_whole(60)

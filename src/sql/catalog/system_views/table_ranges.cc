@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "orrery/base/hash.h"
@@ -233,6 +234,30 @@ StatusOr<std::string> EncodeSplitKey(const Table::Index& index, std::string_view
   return key;
 }
 
+// Every range costs its nodes memory and time, and no quota counts them.
+Status CheckMayPin(const runtime::Context& context, const kv::RangeAdmin& admin, std::span<const TablePtr> tables,
+                   RoleId owner, const std::string& key) {
+  constexpr size_t kOrdinaryPinsMax = 256;
+  std::map<std::string, std::string> starts_by_end;
+  for (const TablePtr& table : tables) {
+    if (!StoresRows(*table) || OwnerOf(table->descriptor) != owner) continue;
+    for (const Table::Index& index : table->indexes)
+      starts_by_end[ordered::PrefixEnd(index.key_prefix)] = index.key_prefix;
+  }
+  const kv::Span span{starts_by_end.begin()->second, starts_by_end.rbegin()->first};
+  ASSIGN_OR_RETURN(const kv::RangeAdminResponse listed, admin(context, {.span = span}));
+  const auto is_other_pin = [&](const kv::RangeSummary& range) {
+    const std::string& start = range.descriptor.start;
+    const auto index = starts_by_end.upper_bound(start);
+    return !range.mergeable && start != key && index != starts_by_end.end() && start > index->second;
+  };
+  if (size_t(std::ranges::count_if(listed.ranges, is_other_pin)) < kOrdinaryPinsMax) return OkStatus();
+  return Status(Code::kResourceExhausted, "54000",
+                "the tables of one owner cannot have more than " + std::to_string(kOrdinaryPinsMax) +
+                    " pinned range boundaries")
+      .WithHint("A superuser can add more.");
+}
+
 }  // namespace
 
 std::vector<TablePtr> BuildRangeViews(const kv::RangeAdmin& admin) {
@@ -279,6 +304,8 @@ StatusOr<std::string> CallRangeFunction(const runtime::Context& context, const k
   ASSIGN_OR_RETURN(const std::string key, EncodeSplitKey(index, call.values, format));
   const std::string shown = IndexLabel(table, index) + KeyColumnsText(index, key);
   const Action action = call.name == "split_at" ? Action::kSplit : Action::kUnsplit;
+  if (action == Action::kSplit && !access->IsSuperuser(call.role))
+    RETURN_IF_ERROR(CheckMayPin(context, admin, tables, OwnerOf(table.descriptor), key));
   ASSIGN_OR_RETURN(const auto response, admin(context, {action, {key, key + '\0'}}));
   if (action == Action::kSplit || response.changed > 0) return shown;
   return Status(Code::kNotFound, "42704", "there is no pinned range boundary at " + shown);
