@@ -286,6 +286,28 @@ def planted_names(node: LoneNode) -> None:
     admin.close()
 
 
+def missing_owners(run: Run, node: LoneNode) -> None:
+    succeeds(node.psql("CREATE USER leaver; CREATE USER stayer; CREATE USER caller"))
+    succeeds(node.psql("CREATE DATABASE estate"))
+    succeeds(node.psql("CREATE TABLE vault AS SELECT 'gold' AS item; GRANT SELECT ON vault TO stayer; "
+                       "GRANT CREATE ON SCHEMA public TO leaver, stayer", database="estate"))
+    for role in "leaver", "stayer":
+        succeeds(node.psql(f"CREATE FUNCTION {role}_call() RETURNS text SECURITY DEFINER RETURN (TABLE vault); "
+                           f"CREATE VIEW {role}_view AS TABLE vault; CREATE VIEW {role}_column AS TABLE vault; "
+                           f"CREATE TABLE {role}_rule (a int); "
+                           f"CREATE RULE r AS ON DELETE TO {role}_rule DO INSTEAD TABLE vault; "
+                           f"GRANT ALL ON {role}_view, {role}_rule TO PUBLIC; "
+                           f"GRANT SELECT (item) ON {role}_column TO caller", user=role, database="estate"))
+    place = f"file://{run.folder}/estate"
+    succeeds(node.dbctl("backup", "create", place))
+    succeeds(node.psql("DROP OWNED BY leaver; DROP ROLE leaver", database="estate"))
+    succeeds(node.dbctl("restore", "--from", place, "--database", "estate", "--as-database", "heir"), "leaver_call")
+    for query, result in (("SELECT {}_call()", "gold"), ("TABLE {}_view", "gold"), ("TABLE {}_column", "gold"),
+                          ("DELETE FROM {}_rule", "DELETE")):
+        fails(node.psql(query.format("leaver"), user="caller", database="heir"), "permission denied")
+        succeeds(node.psql(query.format("stayer"), user="caller", database="heir"), result)
+
+
 def test(run: Run) -> None:
     node = LoneNode(run, "node")
     log = node.folder / "audit"
@@ -308,6 +330,7 @@ def test(run: Run) -> None:
     flushed_scripts(node)
     the_past(node)
     past_definitions(node)
+    missing_owners(run, node)
     audited_copies(run, node, log)
     if LONG:  # the first sweep comes a minute after the start
         expired_keys(run, node)

@@ -160,7 +160,8 @@ DatabaseCatalogPtr DatabaseCopy::CopyCatalog() {
   std::vector<TypeDescriptor> types;
   for (const TypeDescriptor& type : catalog_->types) types.push_back(copied(type));
   std::vector<RoutinePtr> routines;
-  for (const RoutinePtr& routine : RoutinesOf(catalog_->descriptor)) routines.push_back(MakeRoutine(copied(*routine)));
+  for (const RoutinePtr& routine : RoutinesOf(catalog_->descriptor))
+    routines.push_back(MakeRoutine(copied(rights_.WithoutMissingDefiner(*routine))));
   AddRoutines(objects, std::move(routines));
   return MakeDatabaseCatalog(copy_, std::move(objects), std::move(types));
 }

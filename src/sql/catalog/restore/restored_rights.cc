@@ -157,11 +157,25 @@ void RestoredRights::SettlePolicies(std::vector<PolicyDescriptor>& policies) {
   policies = std::move(out);
 }
 
+// A view or rule acts with its owner's privileges. Those of a substitute must not be lent to the former grantees.
 void RestoredRights::Settle(TableDescriptor& relation) {
+  if (!Exists(OwnerOf(relation)) && (relation.kind == RelationKind::kView || !relation.rules.empty())) {
+    bool had_grants = std::exchange(relation.grants, std::nullopt).has_value();
+    for (ColumnDescriptor* const column : GrantableColumns(relation))
+      had_grants |= std::exchange(column->grants, std::nullopt).has_value();
+    if (had_grants) Note("privileges on " + relation.name + ": they would lend those of its new owner");
+  }
   relation.owner = OwnerNow(OwnerOf(relation));
   SettleGrants(relation.grants);
   for (ColumnDescriptor* const column : GrantableColumns(relation)) SettleGrants(column->grants);
   SettlePolicies(relation.policies);
+}
+
+RoutineDescriptor RestoredRights::WithoutMissingDefiner(RoutineDescriptor routine) {
+  if (!routine.security_definer || Exists(routine.owner == 0 ? kRoleOid : routine.owner)) return routine;
+  routine.security_definer = false;
+  Note("SECURITY DEFINER of routine " + routine.name + ": it would lend the privileges of its new owner");
+  return routine;
 }
 
 }  // namespace orrery::sql

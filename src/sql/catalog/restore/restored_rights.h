@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/catalog/routines.h"
 #include "sql/catalog/restore/backed_up_catalog.h"
 
 namespace orrery::sql {
@@ -25,6 +26,8 @@ class RestoredRights {
   Status CheckTypes(const TableDescriptor& relation) const;
   // Owner, rights and policies.
   void Settle(TableDescriptor& relation);
+  // Call it before the routine's owner is replaced.
+  RoutineDescriptor WithoutMissingDefiner(RoutineDescriptor routine);
   void SettleGrants(std::optional<Grants>& grants);
   bool Exists(RoleId old) const { return now_->Find(backup_.access->NameOf(old)) != nullptr; }
   RoleId OwnerNow(RoleId old) { return RoleNow(old).value_or(self_); }
