@@ -98,6 +98,11 @@ LARGE_STATEMENTS = {
     "many arguments": "SELECT num_nulls(" + ", ".join(
         f"repeat(repeat('x', 1000), {20000 + i})" for i in range(60)) + ")",
     "nested rows": "SELECT " + "ROW(" * 34 + "'\"'" + ")" * 34,
+    "doubling domains": "".join(f"CREATE DOMAIN d{i} AS int;" for i in range(31)) + "".join(
+        f"ALTER DOMAIN d{i} ADD CHECK (VALUE::d{i - 1} > 0 AND VALUE::d{i - 1} < 5);" for i in range(30, 0, -1)
+    ) + "SELECT 1::d30",
+    "many bounds": "CREATE TEMP TABLE bounded (i int PRIMARY KEY); SELECT FROM bounded WHERE " + " AND ".join(
+        f"i > {i}" for i in range(50000)),
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",
@@ -105,7 +110,24 @@ LARGE_STATEMENTS = {
     "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
                                              '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
 }
+
+
+def self_applied(form: str) -> str:
+    """A query that applies `form` to its own result 40 times."""
+    before, after = form.split("@")
+    return f"SELECT {before * 40}i{after * 40} FROM generate_series(1, 2) i"
+
+
+SLOW_TO_COMPARE = r"""(SELECT (ARRAY['a', 'A'])[i % 2 + 1] || repeat(U&'\0F71', 300) || md5(i::text)
+                       COLLATE "und-x-icu" AS s FROM generate_series(1, 2000) i) strings"""
+REPEATING_FORMS = ("(@ BETWEEN 0 AND 5)::int", "(1 BETWEEN SYMMETRIC 0 AND @)::int", "nullif(@, 0)",
+                   "CASE @ WHEN 7 THEN 1 WHEN 8 THEN 2 ELSE 3 END", "((@, 1) < (5, 2))::int",
+                   "(@ IN (i, 1.5, 2))::int", "((SELECT @) BETWEEN 0 AND 5)::int",
+                   "((@, 1) < ANY (SELECT 1, 2))::int", "((@, 1) < (SELECT 1, 2))::int",
+                   "length(ROW((jsonb_populate_record(NULL::pg_am, to_jsonb(@))).*)::text)")
 SLOW_STATEMENTS = {
+    **{f"nested {form}": self_applied(form) for form in REPEATING_FORMS},
+    **{f"stored {form}": "CREATE OR REPLACE TEMP VIEW v AS " + self_applied(form) for form in REPEATING_FORMS},
     "rows": "SELECT sum(length(factorial(32000 + i % 2)::text)) FROM generate_series(1, 1000) i",
     "many CTEs": "WITH " + ", ".join(f"c{i} AS (SELECT 1)" for i in range(30000)) + " SELECT 1",
     "doubling CTEs": "WITH c0 AS (SELECT 1), " + ", ".join(
@@ -124,6 +146,11 @@ SLOW_STATEMENTS = {
                               " || '>' || repeat('<b/>', 5000) || '</a>'"),
     "blowfish": "SELECT crypt('a', gen_salt('bf', 31))",
     "extended DES": "SELECT crypt('a', gen_salt('xdes', 16777215))",
+    "MD5 of a long password": "SELECT crypt(repeat('a', 20000000), gen_salt('md5'))",
+    "collated marks": r"""SELECT 'A' || s < 'a' || s COLLATE "vi-x-icu" FROM repeat(U&'\0301\0316', 150000) s""",
+    "collated contractions": r"""SELECT 'A' || s < 'a' || s COLLATE "und-x-icu" FROM repeat(U&'\0F71', 100000) s""",
+    "collated sort": f"SELECT s FROM {SLOW_TO_COMPARE} ORDER BY s OFFSET 2000",
+    "collated aggregate": f"SELECT length(string_agg(s, '' ORDER BY s)) FROM {SLOW_TO_COMPARE}",
 }
 MEGABYTE = "repeat(repeat('x', 1000), 1000)"
 RETAINED = [f"DECLARE c{{0}} CURSOR FOR SELECT {MEGABYTE}", f"PREPARE p{{0}} AS SELECT {MEGABYTE} || 1",

@@ -8,6 +8,7 @@
 
 #include "orrery/sql/catalog/granted_columns.h"
 #include "orrery/sql/catalog/privilege_rules.h"
+#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/parser/parsed_grants.h"
 #include "orrery/sql/parser/parsed_roles.h"
@@ -87,6 +88,20 @@ void DivideByDatabase(const Access& access, RoleId role, DefaultGrants::Kind kin
   }
 }
 
+// ALL TABLES grants on the partitions of a regional table, which its user has not created and would not think of.
+Status AddOwnedRegions(const DdlContext& ddl, const Access& access, std::vector<TablePtr>& tables) {
+  for (const TablePtr& table : std::vector(tables)) {
+    if (RegionColumnOf(table->descriptor) == nullptr) continue;
+    for (const ChildTable& child : table->descriptor.children) {
+      if (std::ranges::count(tables, child.id, &Table::id) > 0) continue;
+      ASSIGN_OR_RETURN(TablePtr partition, ddl.lookup.LoadById(ddl.context, child.id));
+      if (partition && IsOwner(access, ddl.scope.role(), OwnerOf(partition->descriptor)))
+        tables.push_back(std::move(partition));
+    }
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<GrantDdl::Change> GrantDdl::Read(const GrantPrivileges& statement, ObjectKind kind) const {
@@ -130,7 +145,7 @@ StatusOr<Privileges> GrantDdl::Grantable(const Change& change, Privileges privil
     const HeldPrivileges any = PrivilegesOf(*access_, grantor.role, object.kind, object.owner, all);
     const Privileges of_relation =
         object.relation ? TablePrivileges(*access_, grantor.role, *object.relation).held : Privileges{0};
-    if (any.held == 0 && any.grantable == 0 && of_relation == 0)
+    if (((any.held | any.grantable | of_relation) & AllPrivileges(object.kind)) == 0)
       return object.column.empty() ? PermissionDenied(object.kind_name, object.name)
                                    : Status(Code::kPermissionDenied, "42501", "permission denied for " + of);
   }
@@ -209,11 +224,13 @@ Status GrantDdl::ChangeColumns(const Change& change, const Table& table, Privile
     if (!table.is_view() && std::ranges::count(after.system_columns, id, &ColumnDescriptor::id) == 0)
       after.system_columns.push_back({.id = id, .name = std::string(system.name), .type = system.type});
   }
-  const std::vector<ColumnDescriptor*> columns = GrantableColumns(after);
+  std::vector<ColumnDescriptor*> columns = GrantableColumns(after);
+  // The warnings come in PostgreSQL's order, where system columns have negative numbers.
+  std::ranges::stable_sort(columns, {}, [](const auto* c) { return std::min<int64_t>(kSystemColumnIds - c->id, 0); });
   std::vector<Privileges> of_columns(columns.size());
   if (change.revoke) {
     for (size_t i = 0; i < columns.size(); ++i)
-      if (columns[i]->grants) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
+      if (columns[i]->grants || !columns[i]->hidden) of_columns[i] = of_table & AllPrivileges(ObjectKind::kColumn);
   }
   for (const GrantedPrivilege& privilege : change.of_columns) {
     Privileges some = AllPrivileges(ObjectKind::kColumn);
@@ -331,7 +348,8 @@ Status GrantDdl::Run(const GrantPrivileges& statement) {
   if (statement.target == GrantTarget::kDatabase) return ChangeDatabase(statement);
   const bool of_relations = statement.target == GrantTarget::kTable || statement.target == GrantTarget::kSequence;
   if (!of_relations) return ChangeObjects(statement);
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, Relations(statement));
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, Relations(statement));
+  if (statement.revoke) RETURN_IF_ERROR(AddOwnedRegions(ddl_, *access_, tables));
   ASSIGN_OR_RETURN(const Change change, Read(statement, ObjectOf(statement.target)));
   for (const TablePtr& table : tables) RETURN_IF_ERROR(ChangeRelation(change, table, statement.target));
   return OkStatus();
