@@ -106,8 +106,31 @@ def key_change_game(rng: random.Random) -> Game:
     return Game(schema, fill, rows, key_changes.change, look, key_changes.NAMES, levels, orphans)
 
 
+def _large_change(rng: random.Random) -> str:
+    row = rng.randint(1, 2)
+    where = rng.choice((f" WHERE id = {row}", f" WHERE n = {row}", ""))
+    value = rng.choice(("'short'", "repeat('y', 40000)", "body || repeat('z', 40000)", "body || 'z'"))
+    return rng.choice((
+        *[f"UPDATE papers SET body = {value}{where}"] * 4,
+        f"UPDATE papers SET id = id + 10{where}",
+        f"DELETE FROM papers WHERE n = {row} RETURNING md5(body)",
+        f"SELECT id, md5(body) FROM papers{where} FOR UPDATE",
+        f"INSERT INTO papers VALUES ({row}, {row}, 'new') ON CONFLICT (id) DO UPDATE SET body = papers.body || 'c'"))
+
+
+def large_value_game() -> Game:
+    """The values grow and shrink across the size above which they are stored apart from their rows."""
+    schema = ["DROP TABLE IF EXISTS papers", "CREATE TABLE papers (id int PRIMARY KEY, n int, body text)"]
+    fill = ["DELETE FROM papers", "INSERT INTO papers VALUES (1, 1, 'short'), (2, 2, repeat('x', 40000))"]
+    rows = ("SELECT id, n, md5(body) FROM papers ORDER BY id",)
+    levels = ("REPEATABLE READ", *["READ COMMITTED"] * 4)
+    return Game(schema, fill, rows, _large_change, "SELECT count(*) FROM papers", ("papers",), levels)
+
+
 def game(rng: random.Random) -> Game:
     kind = rng.random()
+    if kind < 0.15:
+        return large_value_game()
     if kind < 0.35:
         return Game(SCHEMA, FILL, ROWS, _change, "SELECT count(*) FROM rivals", ("rivals",))
     if kind < 0.7:

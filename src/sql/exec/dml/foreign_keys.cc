@@ -14,6 +14,7 @@
 #include "sql/exec/index_entries.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
+#include "sql/exec/traffic.h"
 
 namespace orrery::sql {
 namespace {
@@ -252,12 +253,21 @@ bool IsThere(const kv::Response& response) {
   return get != nullptr && get->value.has_value();
 }
 
+// Unlike SendKv, it does not fetch large values: only the existence of a parent matters.
+Status SendParentChecks(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, const Table& parent) {
+  if (env.txn == nullptr) return InternalError("a foreign key is checked outside of a transaction");
+  batch.own_writes_up_to = env.own_writes_up_to;
+  RETURN_IF_ERROR(SendInTxn(context, *env.txn, env.lock_timeout, batch, &parent));
+  if (env.traffic != nullptr) CountReads(batch, *env.traffic);
+  return OkStatus();
+}
+
 bool RefersToIndex(const ForeignKeyUse& use) { return ReferencedIndex(use) != ReferencedTable(use).indexes.data(); }
 
 // Runs a batch of AskForParents without waiting. False: another transaction is in the way.
 StatusOr<bool> TryLockParents(const runtime::Context& context, ExecEnv& env, const Table& parent, kv::Batch& batch) {
   batch.wait = kv::WaitPolicy::kError;
-  const Status status = SendKv(context, env, batch, &parent);
+  const Status status = SendParentChecks(context, env, batch, parent);
   if (status.sqlstate() == "55P03") return false;
   RETURN_IF_ERROR(status);
   return true;
@@ -269,7 +279,7 @@ Status LockVisibleParents(const runtime::Context& context, ExecEnv& env, const F
   const Table& parent = ReferencedTable(use);
   kv::Batch read;
   for (const kv::Request& request : batch.requests) read.Get(std::get<kv::GetRequest>(request).key);
-  RETURN_IF_ERROR(SendKv(context, env, read, &parent));
+  RETURN_IF_ERROR(SendParentChecks(context, env, read, parent));
   const auto index = uint32_t(parent.IndexOfKey(std::get<kv::GetRequest>(read.requests[0]).key) - &parent.indexes[0]);
   const auto entries = index == 0 ? nullptr : std::make_unique<IndexEntries>(parent, index, nullptr);
   kv::Batch rows;
@@ -283,8 +293,8 @@ Status LockVisibleParents(const runtime::Context& context, ExecEnv& env, const F
     RETURN_IF_ERROR(entries->AppendRowKey(key, *std::get<kv::GetResponse>(read.responses[i]).value, row_key));
     rows.Get(row_key, kv::LockStrength::kKeyShared, kv::LockDurability::kConfirmed);
   }
-  RETURN_IF_ERROR(SendKv(context, env, rows, &parent));
-  RETURN_IF_ERROR(SendKv(context, env, keys, &parent));
+  RETURN_IF_ERROR(SendParentChecks(context, env, rows, parent));
+  RETURN_IF_ERROR(SendParentChecks(context, env, keys, parent));
   batch.responses = std::move(read.responses);
   size_t next = 0;
   for (kv::Response& response : batch.responses) {

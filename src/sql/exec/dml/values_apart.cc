@@ -90,7 +90,29 @@ class ValueFetcher {
     return OkStatus();
   }
 
+  // A key-share lock admits updates, which can replace a value before it is fetched. Each round follows such a commit.
   StatusOr<std::string> Complete(std::string_view key, std::string_view stored, kv::LockStrength lock) {
+    for (std::string later;; stored = later) {
+      StatusOr<std::string> row = CompleteVersion(key, stored, lock);
+      if (row.status().code() != Code::kDataLoss || lock != kv::LockStrength::kKeyShared) return row;
+      kv::Batch read = NewRead();
+      read.requests.emplace_back(
+          kv::GetRequest{.key = std::string(key), .lock = lock, .mode = kv::GetMode::kMustExist});
+      RETURN_IF_ERROR(source_.run(read));
+      std::optional<std::string>& newest = std::get<kv::GetResponse>(read.responses[0]).value;
+      if (!newest || *newest == stored) return row;
+      later = *std::move(newest);
+    }
+  }
+
+  kv::Batch NewRead() const {
+    kv::Batch read;
+    read.own_writes_up_to = batch_.own_writes_up_to;
+    read.lock_timeout = batch_.lock_timeout;
+    return read;
+  }
+
+  StatusOr<std::string> CompleteVersion(std::string_view key, std::string_view stored, kv::LockStrength lock) {
     if (!IsMarked(table_, key, stored)) return std::string(stored);
     MarkedRow marked;
     RETURN_IF_ERROR(wire::Decode(stored.substr(1), marked));
@@ -106,9 +128,10 @@ class ValueFetcher {
       fetched_ += pointer.bytes;
       if (fetched_ > source_.bytes_max) return Status(Code::kResourceExhausted, "53200", "out of memory");
       StatusOr<Datum> value = Fetch(key, pointer, kv::LockStrength::kNone);
-      // A locking read may have found a row that is newer than the snapshot.
+      // A locking read may have found a row that is newer than the snapshot. A key-share lock would be taken for the
+      // check of a foreign key, and miss the chunks that the snapshot lacks.
       if (value.status().code() == Code::kDataLoss && lock != kv::LockStrength::kNone)
-        value = Fetch(key, pointer, kv::LockStrength::kKeyShared);
+        value = Fetch(key, pointer, kv::LockStrength::kShared);
       ASSIGN_OR_RETURN(row[ordinal], std::move(value));
     }
     std::string tuple;
@@ -121,8 +144,7 @@ class ValueFetcher {
     std::string value;
     value.reserve(pointer.bytes);
     for (uint64_t offset = 0; offset < pointer.bytes;) {
-      kv::Batch read;
-      read.own_writes_up_to = batch_.own_writes_up_to;
+      kv::Batch read = NewRead();
       for (const uint64_t end = std::min(pointer.bytes, offset + kFetchedTogether); offset < end;
            offset += kValueChunkBytes)
         read.requests.emplace_back(
