@@ -38,6 +38,11 @@ FILL = (
     "INSERT INTO friends VALUES (1, 1, 2), (2, 2, NULL), (3, 3, 3)",
 )
 
+# One statement changes a key, deletes another, and gives that to a third row. Each part waits for the one before it.
+REUSE = ("WITH u AS (UPDATE family SET id = 9 WHERE id = 1 RETURNING id),"
+         " d AS (DELETE FROM family WHERE id = 3 AND EXISTS (TABLE u) RETURNING id)"
+         " UPDATE family SET id = d.id FROM d WHERE family.id = 2")
+
 
 def _number(rng: random.Random) -> str:
     return rng.choice(("1", "1", "2", "2", "3", "4", "5", "NULL"))
@@ -81,7 +86,7 @@ def constraint(rng: random.Random) -> str:
 
 def statements(rng: random.Random) -> list[str]:
     """A life of such tables, from their making to their end."""
-    out = [*schema(rng), *FILL]
+    out = [*schema(rng), *FILL, "BEGIN", REUSE, *ROWS, "ROLLBACK"]
     for _ in range(rng.randrange(3, 12)):
         if rng.random() < 0.25:
             out.append(constraint(rng))

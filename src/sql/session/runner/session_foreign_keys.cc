@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,6 +27,7 @@
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/collation.h"
+#include "orrery/sql/types/row_codec.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/commands/trigger_commands.h"
 #include "sql/session/routines/statement_hooks.h"
@@ -551,11 +553,33 @@ class ForeignKeyEnforcer::Round {
 
 namespace {
 
+std::string EncodeParentKey(const ForeignKeyWork& work, std::span<const Datum> key) {
+  std::string encoded;
+  for (size_t i = 0; i < key.size(); ++i) {
+    const ColumnDescriptor& column = ColumnById(*work.use.parent, work.key().parent_columns[i]);
+    AppendKeyColumn(encoded, EqualityType(column.full_type()), key[i]);
+  }
+  return encoded;
+}
+
+// Whether `updates` cascade children to a key of `deletions`, whose action must not mistake them for its own.
+bool ReusesDeletedKey(const ForeignKeyWork& updates, const ForeignKeyWork& deletions) {
+  if (updates.kind != WorkKind::kParentUpdated || deletions.kind != WorkKind::kParentDeleted) return false;
+  if (updates.action() != ForeignKeyAction::kCascade || updates.key().id != deletions.key().id) return false;
+  std::set<std::string> deleted;
+  for (const ForeignKeyChange& change : deletions.changes) deleted.insert(EncodeParentKey(deletions, change.key));
+  return std::ranges::any_of(updates.changes, [&](const ForeignKeyChange& change) {
+    return deleted.contains(EncodeParentKey(updates, change.new_key));
+  });
+}
+
 // Whether it matters that PostgreSQL goes from row to row: what one key does to a child is in the way of another key,
-// or takes the child out of it.
+// takes the child out of it, or puts the child under it.
 template <class Round>
 StatusOr<bool> DependsOnOrder(const std::vector<ForeignKeyWork>& all, Round round) {
   for (const ForeignKeyWork& work : all) {
+    if (std::ranges::any_of(all, [&](const ForeignKeyWork& other) { return ReusesDeletedKey(work, other); }))
+      return true;
     const bool has_rival = std::ranges::any_of(all, [&](const ForeignKeyWork& acting) {
       return &acting != &work && IsOfParent(acting) && acting.action() >= ForeignKeyAction::kCascade &&
              acting.use.child->id() == work.use.child->id();
