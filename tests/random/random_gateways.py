@@ -24,16 +24,22 @@ from random_sql import differences
 
 CLOCK_STEP_NS = 100_000_000
 SEQUENCES = ["", "CACHE 1 START 5", "INCREMENT -3 MAXVALUE 50", "MAXVALUE 40 CYCLE", "MAXVALUE 90", "AS smallint"]
-SETUP = """DROP TABLE IF EXISTS log, ids
+SETUP = """DROP TABLE IF EXISTS log, ids, stamped
 DROP SEQUENCE IF EXISTS numbers
 CREATE SEQUENCE numbers {options}
 CREATE TABLE log (id {key} PRIMARY KEY, step int)
-CREATE TABLE ids (step int, id xid8)"""
+CREATE TABLE ids (step int, id xid8)
+CREATE TABLE stamped (id {key} PRIMARY KEY, seen int8)
+CREATE OR REPLACE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.seen := lastval(); RETURN NEW; END'
+CREATE TRIGGER stamp BEFORE INSERT ON stamped FOR EACH ROW EXECUTE FUNCTION stamp()"""
 KEYS = ["serial", "bigserial", "int GENERATED ALWAYS AS IDENTITY"]
 STATEMENTS = [
     (6, "SELECT nextval('numbers')"),
     (2, "SELECT nextval('numbers'), nextval('numbers') FROM generate_series(1, {n})"),
     (1, "SELECT nextval('numbers'), currval('numbers') FROM generate_series(1, {n})"),
+    (1, "SELECT n, currval('numbers') FROM (SELECT nextval('numbers') AS n FROM generate_series(1, {n})) drawn"),
+    (1, "SELECT lastval() FROM generate_series(1, {n}) g WHERE nextval('numbers') % 2 = 0"),
+    (1, "SELECT current_setting('app.row') FROM generate_series(1, {n}) g, set_config('app.row', g::text, true)"),
     (1, "SELECT nextval('numbers'), pg_sequence_last_value('numbers') FROM generate_series(1, 3)"),
     (1, "SELECT nextval('numbers') FROM generate_series(1, 50) LIMIT {n}"),
     (1, "SELECT nextval('numbers') / (g - {n}) FROM generate_series(1, 30) g"),
@@ -48,6 +54,9 @@ STATEMENTS = [
     (6, "INSERT INTO log (step) VALUES ({step}) RETURNING id"),
     (2, "INSERT INTO log VALUES (DEFAULT, {step}), (DEFAULT, 0) RETURNING id"),
     (2, "INSERT INTO log (step) SELECT {step} FROM generate_series(1, {n} * {n})"),
+    (1, "INSERT INTO log (step) SELECT {step} FROM generate_series(1, {n}) RETURNING id, lastval()"),
+    (1, "INSERT INTO log VALUES (DEFAULT, {step}), (DEFAULT, 0) RETURNING id, lastval()"),
+    (2, "INSERT INTO stamped (seen) SELECT 0 FROM generate_series(1, {n}) RETURNING *"),
     (3, "SELECT * FROM log ORDER BY id DESC LIMIT 3"),
     (1, "TRUNCATE log RESTART IDENTITY"),
     (5, "INSERT INTO ids VALUES ({step}, pg_current_xact_id())"),

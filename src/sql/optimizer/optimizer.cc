@@ -1,10 +1,14 @@
 #include "orrery/sql/optimizer/optimizer.h"
 
+#include <algorithm>
+
+#include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/optimizer/cached_part.h"
 #include "sql/optimizer/changes.h"
 #include "sql/optimizer/column_reads.h"
 #include "sql/optimizer/direct.h"
 #include "sql/optimizer/rewrite/unread_columns.h"
+#include "sql/optimizer/session_effects.h"
 #include "sql/optimizer/verify.h"
 #include "sql/optimizer/written_locks.h"
 
@@ -34,12 +38,43 @@ Status PlanQuery(const BoundQuery& query, Builder& builder, PhysicalPlan& plan) 
   return OkStatus();
 }
 
+// The direct path computes all rows before it evaluates ON CONFLICT and RETURNING for the first.
+bool ShowsOrderOfRows(const PhysicalPointInsert& insert) {
+  if (insert.rows.size() < 2 || (insert.returning.empty() && !insert.on_conflict)) return false;
+  optimizer::SessionEffects effects;
+  for (const std::vector<ExprPtr>& row : insert.rows) effects.AddAll(row);
+  effects.AddAll(insert.returning);
+  if (!insert.on_conflict) return effects.AreObservable();
+  for (const PhysicalAssignment& assignment : insert.on_conflict->set) effects.AddAll({&assignment.expr, 1});
+  effects.AddAll({&insert.on_conflict->where, 1});
+  return effects.AreObservable();
+}
+
+bool HasTriggerBeforeInsert(const Table& table) {
+  const auto is_one = [](const TriggerDescriptor& trigger) {
+    return trigger.for_each_row && trigger.timing != TriggerTiming::kAfter && trigger.IsFor(TriggerEvent::kInsert);
+  };
+  const auto has_one = [&](const TableFamily::Member& member) {
+    return std::ranges::any_of(member.table->descriptor.triggers, is_one);
+  };
+  return std::ranges::any_of(table.descriptor.triggers, is_one) ||
+         (table.family && std::ranges::any_of(table.family->members, has_one));
+}
+
+// A trigger can read what a row's expressions leave in the session, as with currval(), and the reverse.
+void AddInputsOfTriggers(const PhysicalNode& node, optimizer::NodeSet& row_by_row) {
+  if (node.kind == PhysicalKind::kInsert && HasTriggerBeforeInsert(*node.As<PhysicalInsert>().table))
+    row_by_row.insert(node.inputs[0].get());
+  for (const PhysicalNodePtr& input : node.inputs) AddInputsOfTriggers(*input, row_by_row);
+}
+
 Status PlanInsert(const BoundInsert& insert, Builder& builder, PhysicalPlan& plan) {
   plan.result = insert.result;
   plan.read_only = false;
   ASSIGN_OR_RETURN(const RelationPtr input, optimizer::Prepare(builder, insert.input));
   if (!plan.calls_volatile && UsesDirectPath(builder)) {
     ASSIGN_OR_RETURN(plan.root, optimizer::TryPointInsert(builder, insert));
+    if (plan.root && ShowsOrderOfRows(plan.root->As<PhysicalPointInsert>())) plan.root = nullptr;
   }
   plan.direct = plan.root != nullptr;
   if (plan.direct) return OkStatus();
@@ -122,7 +157,8 @@ StatusOr<PhysicalPlanPtr> OptimizeForCache(const BoundStatement& statement, cons
     optimizer::NoteWrittenLocks(*plan);
     if (builder.planner().context().Penalty(PlanMethod::kIndexOnlyScan) == 0) optimizer::DropUnreadColumns(*plan);
   }
-  RETURN_IF_ERROR(optimizer::VerifyPlan(*plan, plan->calls_volatile ? &plan->row_by_row : nullptr));
+  RETURN_IF_ERROR(optimizer::VerifyPlan(*plan, plan->direct ? nullptr : &plan->row_by_row));
+  if (!plan->read_only && !plan->is_immutable) AddInputsOfTriggers(*plan->root, plan->row_by_row);
   return PhysicalPlanPtr(plan);
 }
 

@@ -7,6 +7,7 @@
 #include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/ordered_set.h"
+#include "sql/optimizer/session_effects.h"
 #include "sql/optimizer/value_form.h"
 
 namespace orrery::sql::optimizer {
@@ -15,10 +16,7 @@ namespace {
 using Row = std::vector<Oid>;  // types of the slots that an expression may read
 
 bool Fits(Oid have, Oid wanted) {
-  if (have == wanted) return true;
-  const Form a = FormOf(have);
-  const Form b = FormOf(wanted);
-  return a == b || a == Form::kAny || b == Form::kAny;
+  return have == wanted || FormOf(have) == FormOf(wanted) || FormOf(have) == Form::kAny || FormOf(wanted) == Form::kAny;
 }
 
 bool FitsValue(const Datum& value, Oid type) {
@@ -71,6 +69,7 @@ class Verifier {
       RETURN_IF_ERROR(RequireType(output[i].type.oid, plan_.result[i].type.oid, "type of result column", i + 1));
     RETURN_IF_ERROR(Require(!plan_.direct || (IsPoint(plan_.root->kind) && plan_.subplans.empty()),
                             "a direct plan is one point node without subplans"));
+    if (row_by_row_ != nullptr && !plan_.calls_volatile && !effects_.AreObservable()) row_by_row_->clear();
     return OkStatus();
   }
 
@@ -264,7 +263,8 @@ class Verifier {
 
   const PhysicalPlan& plan_;
   NodeSet* const row_by_row_;
-  uint64_t calls_ = 0;  // places so far that may call a volatile routine
+  SessionEffects effects_;
+  uint64_t calls_ = 0;  // places so far that may call a volatile routine or change the session
   const Row nothing_;
   Row variables_;               // their types where they are bound, else kInvalid
   std::vector<bool> verified_;  // subplans
@@ -311,6 +311,7 @@ Status Verifier::Expression(const ExprPtr& expr, const Row& row) {
     default: break;
   }
   for (const ExprPtr& arg : e.args) RETURN_IF_ERROR(Expression(arg, row));
+  if (effects_.Add(e.function)) ++calls_;
   if (IsVolatileRoutine(e.function) || (e.cast && (e.cast->domain || IsVolatileRoutine(e.cast->function)))) ++calls_;
   return e.kind == Kind::kSubquery ? Subquery(e, row) : Shape(e);
 }

@@ -111,10 +111,12 @@ class ModifyOperator : public RowOperator {
     const auto reads_table = [&](const PhysicalSubplan& subplan) { return Reads(*subplan.root, writer_.table()); };
     holds_writes_ = state.own_writes_up_to == 0 &&
                     std::any_of(state.plan.subplans.begin(), state.plan.subplans.end(), reads_table);
+    takes_turns_ = node_.kind == PhysicalKind::kInsert && !state.plan.calls_volatile &&
+                   state.plan.row_by_row.contains(node_.inputs[0].get());
+    const bool is_in_order = state.plan.calls_volatile || takes_turns_ || state.plan.row_by_row.contains(&node_);
     // Volatile routines and exclusion constraints must see each row before the next one is computed.
-    const bool is_watched = state.plan.calls_volatile || HasExclusions(writer_.rules());
-    if (is_watched && state.own_writes_up_to == 0 &&
-        (holds_writes_ || (input_.buffers() && state.plan.calls_volatile))) {
+    const bool is_watched = is_in_order || HasExclusions(writer_.rules());
+    if (is_watched && state.own_writes_up_to == 0 && (holds_writes_ || (input_.buffers() && is_in_order))) {
       RETURN_IF_ERROR(state.HideOwnWrites());
       holds_writes_ = false;
     }
@@ -123,6 +125,7 @@ class ModifyOperator : public RowOperator {
     may_defer_ = !holds_writes_ && !is_watched && !changed_ && PendingWrites::MayDefer(state.env, writer_);
     returned_.reset();
     streamed_count_ = 0;
+    has_ended_ = false;
     StartWrites();
     if (state.env.hooks != nullptr)
       state.env.hooks->AddWriter(writer_.table(), [this, &state] { return FlushForRoutine(state); });
@@ -218,22 +221,25 @@ class ModifyOperator : public RowOperator {
   }
 
   Status NextRows(ExecState& state, RowBatch& out) {
-    while (true) {
+    out.Reset(returning_.size());
+    while (!has_ended_) {
       in_.set_rows_wanted(
           SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
       if (node_.kind == PhysicalKind::kInsert && state.env.hooks != nullptr && state.env.hooks->calls_volatile())
         in_.set_rows_wanted(1);
-      out.Reset(returning_.size());
       Status status = input_.Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
       RETURN_IF_ERROR(Checkpoint(*state.context));
-      if (in_.empty()) return writes_.Flush(state, writer_);
+      has_ended_ = in_.empty();
+      if (has_ended_) return writes_.Flush(state, writer_);
       status = ModifyBatch(state, in_, out);
       if (!status.ok()) return FirstFault(state, std::move(status));
       RETURN_IF_ERROR(skipped_.KeepLocks(state, writer_.table()));
+      if (takes_turns_ && !out.full() && !writes_.full(state.env)) continue;  // single rows still share their writes
       if (streams_rows() || writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
-      if (!out.empty()) return OkStatus();
+      if (!out.empty()) break;
     }
+    return OkStatus();
   }
 
   // Rows are changed one by one, as far as anybody can tell: those before the faulty one may have a fault that only
@@ -252,6 +258,8 @@ class ModifyOperator : public RowOperator {
   bool is_root_ = false;
   std::shared_ptr<ChangedRows> changed_;  // null: nobody else changes this table
   bool holds_writes_ = false;
+  bool takes_turns_ = false;            // the input computes a row only after the previous one is inserted
+  bool has_ended_ = false;              // the input has no more rows
   bool may_defer_ = false;              // nothing can observe the order of its writes
   uint64_t streamed_count_ = 0;         // of RETURNING's rows
   std::unique_ptr<RowStore> returned_;  // null before RunToEnd
