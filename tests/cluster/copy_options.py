@@ -18,6 +18,9 @@ CASES = (
     ("", "DEFAULT 'D', ON_ERROR ignore", "1\tD\t-1\n2\tD\t2\n", ["(2,none,2)"]),
     ("", "FORMAT csv, FORCE_NULL *", '1,"",""\n', ["(1,,)"]),
     ("(a, b)", "FORMAT csv, FORCE_NOT_NULL *", "1,\n", ['(1,"",)']),
+    ("(a, b)", 'FORMAT csv, FORCE_NOT_NULL ("*")', "1,\n", "42703"),
+    ("(a, b)", 'FORMAT csv, FORCE_NOT_NULL ("a,b")', "1,\n", "42703"),
+    ("(a, b)", "FORMAT csv, FORCE_NOT_NULL '*'", "1,\n", "22023"),
     ("(a, p)", "ON_ERROR ignore, LOG_VERBOSITY verbose", "1\t1\nx\t1\n2\t-1\n3\t3\n", ["(1,none,1)", "(3,none,3)"]),
     ("(a, p)", "ON_ERROR ignore", "1\t1\t1\n", "22P04"),
     ("(a)", "ON_ERROR ignore", "1\n1\n", "23505"),
@@ -42,6 +45,9 @@ def test(run):
         session.query("ALTER DOMAIN positive SET DEFAULT 4")
         session.copy_in("COPY t FROM STDIN (DEFAULT 'D', ON_ERROR ignore)", [b"1\tD\tD\n"])
         check(session.value("SELECT t::text FROM t") == "(1,none,4)", "the default of the domain is not stored")
+        session.query('CREATE TABLE odd ("*" text, "a,b" text, a text, b text)')
+        session.copy_in('COPY odd FROM STDIN (FORMAT csv, FORCE_NOT_NULL ("*"), FORCE_NULL ("a,b"))', [b',"","",\n'])
+        check(session.value("SELECT odd::text FROM odd") == '("",,"",)', "an option applies to other columns")
     cluster.down()
 
 

@@ -533,6 +533,15 @@ ParsedNode PostgresTree::Copy(const ::CopyStmt* node) {
   else out.query = queries_.Select(node->query);
   out.from = node->is_from;
   out.options = Options(node->options);
+  // A column's name may be * or contain a comma, so each name in a list ends with a zero byte.
+  for (size_t i = 0; i < out.options.size(); ++i) {
+    ParsedOption& option = out.options[i];
+    const ::Node* const argument = Element<::DefElem>(node->options, int(i))->arg;
+    if (!option.name.starts_with("force_") || argument == nullptr || IsA(argument, A_Star)) continue;
+    option.value.clear();
+    if (!IsA(argument, List)) continue;
+    for (const std::string& column : Strings(As<::List>(argument))) option.value += column + '\0';
+  }
   out.where = queries_.Expression(node->whereClause);
   return out;
 }

@@ -68,6 +68,8 @@ class CopyOptionReader {
     const bool flag = name == "header" || name == "freeze";
     const bool known = text != std::end(kTexts) || flag || name == "format" || name == "encoding";
     if (!known) return Syntax("option \"" + name + "\" not recognized");
+    if (name.starts_with("force_") && option.value.empty())
+      return Invalid("argument to option \"" + name + "\" must be a list of column names");
     if (!flag && !option.has_value) return Unplaced(Syntax(name + " requires a parameter"));
     if (name == "format") return TakeFormat(option.value);
     if (name == "header") return TakeHeader(option);
@@ -196,14 +198,15 @@ class CopyOptionReader {
     return OkStatus();
   }
 
+  // `list` is *, or names that each end with a zero byte.
   Status PositionsOf(std::string_view option, const Text& list, std::vector<uint32_t>& out) {
     if (!list) return OkStatus();
     if (*list == "*") {
       for (uint32_t i = 0; i < columns_.size(); ++i) out.push_back(i);
       return OkStatus();
     }
-    for (size_t begin = 0; begin <= list->size();) {
-      const size_t end = std::min(list->find(',', begin), list->size());
+    for (size_t begin = 0; begin < list->size();) {
+      const size_t end = list->find('\0', begin);
       const std::string name = list->substr(begin, end - begin);
       begin = end + 1;
       const auto found = std::find(columns_.begin(), columns_.end(), name);
