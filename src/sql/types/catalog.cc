@@ -316,10 +316,10 @@ class FunctionCatalogBuilder {
     constexpr Oid kArrayAgg = 2335;
     for (const TypeInfo& type : AllTypes()) {
       // Arrays aggregate to arrays of their own type.
-      const bool is_array = type.element != oid::kInvalid && type.array_oid == oid::kInvalid && type.kind == 'b';
+      const bool is_array = type.element != oid::kInvalid && type.array_oid == oid::kInvalid;
       const Oid result = is_array ? type.oid : type.array_oid;
       if (result == oid::kInvalid || FindType(result) == nullptr) continue;
-      if (type.kind == 'p' && type.oid != oid::kRecord) continue;
+      if (type.kind == 'p' && type.oid != oid::kRecord && type.element != oid::kRecord) continue;
       auto f = std::make_unique<Function>();
       f->oid = kArrayAgg;
       f->name = "array_agg";
