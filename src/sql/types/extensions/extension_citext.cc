@@ -151,6 +151,10 @@ constexpr FunctionRow kCitextFunctions[] = {
     {14545, "citext", "rtrim1", "1042", 14490, 'f', 'i', true, false, 0},
     {14546, "regexp_matches", "citext_regexp_matches", "14490 14490", 1009, 'f', 'i', true, false, 0, 26},
     {14547, "regexp_matches", "citext_regexp_matches", "14490 14490 25", 1009, 'f', 'i', true, false, 0, 26},
+    {14670, "citext_pattern_lt", "citext_lt", "14490 14490", 16, 'f', 'i', true, false, 0, 26},
+    {14671, "citext_pattern_le", "citext_le", "14490 14490", 16, 'f', 'i', true, false, 0, 26},
+    {14672, "citext_pattern_gt", "citext_gt", "14490 14490", 16, 'f', 'i', true, false, 0, 26},
+    {14673, "citext_pattern_ge", "citext_ge", "14490 14490", 16, 'f', 'i', true, false, 0, 26},
 };
 
 constexpr OperatorRow kCitextOperators[] = {
@@ -176,6 +180,10 @@ constexpr OperatorRow kCitextOperators[] = {
     {14569, "!~", 14490, 25, 16, 14528, 0, 14568, false, false},
     {14570, "~*", 14490, 25, 16, 14527, 0, 14571, false, false},
     {14571, "!~*", 14490, 25, 16, 14528, 0, 14570, false, false},
+    {14674, "~<~", 14490, 14490, 16, 14670, 14676, 14677, false, false},
+    {14675, "~<=~", 14490, 14490, 16, 14671, 14677, 14676, false, false},
+    {14676, "~>~", 14490, 14490, 16, 14672, 14674, 14675, false, false},
+    {14677, "~>=~", 14490, 14490, 16, 14673, 14675, 14674, false, false},
 };
 
 constexpr CastRowData kCitextCasts[] = {
