@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/name_byte.h"
 #include "orrery/sql/types/record.h"
 #include "sql/binder/bind_context.h"
@@ -69,6 +70,8 @@ StatusOr<ExprPtr> ExpressionBinder::ArrayIndex(const ParsedExpr& subscript, cons
 StatusOr<ExprPtr> ExpressionBinder::SubscriptExpr(const ParsedExpr& expr, const Scope& scope) {
   ASSIGN_OR_RETURN(const ExprPtr array, Bind(*expr.args[0], scope));
   if (array->type.oid == oid::kJsonb) return JsonSubscriptExpr(expr, array, scope);
+  if (BaseTypeOf(array->type.oid) == kHstore)
+    return context_.At(UnsupportedError("a subscript of hstore"), array->position);
   for (const auto* const function : {&NameByte(), &PointCoordinate()}) {
     if (array->type.oid != function->arguments[0] || expr.args.size() != 2 || expr.slice) continue;
     auto part = New(Expr::Kind::kFunction, {function->result}, expr.position);

@@ -3,6 +3,7 @@
 
 #include "orrery/base/stack_limit.h"
 #include "orrery/sql/types/array.h"
+#include "orrery/sql/types/extension_types.h"
 #include "orrery/sql/types/record.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/binder/bind_context.h"
@@ -89,6 +90,7 @@ StatusOr<ExprPtr> ExpressionBinder::AssignElement(const ExprPtr& old, Type type,
                                                   const Scope& scope) {
   const Oid array_type = BaseTypeOf(type.oid);
   if (array_type == oid::kJsonb) return AssignJsonPart(old, part, step, scope);
+  if (array_type == kHstore) return context_.At(UnsupportedError("a subscript of hstore"), part.position);
   const Type element{ElementTypeOf(array_type), type.typmod};
   if (element.oid == oid::kInvalid)
     return context_.Error(
