@@ -74,7 +74,7 @@ std::vector<KeyInterval> SearchByLength(KeySearch search, const RangeList& opera
 
 std::string KeyOfPath(std::string_view path) { return SearchKeyOf(kLtree, Datum::Borrowed(path)); }
 
-// The slash follows the dot, and precedes all characters of labels.
+// The slash follows the dot, and no character of a label precedes it.
 KeyInterval DescendantsOfPath(std::string_view path) {
   return path.empty() ? AllKeysButNull() : KeyInterval{KeyOfPath(path), KeyOfPath(std::string(path) + '/')};
 }

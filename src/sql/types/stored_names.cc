@@ -103,7 +103,7 @@ std::string ConstantByName(std::string_view literal, std::string_view rest) {
   if (!HoldsComposite(type)) return std::string(literal);
   std::string text;
   for (size_t i = 1; i + 1 < literal.size(); i += literal[i] == '\'' ? 2 : 1) text += literal[i];
-  const auto value = ParseStoredRow(type, text, FormatContext());
+  const auto value = ParseStoredRow(type, text, FormatContext{.dialect = Dialect::k17});  // which accepts the most
   if (!value.ok()) return std::string(literal);
   std::string out = "'";
   for (const char c : FormatText(type, *value, FormatContext())) out.append(c == '\'' ? 2 : 1, c);

@@ -42,10 +42,10 @@ constexpr FunctionRow kLtreeFunctions[] = {
     {14937, "_ltq_extract_regex", "_ltq_extract_regex", "14901 14902", 14900, 'f', 'i', true, false, 0},
     {14938, "_ltxtq_extract_exec", "_ltxtq_extract_exec", "14901 14904", 14900, 'f', 'i', true, false, 0},
     {14939, "ltree_addltree", "ltree_addltree", "14900 14900", 14900, 'f', 'i', true, false, 0},
-    {14940, "ltree_addtext", "ltree_addltree", "14900 25", 14900, 'f', 'i', true, false, 0},
-    {14941, "ltree_textadd", "ltree_addltree", "25 14900", 14900, 'f', 'i', true, false, 0},
-    {14942, "text2ltree", "ltree_addltree", "25", 14900, 'f', 'i', true, false, 0},
-    {14943, "ltree2text", "ltree_addltree", "14900", 25, 'f', 'i', true, false, 0},
+    {14940, "ltree_addtext", "ltree_addtext", "14900 25", 14900, 'f', 'i', true, false, 0},
+    {14941, "ltree_textadd", "ltree_textadd", "25 14900", 14900, 'f', 'i', true, false, 0},
+    {14942, "text2ltree", "ltree_textadd", "25", 14900, 'f', 'i', true, false, 0},
+    {14943, "ltree2text", "ltree2text", "14900", 25, 'f', 'i', true, false, 0},
     {14944, "nlevel", "nlevel", "14900", 23, 'f', 'i', true, false, 0},
     {14945, "subltree", "subltree", "14900 23 23", 14900, 'f', 'i', true, false, 0},
     {14946, "subpath", "subpath", "14900 23", 14900, 'f', 'i', true, false, 0},
@@ -144,12 +144,23 @@ Status ExtractPath(EvalContext&, Args a, Datum* out) {
   return OkStatus();
 }
 
-Status JoinPaths(EvalContext&, Args a, Datum* out) {
+// kText is the position of the argument that is a text, if any.
+template <size_t kText = SIZE_MAX>
+Status JoinPaths(EvalContext& context, Args a, Datum* out) {
   std::string joined;
-  for (const Datum& part : a)
-    joined.append(joined.empty() || part.as_bytes().empty() ? "" : ".").append(part.as_bytes());
+  for (size_t i = 0; i < a.size(); ++i) {
+    const std::string_view part = a[i].as_bytes();
+    if (!joined.empty() && !part.empty()) joined += '.';
+    joined += i == kText ? StoredFormOfPath(part, context.format.dialect) : std::string(part);
+  }
   ASSIGN_OR_RETURN(*out, ParseLtree(joined));
   return OkStatus();
+}
+
+Status TextOfPath(EvalContext&, Args a, Datum* out) {
+  std::string text;
+  AppendPathText(a[0], text);
+  return SetText(text, out);
 }
 
 Status SetLabelRange(const LtreeLabels& labels, int64_t start, int64_t end, Datum* out) {
@@ -227,7 +238,10 @@ void RegisterLtreeFunctions(EvaluatorTable& table) {
   table.Add("_ltree_extract_risparent", &ExtractPath<IsDescendantPath>);
   table.Add("_ltq_extract_regex", &ExtractPath<MatchesLquery>);
   table.Add("_ltxtq_extract_exec", &ExtractPath<MatchesLtxtquery>);
-  table.Add("ltree_addltree", &JoinPaths);
+  table.Add("ltree_addltree", &JoinPaths<>);
+  table.Add("ltree_addtext", &JoinPaths<1>);
+  table.Add("ltree_textadd", &JoinPaths<0>);
+  table.Add("ltree2text", &TextOfPath);
   table.Add("nlevel", &CountLevels);
   table.Add("subltree", &Subltree);
   table.Add("subpath", &Subpath);

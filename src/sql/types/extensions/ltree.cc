@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 
 #include "orrery/base/work_limits.h"
 #include "sql/types/extensions/boolean_query.h"
@@ -11,6 +12,7 @@
 namespace orrery::sql {
 namespace {
 
+constexpr char kStoredHyphen = '/';
 constexpr size_t kLtreeLevelsMax = 65535;
 constexpr size_t kLqueryWordsMax = 1000;  // a match takes time in proportion to words times labels
 
@@ -28,8 +30,10 @@ LtreeLabels SplitLabels(std::string_view text, char separator) {
 
 Status CheckPathLabel(std::string_view label, std::string_view type) {
   constexpr size_t kCharactersMax = 255;
-  for (std::string_view rest = label; !rest.empty(); rest.remove_prefix(Utf8CharBytes(rest)))
-    if (rest[0] != '_' && !IsAlphanumeric(Utf8CodePoint(rest.substr(0, Utf8CharBytes(rest))))) return BadPath(type);
+  for (std::string_view rest = label; !rest.empty(); rest.remove_prefix(Utf8CharBytes(rest))) {
+    if (rest[0] == '_' || rest[0] == kStoredHyphen) continue;
+    if (!IsAlphanumeric(Utf8CodePoint(rest.substr(0, Utf8CharBytes(rest))))) return BadPath(type);
+  }
   if (Utf8Length(label) > kCharactersMax) return {Code::kInvalidArgument, "42622", "label string is too long"};
   return label.empty() ? BadPath(type) : OkStatus();
 }
@@ -140,7 +144,33 @@ StatusOr<Datum> ParseLtxtquery(std::string_view text) {
   });
 }
 
+// Binary input has no dialect, and accepts hyphens.
+template <StatusOr<Datum> (*kParse)(std::string_view)>
+constexpr TypeForms FormsOfPathText(bool is_ordered) {
+  constexpr auto kParseLatest = +[](std::string_view text) { return kParse(StoredFormOfPath(text, Dialect::k17)); };
+  TypeForms forms = FormsOfStandardText<kParseLatest>(is_ordered);
+  forms.parse = [](std::string_view text, const FormatContext& format) {
+    return kParse(StoredFormOfPath(text, format.dialect));
+  };
+  forms.append_text = &AppendPathText;
+  forms.append_binary = [](const Datum& value, std::string& out) { AppendPathText(value, out.append(1, '\1')); };
+  return forms;
+}
+
 }  // namespace
+
+std::string StoredFormOfPath(std::string_view text, Dialect dialect) {
+  std::string out(text);
+  for (char& c : out) {
+    if (c == kStoredHyphen) c = '-';
+    else if (c == '-' && dialect == Dialect::k17) c = kStoredHyphen;
+  }
+  return out;
+}
+
+void AppendPathText(const Datum& value, std::string& out) {
+  std::ranges::replace_copy(value.as_bytes(), std::back_inserter(out), kStoredHyphen, '-');
+}
 
 LtreeLabels LabelsOfPath(std::string_view path) { return path.empty() ? LtreeLabels() : SplitLabels(path, '.'); }
 
@@ -177,8 +207,8 @@ StatusOr<bool> MatchesLtxtquery(std::string_view path, std::string_view query) {
   });
 }
 
-const TypeForms kLtreeForms = FormsOfStandardText<ParseLtree>(true);
-const TypeForms kLqueryForms = FormsOfStandardText<ParseLquery>(false);
-const TypeForms kLtxtqueryForms = FormsOfStandardText<ParseLtxtquery>(false);
+const TypeForms kLtreeForms = FormsOfPathText<ParseLtree>(true);
+const TypeForms kLqueryForms = FormsOfPathText<ParseLquery>(false);
+const TypeForms kLtxtqueryForms = FormsOfPathText<ParseLtxtquery>(false);
 
 }  // namespace orrery::sql
