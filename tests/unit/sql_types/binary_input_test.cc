@@ -7,6 +7,7 @@
 
 #include "orrery/sql/types/client_text.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/stored_types.h"
 #include "orrery/sql/types/text_io.h"
 #include "orrery/sql/types/text_search.h"
 
@@ -41,9 +42,12 @@ TEST(BinaryInputTest, KeysAndValuesOfHstoreAreText) {
   }
 }
 
-TEST(BinaryInputTest, HstoreIsInTheEncodingOfTheClient) {
+TEST(BinaryInputTest, TextWithinValuesIsInTheEncodingOfTheClient) {
   const Encoding latin1 = FindEncoding("LATIN1").value_or(Encoding::kUtf8);
-  const std::pair<Oid, std::string_view> values[] = {{kHstore, "é=>é, k=>NULL"}, {kHstoreArray, "{é=>é}"}};
+  const std::pair<Oid, std::string_view> values[] = {
+      {kHstore, "é=>é, k=>NULL"},      {kHstoreArray, "{é=>é}"}, {kTsVector, "é:1,2A x yé"},
+      {kTsQuery, "!é:*B <2> (x | é)"}, {kLtree, "é.é"},          {kLquery, "é.*.é"},
+      {kLtxtquery, "é & !é"},          {kXmlType, "<é>x</é>"}};
   for (const auto& [type, text] : values) {
     const std::string utf8 = BinaryFormOf(type, text);
     const StatusOr<std::string> sent = RecodeBinary(type, utf8, latin1, TextDirection::kToClient);

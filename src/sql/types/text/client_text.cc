@@ -2,6 +2,8 @@
 
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/extension_types.h"
+#include "orrery/sql/types/stored_types.h"
+#include "orrery/sql/types/text_search.h"
 #include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
@@ -30,18 +32,25 @@ class Recoder {
     const Oid element = ElementTypeOf(type);
     if (!HasText(type) && !HasText(element)) return std::string(binary);
     std::string out;
-    ASSIGN_OR_RETURN(const bool whole, type == kHstore ? Pairs(binary, out)
-                                       : row           ? Row(binary, out)
-                                                       : Elements(element, binary, out));
+    ASSIGN_OR_RETURN(const bool whole, type == kHstore    ? Pairs(binary, out)
+                                       : HasLexemes(type) ? Lexemes(type, binary, out)
+                                       : row              ? Row(binary, out)
+                                                          : Elements(element, binary, out));
     return whole ? out : std::string(binary);
   }
 
  private:
-  static bool IsText(Oid type) { return IsStringType(type) || type == oid::kJson || FindEnum(type) != nullptr; }
+  static bool IsText(Oid type) {
+    return IsStringType(type) || type == oid::kJson || type == kXmlType || FindEnum(type) != nullptr;
+  }
   // A byte with a version, and text.
-  static bool IsVersioned(Oid type) { return type == oid::kJsonb || type == oid::kJsonpath; }
+  static bool IsVersioned(Oid type) {
+    return type == oid::kJsonb || type == oid::kJsonpath || type == kLtree || type == kLquery || type == kLtxtquery;
+  }
+  static bool HasLexemes(Oid type) { return type == kTsVector || type == kTsQuery; }
   static bool HasText(Oid type) {
-    return IsText(type) || IsVersioned(type) || type == kHstore || RepresentedAs(type) == oid::kRecord;
+    return IsText(type) || IsVersioned(type) || HasLexemes(type) || type == kHstore ||
+           RepresentedAs(type) == oid::kRecord;
   }
   StatusOr<std::string> String(std::string_view bytes) {
     if (direction_ == TextDirection::kFromClient) return DecodeText(bytes, client_);
@@ -71,6 +80,38 @@ class Recoder {
     if (rest.size() < 12 || LoadUint32(rest) > Array::kDimensionsMax) return false;
     const size_t header = 12 + size_t{8} * LoadUint32(rest);
     return Fields(element, header, rest, out);
+  }
+
+  static bool CopyBytes(size_t count, std::string_view& rest, std::string& out) {
+    if (count > rest.size()) return false;
+    out.append(rest.substr(0, count));
+    rest.remove_prefix(count);
+    return true;
+  }
+
+  // After their number, a tsvector has lexemes with their positions, and a tsquery has operators and flagged lexemes.
+  // A lexeme ends with a zero byte.
+  StatusOr<bool> Lexemes(Oid type, std::string_view rest, std::string& out) {
+    constexpr std::string_view kOperator = "\2", kPhraseOperator = "\2\4";
+    const bool is_query = type == kTsQuery;
+    if (!CopyBytes(4, rest, out)) return false;
+    while (!rest.empty()) {
+      if (is_query && rest.starts_with(kOperator)) {
+        if (!CopyBytes(rest.starts_with(kPhraseOperator) ? 4 : 2, rest, out)) return false;
+        continue;
+      }
+      if (is_query && !CopyBytes(3, rest, out)) return false;
+      const size_t end = rest.find('\0');
+      if (end == std::string_view::npos) return false;
+      ASSIGN_OR_RETURN(const std::string lexeme, String(rest.substr(0, end)));
+      out.append(lexeme).push_back('\0');
+      rest.remove_prefix(end + 1);
+      if (is_query) continue;
+      if (rest.size() < 2) return false;
+      const size_t positions = size_t(uint8_t(rest[0])) << 8 | uint8_t(rest[1]);
+      if (!CopyBytes(2 + 2 * positions, rest, out)) return false;
+    }
+    return true;
   }
 
   // Of an hstore: their number, and then keys and values.
