@@ -31,6 +31,12 @@ const UCollator* CollatorOf(const CollationRules& rules) {
   UErrorCode status = U_ZERO_ERROR;
   UCollator* const opened = ucol_open(rules.collation.locale.c_str(), &status);
   ORRERY_ASSERT(U_SUCCESS(status) && opened != nullptr, "ICU has rules for a locale that it has had before");
+  const auto has = [&](UColAttribute name, UColAttributeValue value) {
+    return ucol_getAttribute(opened, name, &status) == value;
+  };
+  rules.compares_keys.store(has(UCOL_ALTERNATE_HANDLING, UCOL_SHIFTED) || has(UCOL_FRENCH_COLLATION, UCOL_ON) ||
+                                has(UCOL_STRENGTH, UCOL_IDENTICAL),
+                            std::memory_order_relaxed);
   if (rules.collator.compare_exchange_strong(known, opened, std::memory_order_acq_rel)) return opened;
   ucol_close(opened);  // another thread was quicker
   return known;
@@ -120,27 +126,7 @@ std::string CollationVersion(Oid collation) {
 
 namespace {
 
-// By ICU's rules, and where they see no difference by the bytes.
-std::strong_ordering CompareByRules(const CollationRules& rules, std::string_view a, std::string_view b) {
-  if (a == b) return std::strong_ordering::equal;
-  const UCollator* const collator = CollatorOf(rules);
-  std::string left_buffer, right_buffer;
-  const std::string_view left = WithShortMarkRuns(collator, a, left_buffer);
-  const std::string_view right = WithShortMarkRuns(collator, b, right_buffer);
-  UErrorCode status = U_ZERO_ERROR;
-  const UCollationResult order =
-      ucol_strcollUTF8(collator, left.data(), int32_t(left.size()), right.data(), int32_t(right.size()), &status);
-  if (U_SUCCESS(status) && order != UCOL_EQUAL)
-    return order == UCOL_LESS ? std::strong_ordering::less : std::strong_ordering::greater;
-  return rules.collation.nondeterministic ? std::strong_ordering::equal : a.compare(b) <=> 0;
-}
-
-}  // namespace
-
-void AppendSortKey(Oid collation, std::string_view text, std::string& out) {
-  const CollationRules* const rules = FindRules(collation);
-  ORRERY_ASSERT(rules != nullptr, "a collation is registered before keys are made by it");
-  const UCollator* const collator = CollatorOf(*rules);
+void AppendKeyOf(const UCollator* collator, std::string_view text, std::string& out) {
   std::string buffer;
   const Utf16 units = ToUtf16(WithShortMarkRuns(collator, text, buffer));
   const size_t begin = out.size();
@@ -155,6 +141,41 @@ void AppendSortKey(Oid collation, std::string_view text, std::string& out) {
     out.pop_back();  // a zero
     return;
   }
+}
+
+// The result is the order of the sort keys, on which indexes and hashes rely. ICU's direct comparison skips a common
+// prefix, and under some options then weighs the marks that follow it differently.
+std::strong_ordering CompareByIcu(const CollationRules& rules, std::string_view a, std::string_view b) {
+  const UCollator* const collator = CollatorOf(rules);
+  const auto is_ascii = [](char c) { return uint8_t(c) < 0x80; };
+  std::string left_buffer, right_buffer;
+  if (rules.compares_keys.load(std::memory_order_relaxed) &&
+      !(std::ranges::all_of(a, is_ascii) && std::ranges::all_of(b, is_ascii))) {
+    AppendKeyOf(collator, a, left_buffer);
+    AppendKeyOf(collator, b, right_buffer);
+    return left_buffer.compare(right_buffer) <=> 0;
+  }
+  const std::string_view left = WithShortMarkRuns(collator, a, left_buffer);
+  const std::string_view right = WithShortMarkRuns(collator, b, right_buffer);
+  UErrorCode status = U_ZERO_ERROR;
+  const UCollationResult order =
+      ucol_strcollUTF8(collator, left.data(), int32_t(left.size()), right.data(), int32_t(right.size()), &status);
+  return U_SUCCESS(status) ? int(order) <=> 0 : std::strong_ordering::equal;
+}
+
+// By ICU's rules, and where they see no difference by the bytes.
+std::strong_ordering CompareByRules(const CollationRules& rules, std::string_view a, std::string_view b) {
+  if (a == b) return std::strong_ordering::equal;
+  const std::strong_ordering order = CompareByIcu(rules, a, b);
+  return std::is_neq(order) || rules.collation.nondeterministic ? order : a.compare(b) <=> 0;
+}
+
+}  // namespace
+
+void AppendSortKey(Oid collation, std::string_view text, std::string& out) {
+  const CollationRules* const rules = FindRules(collation);
+  ORRERY_ASSERT(rules != nullptr, "a collation is registered before keys are made by it");
+  AppendKeyOf(CollatorOf(*rules), text, out);
 }
 
 std::string ComparedText(Oid plain_type, std::string_view text) {

@@ -13,6 +13,7 @@ struct CollationRules {
   explicit CollationRules(const Collation& c) : collation(c) {}
   Collation collation;
   mutable std::atomic<UCollator*> collator{nullptr};  // constant once it is there; null: nobody has asked yet
+  mutable std::atomic<bool> compares_keys{false};  // set before `collator`: ICU's own comparison can differ from them
 };
 
 // Null for one that nobody has registered.
