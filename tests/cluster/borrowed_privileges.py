@@ -151,6 +151,11 @@ def the_past(node: LoneNode) -> None:
     succeeds(node.psql(statistics, user="revoked"), "0")
     succeeds(node.psql("ALTER TABLE people ENABLE ROW LEVEL SECURITY"))
     succeeds(node.psql(statistics, user="earlier"), "0")
+    succeeds(node.psql("CREATE SCHEMA sealed; ALTER TABLE people DISABLE ROW LEVEL SECURITY; "
+                       "ALTER TABLE people SET SCHEMA sealed"))
+    fails(node.psql(f"SELECT ssn FROM people {past}", user="earlier"), "permission denied")
+    succeeds(node.psql("GRANT USAGE ON SCHEMA sealed TO earlier"))
+    succeeds(node.psql(f"SELECT ssn FROM people {past}", user="earlier"), "n3")
 
 
 def past_definitions(node: LoneNode) -> None:

@@ -131,6 +131,7 @@ class PastCatalog final : public CatalogTxn {
     const bool is_given_up =
         then.kind != RelationKind::kView && (!now.table || now.table->descriptor.storage != then.storage);
     if (is_given_up && !last_known_) RETURN_IF_ERROR(HoldStorage(context, then, now.table != nullptr));
+    if (now.table && now.table->descriptor.schema != then.schema) moved_to_[id] = now.table->descriptor.schema;
     now.table ? AdoptPresent(now.table->descriptor, then) : LeaveToOwner(then);
     if (is_given_up) then.indexes.clear();  // one that was dropped before has been erased by itself
     ASSIGN_OR_RETURN(std::string schema, NameOfSchema(context, then.schema));
@@ -250,7 +251,9 @@ class PastCatalog final : public CatalogTxn {
   }
 
   StatusOr<bool> MayUse(const runtime::Context& context, std::string_view schema) {
-    const DescriptorId id = present_->FindSchema(schema);
+    return MayUse(context, present_->FindSchema(schema));
+  }
+  StatusOr<bool> MayUse(const runtime::Context& context, DescriptorId id) {
     if (role_ == kRoleOid || !id || IsTemporary(id)) return true;
     ASSIGN_OR_RETURN(const AccessPtr access, FindPresentAccess(context));
     return access->descriptor().schemas.empty() || (SchemaPrivileges(*access, role_, id).held & privilege::kUsage) != 0;
@@ -291,7 +294,13 @@ class PastCatalog final : public CatalogTxn {
     NamespaceRecord record;
     RETURN_IF_ERROR(wire::Decode(*bytes, record));
     if (record.table) return TableUse{};  // an index
-    return FindTableById(context, record.id);
+    ASSIGN_OR_RETURN(TableUse use, FindTableById(context, record.id));
+    // A former name must not lead into a schema that the role cannot use.
+    if (const auto moved = moved_to_.find(record.id); moved != moved_to_.end()) {
+      ASSIGN_OR_RETURN(const bool may_use, MayUse(context, moved->second));
+      if (!may_use) return PermissionDenied("table", name);
+    }
+    return use;
   }
 
   const std::unique_ptr<CatalogTxn> present_;
@@ -303,6 +312,7 @@ class PastCatalog final : public CatalogTxn {
   AccessPtr access_;
   RoleId role_ = kRoleOid;
   std::vector<TablePtr> found_;
+  std::map<DescriptorId, DescriptorId> moved_to_;  // the present schema of those that had another
 };
 
 }  // namespace
