@@ -65,6 +65,7 @@ def test(run):
         expect(two, "INSERT INTO log DEFAULT VALUES RETURNING id > 1000000", "t")
         expect(two, "SELECT count(*) FROM orrery.index_faults", "0")
         databases.fails(two, "SET ROLE ann; SELECT orrery.standby('status')", "42501")
+        databases.fails(two, "SELECT orrery.standby('rejoin', '')", "55000")  # without a URL, it connects nowhere
 
 
 run_module.main(test, "standby_steps", 180)

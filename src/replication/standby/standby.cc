@@ -172,6 +172,7 @@ class StandbyCommand {
   StatusOr<nlohmann::json> CallPeer(const std::string& connection, const char* command,
                                     const std::string& argument = "") const {
     if (!connect_) return UnsupportedError("a connection from this node");
+    if (connection.empty()) return StandbyRefusal("the URL of the other cluster is missing");  // libpq has a default
     const runtime::Context limited = context_.WithTimeout(10s);
     ASSIGN_OR_RETURN(const auto server, connect_(limited, {connection, "standby"}));
     ASSIGN_OR_RETURN(const std::string text, server->Value(limited, "SELECT orrery.standby(" + QuotedText(command) +
