@@ -231,6 +231,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
       std::all_of(batch.requests.begin(), batch.requests.end(), IsTakenForGranted)) {
     // As locks that were lost at once (B44). They are no anchor: that is better where the transaction writes.
     NoteLocked(batch, ++last_sequence_);
+    checks_.set_lock_timeout(batch.lock_timeout);
     for (const Request& request : batch.requests) {
       if (Planted(PlantedBug::kForgetsConfirmation)) break;
       buffer_.NoteConfirmed(std::get<GetRequest>(request).key, last_sequence_);
@@ -297,6 +298,7 @@ void TxnCoordinator::AppendBuffered(std::vector<Request>& out) const {
 // Sends what waits, as intents. Nothing is buffered from then on, except after ExpectManyWrites.
 Status TxnCoordinator::Flush(const runtime::Context& context) {
   Batch batch;
+  batch.lock_timeout = checks_.lock_timeout();  // a parent that was taken for granted is locked only now
   AppendBuffered(batch.requests);
   if (Planted(PlantedBug::kLosesEntries)) {
     std::erase_if(batch.requests, [](const Request& request) { return IsEntry(request) && WrittenBy(request).value; });
