@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/base/quoting.h"
 #include "orrery/sql/catalog/restore.h"
 
@@ -42,7 +43,7 @@ StatusOr<std::vector<RehearsalCheck>> ReadChecks(std::string_view json) {
     RehearsalCheck& check = checks.emplace_back(RehearsalCheck{.query = query, .answer = {}});
     if (answer.is_string()) check.answer = answer.get<std::string>();
     else if (answer.is_boolean()) check.answer = answer.get<bool>() ? "t" : "f";
-    else if (!answer.is_null()) check.answer = answer.dump();
+    else if (!answer.is_null()) check.answer = DumpJson(answer);
   }
   return checks;
 }

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::checker {
 namespace {
@@ -33,9 +34,7 @@ constexpr VerbForm kVerbForms[] = {
 static_assert(std::size(kVerbForms) == size_t(Verb::kDraw) + 1);
 constexpr std::string_view kOutcomeTypes[] = {"ok", "fail", "info"};
 
-void WriteLine(const Json& line, std::ostream& out) {
-  out << line.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
-}
+void WriteLine(const Json& line, std::ostream& out) { out << DumpJson(line) << '\n'; }
 
 Json EncodeOperation(const Operation& operation, size_t number, bool is_completion) {
   Json steps = Json::array();

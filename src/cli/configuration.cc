@@ -11,6 +11,7 @@
 #include <regex>
 
 #include "cli/suggest.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -228,7 +229,7 @@ std::string SettingsJson(const std::vector<Setting>& settings) {
   for (const Setting& s : settings) {
     all.push_back({{"name", s.name}, {"value", s.value}, {"origin", kOrigins[size_t(s.origin)]}, {"where", s.where}});
   }
-  return nlohmann::json{{"settings", all}}.dump(2) + "\n";
+  return DumpJson(nlohmann::json{{"settings", all}}, 2) + "\n";
 }
 
 }  // namespace orrery::cli

@@ -22,6 +22,7 @@
 #include "cli/local_backups.h"
 #include "cli/operation/terminal_text.h"
 #include "cli/verify/receipt.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -144,7 +145,7 @@ Json BackupToJson(const BackupReport& report) {
 }
 
 int Print(const Json& json) {
-  std::printf("%s\n", json.dump(2, ' ', false, Json::error_handler_t::replace).c_str());
+  std::printf("%s\n", DumpJson(json, 2).c_str());
   return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "cli/dbctl.h"
 #include "cli/dbctl_account.h"
 #include "cli/operation/operation.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/runtime/certificate_authority.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "server/security/certificate_desk.h"
@@ -118,7 +119,7 @@ int PrintMade(const CertSettings& settings, const std::string& path, const std::
   if (settings.format == "json") {
     std::printf(
         "%s\n",
-        nlohmann::json{{"certificate", path + ".crt"}, {"key", path + ".key"}, {"expires", expires}}.dump().c_str());
+        DumpJson(nlohmann::json{{"certificate", path + ".crt"}, {"key", path + ".key"}, {"expires", expires}}).c_str());
   } else {
     std::printf("Created %s.crt and %s.key, valid until %s.\n", path.c_str(), path.c_str(), expires.c_str());
   }
@@ -245,7 +246,7 @@ int Show(const CertSettings& settings) {
     std::printf("%-24s %-9s %-21s %s%s\n", name.c_str(), NameOf(facts.kind), expires.c_str(), whom.c_str(),
                 facts.life.to_s <= files.now_s() ? " (expired)" : "");
   }
-  if (settings.format == "json") std::printf("%s\n", all.dump().c_str());
+  if (settings.format == "json") std::printf("%s\n", DumpJson(all).c_str());
   return status;
 }
 
@@ -263,7 +264,7 @@ int CreateToken(const CertSettings& settings, uint64_t hours) {
   }
   if (settings.format == "json") {
     std::printf("%s\n",
-                nlohmann::json{{"token", token->ToString()}, {"expires", DateText(expires_at_s)}}.dump().c_str());
+                DumpJson(nlohmann::json{{"token", token->ToString()}, {"expires", DateText(expires_at_s)}}).c_str());
   } else {
     std::printf("%s\n", token->ToString().c_str());
   }

@@ -12,6 +12,7 @@
 #include "cli/dbctl.h"
 #include "cli/operation/terminal_text.h"
 #include "cli/table_printer.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/monitoring/alerts.h"
 #include "server/administration.h"
 
@@ -79,7 +80,7 @@ int RunCapacity(const Settings& settings) {
   if (!report.ok()) return Fail(report.status());
   const nlohmann::json &nodes = (*report)["nodes"], zones = ZoneCapacities(nodes);
   if (settings.format == "json") {
-    std::puts(nlohmann::json{{"nodes", nodes}, {"zones", zones}}.dump(2).c_str());
+    std::puts(DumpJson(nlohmann::json{{"nodes", nodes}, {"zones", zones}}, 2).c_str());
     return 0;
   }
   TablePrinter printer(settings.format);
@@ -92,7 +93,7 @@ int RunCapacity(const Settings& settings) {
   for (const nlohmann::json* const list : {&nodes, &zones}) {
     for (nlohmann::json item : *list) {
       v1::Row row;
-      *row.add_values() = TextValue(item.contains("node") ? item["node"].dump() : "all");
+      *row.add_values() = TextValue(item.contains("node") ? DumpJson(item["node"]) : "all");
       *row.add_values() = TextValue(item.value("locality", ""));
       for (const auto& [field, unit] : kUnits) {
         char text[32] = "-";
@@ -117,7 +118,7 @@ void PrintAlertRules(const std::string& format) {
                      {"seconds", rule.seconds},
                      {"severity", rule.is_critical ? "critical" : "warning"}});
   }
-  std::fputs((format == "json" ? rules.dump(2) + "\n" : monitoring::PrometheusRules()).c_str(), stdout);
+  std::fputs((format == "json" ? DumpJson(rules, 2) + "\n" : monitoring::PrometheusRules()).c_str(), stdout);
 }
 
 }  // namespace
@@ -134,7 +135,7 @@ std::string WithVerdict(const Settings& settings, const std::string& object) {
   auto json = nlohmann::ordered_json::parse(object);
   json["doctor"] = {{"status", report.ok() ? report->value("status", "") : "unknown"},
                     {"summary", report.ok() ? report->value("summary", "") : std::string(report.status().message())}};
-  return json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace);
+  return DumpJson(json, 2);
 }
 
 void AddMonitoringCommands(CLI::App& app) {

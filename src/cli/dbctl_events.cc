@@ -9,6 +9,7 @@
 
 #include "cli/dbctl.h"
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/server/event_messages.h"
 
 namespace orrery::cli {
@@ -56,9 +57,7 @@ void PrintJson(const server::EventListResponse& answer) {
                       {"cause", event.cause.empty() ? Json() : Json(event.cause)},
                       {"evidence", Json::parse(event.evidence, nullptr, false)}});
   }
-  std::printf("%s\n", Json{{"events", events}, {"missing", answer.missing}}
-                          .dump(2, ' ', false, Json::error_handler_t::replace)
-                          .c_str());
+  std::printf("%s\n", DumpJson(Json{{"events", events}, {"missing", answer.missing}}, 2).c_str());
 }
 
 int Events(const Settings& settings, const std::string& since) {

@@ -23,6 +23,7 @@
 #include "cli/table_file/json_lines.h"
 #include "cli/table_file/load.h"
 #include "cli/table_file/workbook.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -221,7 +222,7 @@ void Tell(const ImportSettings& settings, const std::string& description, const 
     }
     out["title"] = nlohmann::ordered_json::array();
     for (const TitleLine& title : file.title) out["title"].push_back({{"line", title.line}, {"text", title.text}});
-    std::printf("%s\n", out.dump().c_str());
+    std::printf("%s\n", DumpJson(out).c_str());
     return;
   }
   std::printf("%s: %s%s%s\n", settings.file.c_str(), description.c_str(),

@@ -13,6 +13,7 @@
 #include "cli/operation/operation.h"
 #include "cli/operation/terminal_text.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/kv/api/cluster_version.h"
 #include "orrery/kv/api/range_admin.h"
 #include "orrery/server/admin_messages.h"
@@ -75,7 +76,7 @@ int ListHotRanges(const Settings& settings, size_t limit) {
                 ToString(range.leaseholder).c_str(), range.requests_per_second, range.writes_per_second,
                 100 * range.hot_key_share, key.c_str());
   }
-  if (is_json) std::puts(rows.dump(2).c_str());
+  if (is_json) std::puts(DumpJson(rows, 2).c_str());
   return 0;
 }
 
@@ -123,7 +124,7 @@ int CheckUpgrade(const Settings& settings) {
                                      {"target", kv::kNewestClusterVersion}, {"held", nullptr},
                                      {"nodes_to_upgrade", older},           {"obstacles", obstacles}};
     if (knows_hold) report["held"] = upgrade.held;
-    std::puts(report.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+    std::puts(DumpJson(report, 2).c_str());
     return obstacles.empty() ? 0 : 1;
   }
   std::printf("The cluster is %sat version %u, and this release supports version %u.\n", upgrade.held ? "held " : "",

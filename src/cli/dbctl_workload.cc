@@ -11,6 +11,7 @@
 #include "cli/faults/load_run.h"
 #include "cli/faults/server_connection.h"
 #include "cli/workload_options.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/checker/judge.h"
 
 namespace orrery::cli {
@@ -119,7 +120,7 @@ Status CheckWorkload(const runtime::Context& context, const WorkloadSettings& s)
     std::fflush(stdout);
   }
   report["passed"] = violated == 0;
-  if (s.format == "json") std::puts(report.dump(2).c_str());
+  if (s.format == "json") std::puts(DumpJson(report, 2).c_str());
   return violated == 0 ? OkStatus() : DataLossError(CountText(violated, "invariant") + " violated");
 }
 

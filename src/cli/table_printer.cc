@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/base/quoting.h"
 
 namespace orrery::cli {
@@ -93,8 +94,7 @@ void TablePrinter::Add(const v1::Row& row) {
   if (form_ == Form::kJson) {
     Json object = Json::object();
     for (int i = 0; i < row.values_size(); ++i) object[names_[size_t(i)]] = JsonOf(row.values(i));
-    std::printf("%s\n  %s", count_ == 1 ? "" : ",",
-                object.dump(-1, ' ', false, Json::error_handler_t::replace).c_str());
+    std::printf("%s\n  %s", count_ == 1 ? "" : ",", DumpJson(object).c_str());
     return;
   }
   std::vector<std::string> cells;

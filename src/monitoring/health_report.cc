@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <nlohmann/json.hpp>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "orrery/monitoring/json_text.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/monitoring/monitor.h"
 
 namespace orrery::monitoring {
@@ -177,15 +178,15 @@ std::string HealthReport(const runtime::Context& context, Monitor& monitor, Dura
                                         : "Some data is unavailable, because its ranges have lost their quorum. ") +
               summary;
   }
-  return JsonText({{"cluster", parts.cluster_id},
-                   {"node", parts.self.node.value()},
-                   {"time", Duration(context.runtime().clock().WallNowNs()) / 1s},
-                   {"status", is_healthy    ? "healthy"
-                              : is_critical ? "critical"
-                                            : "warning"},
-                   {"summary", summary},
-                   {"nodes", nodes},
-                   {"alerts", alerts}});
+  return DumpJson(nlohmann::json{{"cluster", parts.cluster_id},
+                                 {"node", parts.self.node.value()},
+                                 {"time", Duration(context.runtime().clock().WallNowNs()) / 1s},
+                                 {"status", is_healthy    ? "healthy"
+                                            : is_critical ? "critical"
+                                                          : "warning"},
+                                 {"summary", summary},
+                                 {"nodes", nodes},
+                                 {"alerts", alerts}});
 }
 
 std::string HistoryReport(const runtime::Context& context, Monitor& monitor, const HistoryQuery& query) {
@@ -199,14 +200,14 @@ std::string HistoryReport(const runtime::Context& context, Monitor& monitor, con
                      {"values", series.values}});
     }
   }
-  return JsonText(all);
+  return DumpJson(all);
 }
 
 std::string AlertNotification(const MonitorSources& sources, const Alert& alert) {
   nlohmann::json json = AlertJson(sources, alert);
   json["cluster"] = sources.parts().cluster_id;
   json["text"] = (alert.resolved == 0 ? "OrreryDB: " : "OrreryDB, resolved: ") + alert.summary;  // for chat services
-  return JsonText(json);
+  return DumpJson(json);
 }
 
 }  // namespace orrery::monitoring

@@ -1,11 +1,12 @@
 #include <algorithm>
 #include <cmath>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/kv/api/keys.h"
-#include "orrery/monitoring/json_text.h"
 #include "orrery/monitoring/monitor_views.h"
 #include "orrery/sql/catalog/table_locks.h"
 #include "orrery/sql/types/text_io.h"
@@ -57,7 +58,7 @@ sql::Datum PlanJson(const std::vector<sql::PlanStep>& steps) {
                         {"ms", double(step.time_ns) / 1e6},
                         {"bytes_spilled", step.bytes_spilled}});
   }
-  return cell::Text(JsonText(list));
+  return cell::Text(DumpJson(list));
 }
 
 Status FillPgStatStatements(ViewRead& read) {

@@ -1,11 +1,12 @@
 #include "monitoring/trace_export.h"
 
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "orrery/base/hash.h"
-#include "orrery/monitoring/json_text.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::monitoring {
 namespace {
@@ -66,7 +67,7 @@ std::string EncodeTraces(const StatusParts& node, const sql::StatementStatistics
     const std::string trace = SpanId(Hash64(execution, 1)) + SpanId(Hash64(execution, 2));
     if (traces.insert(trace).second) AddSpansOfRun(trace, run, texts[run.key], source["scopeSpans"][0]["spans"]);
   }
-  return JsonText(request);
+  return DumpJson(request);
 }
 
 }  // namespace orrery::monitoring

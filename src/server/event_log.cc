@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::server {
 namespace {
@@ -20,7 +21,7 @@ constexpr uint64_t kFileBytesSpare = uint64_t{256} << 10;  // grown by it, the f
 constexpr size_t kChecksumDigits = 16;
 
 // Damaged text costs characters, not the event.
-std::string Dump(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
+std::string Dump(const Json& json) { return DumpJson(json); }
 
 // What SQL and JSON take for text, and not endless.
 std::string Clean(std::string_view text) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "orrery/base/json_dump.h"
 #include "server/api/public_status.h"
 #include "server/health/caught_up.h"
 #include "server/node.h"
@@ -41,7 +42,7 @@ HttpResponse NodeImpl::Readiness() {
     if (std::exchange(ready, false) || conditions.size() == 1) reason = shown;
   }
   return {ready ? 200 : 503, "application/json",
-          nlohmann::json{{"ready", ready}, {"reason", reason}, {"conditions", conditions}}.dump() + "\n"};
+          DumpJson(nlohmann::json{{"ready", ready}, {"reason", reason}, {"conditions", conditions}}) + "\n"};
 }
 
 HttpResponse NodeImpl::ShowRanges(const runtime::Context& context, const HttpRequest& request) {
@@ -80,7 +81,7 @@ void NodeImpl::RegisterHttp() {
     const size_t behind = progress->CountBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
     if (behind > 0) {
       const nlohmann::json body{{"ready", false}, {"reason", "replicas are catching up"}, {"ranges", behind}};
-      return HttpResponse{503, "application/json", body.dump() + "\n"};
+      return HttpResponse{503, "application/json", DumpJson(body) + "\n"};
     }
     progress->is_complete = true;
     return Readiness();

@@ -11,6 +11,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "orrery/base/json_dump.h"
 #include "orrery/base/knobs.h"
 #include "simulator/fault_effects.h"
 #include "simulator/run.h"
@@ -63,8 +64,7 @@ std::string ReplayCommand(const SimSettings& s, uint64_t seed) {
   if (s.spread) command += " --spread";
   if (s.cpus > 0) command += " --cpus=" + std::to_string(s.cpus);
   if (s.pace_ms > 0) command += " --pace=" + std::to_string(s.pace_ms);
-  if (s.duration_s != SimSettings().duration_s)
-    command += " --duration=" + nlohmann::json(s.duration_s).dump();
+  if (s.duration_s != SimSettings().duration_s) command += " --duration=" + DumpJson(nlohmann::json(s.duration_s));
   if (s.nemesis != SimSettings().nemesis) command += " --nemesis=" + s.nemesis;
   if (s.knobs != SimSettings().knobs) command += " --knobs=" + s.knobs;
   if (!s.plant.empty()) command += " --plant=" + s.plant;
@@ -134,7 +134,7 @@ void PrintJson(const SimSettings& s, uint64_t seed, const RunResult& result) {
                                        {"virtual_ms", result.virtual_time.count() / 1'000'000},
                                        {"counts", result.report.counts()},
                                        {"violations", violations}};
-  std::printf("%s\n", line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+  std::printf("%s\n", DumpJson(line).c_str());
 }
 
 void PrintText(const SimSettings& s, uint64_t seed, const RunResult& result, bool verbose) {

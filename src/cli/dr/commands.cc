@@ -8,6 +8,7 @@
 #include "cli/faults/drill.h"
 #include "cli/faults/interruptible.h"
 #include "cli/operation/operation.h"
+#include "orrery/base/json_dump.h"
 #include "server/administration.h"
 #include "server/inheritance.h"
 
@@ -17,7 +18,7 @@ namespace {
 Status ShowAssessment(const Settings& settings, const DrOptions& options) {
   ASSIGN_OR_RETURN(const Assessment assessment, Assess(settings, options));
   if (settings.format != "json") PrintAssessment(assessment);
-  else std::puts(assessment.json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+  else std::puts(DumpJson(assessment.json, 2).c_str());
   return assessment.archive_error;
 }
 
@@ -42,7 +43,7 @@ Status ShowDrill(const runtime::Context& context, LocalClusterOptions cluster, c
     std::printf("Loss of %s: %zu of %zu acknowledged orders lost, from the last %.2f s; serving again after %.1f s.\n",
                 result.disaster.c_str(), result.orders_lost, result.orders, lost, outage);
   }
-  std::puts(format == "json" ? json.dump(2).c_str() : "All invariants held, and a lost node could not rejoin.");
+  std::puts(format == "json" ? DumpJson(json, 2).c_str() : "All invariants held, and a lost node could not rejoin.");
   return OkStatus();
 }
 
@@ -54,7 +55,7 @@ int ShowInheritance(const Settings& settings, const server::InheritanceRequest& 
     return Fail(asked);
   if (settings.format == "json") {
     const nlohmann::ordered_json json{{"state", state}, {"items", response.items}};
-    std::puts(json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
+    std::puts(DumpJson(json, 2).c_str());
     return 0;
   }
   for (const std::string& item : response.items) std::printf("%s: %s\n", state, item.c_str());

@@ -12,6 +12,7 @@
 #include "cli/operation/operation.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/server/admin_messages.h"
 #include "orrery/v1/sql.pb.h"
 #include "server/cluster_id.h"
@@ -209,9 +210,7 @@ class Recovery {
     return json;
   }
 
-  static std::string Dump(const nlohmann::ordered_json& json) {
-    return json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
-  }
+  static std::string Dump(const nlohmann::ordered_json& json) { return DumpJson(json, 2) + "\n"; }
 
   Status PrintJson() const {
     return std::fputs(Dump(Describe()).c_str(), stdout) >= 0 ? OkStatus() : InternalError("cannot print");

@@ -7,6 +7,7 @@
 
 #include "cli/faults/fault_types.h"
 #include "cli/faults/interruptible.h"
+#include "orrery/base/json_dump.h"
 #include "server/administration.h"
 
 namespace orrery::cli {
@@ -43,7 +44,8 @@ Status CheckDoctorDuringFault(LocalCluster& cluster, const std::vector<int>& nod
 Status CheckDoctorAfterFault(LocalCluster& cluster) {
   ASSIGN_OR_RETURN(nlohmann::json report, AskDoctor(cluster, 1));
   for (nlohmann::json& node : report["nodes"])
-    if (node["state"] != "live") return UnavailableError("node " + node["node"].dump() + " is " + node["state"].dump());
+    if (node["state"] != "live")
+      return UnavailableError("node " + DumpJson(node["node"]) + " is " + DumpJson(node["state"]));
   for (nlohmann::json& alert : report["alerts"]) {
     const std::string name = alert.value("alert", "");
     const bool is_outage = name == "node_dead" || name == "network_partition" || name.starts_with("ranges_") ||

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/faults/interruptible.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/json_dump.h"
 #include "server/administration.h"
 
 namespace orrery::cli {
@@ -104,7 +105,7 @@ class GameDay {
 
   void Say(const char* event, const std::string& text, nlohmann::json fields = nlohmann::json::object()) const {
     fields.update({{"event", event}, {"text", text}});
-    std::puts((options_.prints_json ? fields.dump() : text).c_str());
+    std::puts((options_.prints_json ? DumpJson(fields) : text).c_str());
     std::fflush(stdout);
   }
 

@@ -10,6 +10,7 @@
 #include "cli/faults/interruptible.h"
 #include "cli/faults/server_connection.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -138,7 +139,7 @@ std::string LoadJson(const WorkloadResult& result) {
   for (const auto& [sqlstate, error] : result.errors) {
     json["errors"][sqlstate] = {{"count", error.count}, {"first_message", error.first_message}};
   }
-  return json.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return DumpJson(json, 2) + "\n";
 }
 
 }  // namespace orrery::cli

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -137,7 +138,7 @@ std::string JsonReport(const checker::History& history, const checker::Judgement
                                 {"verified", !fault.evidence.empty()},
                                 {"effect", EffectText(fault)}});
   }
-  return report.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return DumpJson(report, 2) + "\n";
 }
 
 }  // namespace orrery::cli

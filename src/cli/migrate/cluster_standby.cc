@@ -13,6 +13,7 @@
 #include "cli/faults/interruptible.h"
 #include "cli/migrate/migration.h"
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/base/quoting.h"
 
 namespace orrery::cli {
@@ -60,7 +61,8 @@ class StandbyTool {
 
   Status Show() {
     ASSIGN_OR_RETURN(Json status, Call(standby_, "status"));
-    if (status["role"] != "standby") return Print(status, "The role of the cluster is " + status["role"].dump() + ".");
+    if (status["role"] != "standby")
+      return Print(status, "The role of the cluster is " + DumpJson(status["role"]) + ".");
     if (const Status reached = Call(standby_, "probe").status(); !reached.ok()) {
       status["url_error"] = reached.message();
       ReportStep("warning: the stored URL of the primary does not work: " + std::string(reached.message()));
@@ -68,15 +70,15 @@ class StandbyTool {
     if (status["lag_s"].is_number() && status["lag_s"] > 3) RETURN_IF_ERROR(ShowLongReaders(status));
     const std::string lag = status["lag_s"].is_null() ? "The first copy is not complete."
                                                       : "It is " + Seconds(status["lag_s"]) + " behind.";
-    return Print(status, "The state of the standby is " + status["state"].dump() + ". " + lag);
+    return Print(status, "The state of the standby is " + DumpJson(status["state"]) + ". " + lag);
   }
 
   Status Compare() {
     ReportStep("reading both clusters");
     ASSIGN_OR_RETURN(Json result, Call(standby_, "compare"));
     if (result["different"].empty())
-      return Print(result, "The standby equals the primary: " + result["keys"].dump() + " keys.");
-    RETURN_IF_ERROR(Print(result, "These differ: " + result["different"].dump()));
+      return Print(result, "The standby equals the primary: " + DumpJson(result["keys"]) + " keys.");
+    RETURN_IF_ERROR(Print(result, "These differ: " + DumpJson(result["different"])));
     return DataLossError("the standby differs from the primary");
   }
 
@@ -135,7 +137,7 @@ class StandbyTool {
       return FailedPreconditionError("--fence needs a standby that runs this release");
     const bool fences = can_fence && options_.fences.value_or(sign.empty() && successor.empty());
     const std::string margin = std::to_string(options_.sequence_margin), duties = is_standby ? NoteDuties(fences) : "";
-    const std::string argument = fences ? Json{{"margin", margin}, {"fences", true}}.dump() : margin;
+    const std::string argument = fences ? DumpJson(Json{{"margin", margin}, {"fences", true}}) : margin;
     if (!fences && of_standby_["role"] != "frozen")
       ReportStep("warning: the other cluster is not fenced: keep applications away from it");
     const bool fences_first = fences && (probed.ok() || !sign.empty());
@@ -163,7 +165,7 @@ class StandbyTool {
     ASSIGN_OR_RETURN(const std::string url, CheckPeerUrl(standby_, options_.primary, of_primary_));
     RETURN_IF_ERROR(CheckTablesOfPrimary());
     ReportStep("Looking for commits that the primary lacks");
-    ASSIGN_OR_RETURN(Json lost, Call(standby_, "rejoin", Json{{"url", url}}.dump()));
+    ASSIGN_OR_RETURN(Json lost, Call(standby_, "rejoin", DumpJson(Json{{"url", url}})));
     NoteLosses(lost);
     if (!operation_.left_behind().empty() && !options_.is_forced && !options_.is_dry_run) {
       for (const std::string& item : operation_.left_behind()) ReportStep("Only the former primary has " + item);
@@ -173,7 +175,7 @@ class StandbyTool {
     }
     const auto rewind = [&]() -> Status {
       ASSIGN_OR_RETURN(lost, Call(standby_, "rejoin",
-                                  Json{{"url", url}, {"applies", true}, {"discards", options_.is_forced}}.dump()));
+                                  DumpJson(Json{{"url", url}, {"applies", true}, {"discards", options_.is_forced}})));
       return OkStatus();
     };
     operation_.Add({.title = "Fence the former primary, compare the common state, and undo the later commits",
@@ -207,10 +209,10 @@ class StandbyTool {
     return result;
   }
 
-  static std::string Seconds(double seconds) { return Json(double(int64_t(seconds * 10)) / 10).dump() + " s"; }
+  static std::string Seconds(double seconds) { return DumpJson(Json(double(int64_t(seconds * 10)) / 10)) + " s"; }
   Status Pause() const { return context_.runtime().scheduler().SleepFor(context_, 100ms); }
   Status Print(const Json& json, const std::string& text) const {
-    std::puts((options_.format == "json" ? json.dump() : ForTerminal(text)).c_str());
+    std::puts((options_.format == "json" ? DumpJson(json) : ForTerminal(text)).c_str());
     return OkStatus();
   }
 
@@ -279,9 +281,9 @@ class StandbyTool {
 
   void NoteLosses(Json& lost) {
     for (Json& table : lost["tables"]) {
-      operation_.LeaveBehind(absl::StrCat(table["inserted"].dump(), " inserted, ", table["updated"].dump(),
-                                          " updated and ", table["deleted"].dump(), " deleted rows of ",
-                                          table.value("table", ""), ": ", table["keys"].dump()));
+      operation_.LeaveBehind(absl::StrCat(DumpJson(table["inserted"]), " inserted, ", DumpJson(table["updated"]),
+                                          " updated and ", DumpJson(table["deleted"]), " deleted rows of ",
+                                          table.value("table", ""), ": ", DumpJson(table["keys"])));
     }
     if (lost["catalog_records"] != 0)
       operation_.LeaveBehind("changes of definitions, roles, settings or temporary tables");
@@ -292,7 +294,7 @@ class StandbyTool {
       ASSIGN_OR_RETURN(Json status, Call(side, "status"));
       if (status["state"] == "following" && !status["lag_s"].is_null()) return OkStatus();
       failures = status["state"] == "starting" || status["state"] == "copying" ? 0 : failures + 1;
-      if (failures > 100) return FailedPreconditionError("the standby does not follow: " + status["state"].dump());
+      if (failures > 100) return FailedPreconditionError("the standby does not follow: " + DumpJson(status["state"]));
       if (round % 50 == 0) ReportStep("copied " + std::to_string(status.value("bytes", uint64_t{0}) >> 20) + " MiB");
       RETURN_IF_ERROR(Pause());
     }
@@ -346,7 +348,8 @@ class StandbyTool {
     if (probed.ok() && of_primary_["cluster"] != of_standby_["peer"])
       return FailedPreconditionError("the stored URL leads to another cluster")
           .WithHint("Change it, or use --no-fence.");
-    for (const Json& name : of_primary_["prepared"]) operation_.LeaveBehind("the prepared transaction " + name.dump());
+    for (const Json& name : of_primary_["prepared"])
+      operation_.LeaveBehind("the prepared transaction " + DumpJson(name));
     operation_.Add({.title = "Fence the primary, and apply its last changes",
                     .run = [this, promotion] { return FenceFirst(promotion); },
                     .is_final = true});
@@ -389,7 +392,7 @@ class StandbyTool {
     paused_at_ = NowOf(context_);
     const std::string standby = of_standby_.value("cluster", "");
     const Json options{{"standby", standby}, {"url", url}, {"seconds", std::to_string(options_.pause_s_max)}};
-    return Call(primary_, "freeze", TakesOptions(of_primary_) ? options.dump() : standby).status();
+    return Call(primary_, "freeze", TakesOptions(of_primary_) ? DumpJson(options) : standby).status();
   }
 
   Status Unfreeze() {

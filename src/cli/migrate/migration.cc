@@ -8,6 +8,7 @@
 #include "cli/commands.h"
 #include "cli/dbctl.h"
 #include "cli/faults/interruptible.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/sql/catalog/publications.h"
 #include "replication/libpq/libpq_server.h"
 
@@ -79,7 +80,7 @@ void PrintMigrationReport(const MigrationReport& report, const Operation& operat
                                       {"already_finished", report.was_finished},
                                       {"warnings", report.warnings},
                                       {"left_behind", operation.left_behind()}};
-    std::puts(json.dump().c_str());
+    std::puts(DumpJson(json).c_str());
     return;
   }
   if (report.was_finished) std::puts("An earlier command has finished this, so nothing was changed. Its result:");

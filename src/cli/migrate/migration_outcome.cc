@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/migrate/migration.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/base/quoting.h"
 
 namespace orrery::cli {
@@ -89,7 +90,7 @@ Status SaveOutcome(Migration& migration, const MigrationReport& report, const st
                       {"reverse_slot", report.reverse_slot}};
   if (report.lag_s) json["lag_s"] = *report.lag_s;
   ASSIGN_OR_RETURN(const std::string store, SettingStatement(migration.target, OutcomeSetting(migration),
-                                                             report.state.empty() ? "" : json.dump()));
+                                                             report.state.empty() ? "" : DumpJson(json)));
   return migration.target.Run(store + statements);
 }
 

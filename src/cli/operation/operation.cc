@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/operation/terminal_text.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 
@@ -25,7 +26,7 @@ void Operation::PrintPlan(const std::string& format) const {
     Json plan{{"dry_run", true}, {"sides", Json::object()}, {"steps", Json::array()}, {"left_behind", left_behind_}};
     for (const auto& [role, identity] : sides_) plan["sides"][role] = identity;
     for (const Step& step : steps_) plan["steps"].push_back({{"step", step.title}, {"final", step.is_final}});
-    std::puts(plan.dump(-1, ' ', false, Json::error_handler_t::replace).c_str());
+    std::puts(DumpJson(plan).c_str());
     return;
   }
   for (const auto& [role, identity] : sides_)

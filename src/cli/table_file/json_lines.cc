@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/table_file/values.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 
@@ -26,7 +27,7 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
   bool number_unsigned(number_unsigned_t value) override { return Exact(std::to_string(value)); }
   bool number_float(number_float_t /*value*/, const string_t& text) override { return Exact(text); }
   bool string(string_t& text) override {
-    return Scalar(keys_.size() > 1 ? Json(text).dump() : "", {text, FieldForm::kString});
+    return Scalar(keys_.size() > 1 ? DumpJson(Json(text)) : "", {text, FieldForm::kString});
   }
   bool binary(binary_t& /*value*/) override { return false; }
   bool start_object(size_t /*size*/) override { return Begin('{'); }
@@ -38,7 +39,7 @@ class MemberCollector final : public nlohmann::json_sax<Json> {
   bool key(string_t& name) override {
     if (!keys_.back().insert(name).second) return Stop("an object has the key \"" + name + "\" twice");
     if (keys_.size() == 1) members_.emplace_back(name, Field());
-    else Append(Json(name).dump() + ":");
+    else Append(DumpJson(Json(name)) + ":");
     return true;
   }
   bool parse_error(size_t /*position*/, const std::string& /*token*/, const Json::exception& /*error*/) override {
@@ -128,7 +129,7 @@ bool HasJsonLine(std::string_view start) {
 
 std::string JsonOfString(const std::string& text) {
   const bool is_structured = Trimmed(text).starts_with('{') || Trimmed(text).starts_with('[');
-  return is_structured && Json::accept(text) ? text : Json(text).dump();
+  return is_structured && Json::accept(text) ? text : DumpJson(Json(text));
 }
 
 StatusOr<std::unique_ptr<JsonLinesReader>> JsonLinesReader::Open(const std::string& path, const std::string& encoding,

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/backup_words.h"
 #include "cli/dbctl.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::cli {
 namespace {
@@ -53,7 +54,7 @@ std::string JsonOfReport(const audit::Report& report, const std::string& compare
                     {"notices", JsonOfFindings(report.notices)},
                     {"compared_with", compared},
                     {"receipt", receipt}};
-  return all.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return DumpJson(all, 2) + "\n";
 }
 
 // Throws Json::exception if a field is missing or has another type.

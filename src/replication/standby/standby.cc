@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "orrery/base/ignore_error.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/jobs/records.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/replication/database_fence.h"
@@ -188,7 +189,7 @@ class StandbyCommand {
   StatusOr<std::string> Probe(const std::string& connection) const {
     ASSIGN_OR_RETURN(const nlohmann::json peer,
                      CallPeer(connection.empty() ? record_.connection : connection, "status"));
-    return peer.dump();
+    return DumpJson(peer);
   }
 
   StatusOr<std::string> Describe() const {
@@ -235,7 +236,7 @@ class StandbyCommand {
       if (job.ok()) out["bytes"] = job->progress.bytes_done;
       if (!reached.IsZero()) out["lag_s"] = double(database_.Now().wall_ns - reached.wall_ns) / 1e9;
     }
-    return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return DumpJson(out);
   }
 
   StatusOr<StandbyDuties> StoredDuties() const {
@@ -355,7 +356,7 @@ class StandbyCommand {
       return OkStatus();
     }
     if (peer["role"] != "primary" && peer["role"] != "frozen" && peer["peer"] != identity_)
-      return StandbyRefusal("cluster " + peer["peer"].dump() + " has replaced the former primary");
+      return StandbyRefusal("cluster " + DumpJson(peer["peer"]) + " has replaced the former primary");
     if (peer["role"] == "standby") return OkStatus();
     // An earlier release knows no fence, but its freeze has no deadline.
     if (!peer.contains("duties")) RETURN_IF_ERROR(CallPeer(connection, "freeze", identity_).status());
@@ -456,7 +457,7 @@ class StandbyCommand {
                                 {"updated", rows.updated},
                                 {"deleted", rows.deleted},
                                 {"keys", rows.keys}});
-    const std::string report = lost.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    const std::string report = DumpJson(lost);
     if (!arguments.Flag("applies")) return report;
     if ((!rewind.lost_rows().empty() || rewind.lost_definitions() > 0) && !arguments.Flag("discards"))
       return StandbyRefusal("the cluster has commits that the primary lacks");
@@ -630,7 +631,7 @@ class StandbyCommand {
     for (size_t i = 0; i < spans.size(); ++i)
       if (i >= other.digests.size() || own.digests[i] != other.digests[i])
         different.insert(addressed_.Describe(spans[i]));
-    return nlohmann::json{{"keys", own.keys}, {"different", different}}.dump();
+    return DumpJson(nlohmann::json{{"keys", own.keys}, {"different", different}});
   }
 
   const runtime::Context& context_;

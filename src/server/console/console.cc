@@ -1,13 +1,14 @@
 #include "server/console/console.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/ignore_error.h"
-#include "orrery/monitoring/json_text.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/sql/types/password.h"
 #include "orrery/sql/types/text_io.h"
 #include "server/console/console_assets.h"
@@ -102,9 +103,9 @@ Console::Console(HttpServer& http, std::vector<std::string> host_names) : host_n
   const auto add = [&](std::string_view path, Action action) {
     http.HandlePost(path, [this, action](const runtime::Context&, const HttpRequest& request) {
       const StatusOr<nlohmann::json> result = Run(action, request);
-      if (result.ok()) return Hardened({.body = monitoring::JsonText(*result)}, "no-store");
+      if (result.ok()) return Hardened({.body = DumpJson(*result)}, "no-store");
       return Hardened({.status = HttpStatusOf(result.status()),
-                       .body = monitoring::JsonText({{"error", ErrorJson(result.status())}})},
+                       .body = DumpJson(nlohmann::json{{"error", ErrorJson(result.status())}})},
                       "no-store");
     });
   };

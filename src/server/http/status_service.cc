@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/json_dump.h"
 
 namespace orrery::server {
 namespace {
@@ -160,10 +161,10 @@ std::string StatusToJson(const StatusResponse& status) {
     }
     nodes.push_back(entry);
   }
-  return Json{{"cluster", status.cluster_id},
-              {"cluster_version", std::max(status.cluster_version, kv::kFirstClusterVersion)},
-              {"nodes", nodes}}
-             .dump(2) +
+  return DumpJson(Json{{"cluster", status.cluster_id},
+                       {"cluster_version", std::max(status.cluster_version, kv::kFirstClusterVersion)},
+                       {"nodes", nodes}},
+                  2) +
          "\n";
 }
 

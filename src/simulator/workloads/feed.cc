@@ -5,6 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_split.h"
+#include "orrery/base/json_dump.h"
 #include "orrery/feeds/feed_sink.h"
 #include "simulator/sql_client.h"
 #include "simulator/store_outages.h"
@@ -80,7 +81,8 @@ class FeedWorkload final : public Workload {
     auto& rows = tables_[change.at("table")];
     if (!change.contains("key")) return rows.clear();
     const Json& key = change.at("key");
-    if (rows[key] != change.at("before")) report_.Violate(kFeedRule, change.dump() + " follows " + rows[key].dump());
+    if (rows[key] != change.at("before"))
+      report_.Violate(kFeedRule, DumpJson(change) + " follows " + DumpJson(rows[key]));
     rows[key] = change.at("after");
     if (operation == "delete") rows.erase(key);
   }
@@ -100,7 +102,7 @@ class FeedWorkload final : public Workload {
         for (const auto& row : tables[table]) replayed.insert(row.second);
         if (stored != replayed)
           report_.Violate(kFeedRule,
-                          table + " at " + ts + " is " + Json(stored).dump() + ", not " + Json(replayed).dump());
+                          table + " at " + ts + " is " + DumpJson(Json(stored)) + ", not " + DumpJson(Json(replayed)));
         compared_ = std::max(compared_, ts);
       }
     }

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "orrery/base/json_dump.h"
 #include "orrery/sql/optimizer/lock_rows.h"
 #include "orrery/sql/optimizer/optimizer.h"
 #include "sql/optimizer/explain/explain_formats.h"
@@ -298,7 +299,7 @@ void TextNode(const PhysicalNode& node, const ExplainOptions& options, const Exp
     lines.push_back(indent + "  " + name + ": " + std::to_string(count));
   for (const auto& fragment : FragmentsOf(actual)) {
     lines.push_back(indent);
-    for (const auto& item : fragment.items()) lines.back() += "  " + item.key() + ": " + item.value().dump();
+    for (const auto& item : fragment.items()) lines.back() += "  " + item.key() + ": " + DumpJson(item.value());
   }
   if (actual != nullptr)
     for (const std::string& counted : TrafficLines(actual->traffic, options)) lines.push_back(indent + "  " + counted);

@@ -1,5 +1,7 @@
 #include "sql/optimizer/explain/explain_formats.h"
 
+#include "orrery/base/json_dump.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -28,7 +30,7 @@ std::string ElementName(const std::string& name) {
   return out;
 }
 
-std::string TextOf(const Json& value) { return value.is_string() ? value.get<std::string>() : value.dump(); }
+std::string TextOf(const Json& value) { return value.is_string() ? value.get<std::string>() : DumpJson(value); }
 
 // Of a list, each element is called by the list's name without its s, as `Plans` has elements `Plan`.
 void AddXml(const std::string& name, const Json& value, size_t depth, std::string& out) {
@@ -52,7 +54,7 @@ void AddYaml(const Json& value, size_t depth, std::string& out) {
     is_first = false;
     out += key + ": ";
     if (!member.is_structured()) {
-      out += member.dump() + "\n";
+      out += DumpJson(member) + "\n";
       continue;
     }
     out += "\n";
@@ -84,7 +86,7 @@ std::string WriteExplained(const Json& query, ExplainOptions::Format format) {
     case ExplainOptions::Format::kText:
     case ExplainOptions::Format::kJson: break;
   }
-  return Json::array({query}).dump(2);
+  return DumpJson(Json::array({query}), 2);
 }
 
 }  // namespace orrery::sql
