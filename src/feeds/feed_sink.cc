@@ -131,6 +131,8 @@ StatusOr<std::string> ReadSinkSecret(const Context& context, const SinkAddress& 
 StatusOr<std::unique_ptr<FeedSink>> OpenFeedSink(runtime::Runtime& runtime, const SinkAddress& address,
                                                  WebhookPost post) {
   const std::string& url = address.url;
+  constexpr size_t kUrlBytesMax = size_t{64} << 10;
+  if (url.size() > kUrlBytesMax) return InvalidArgumentError("the sink's URL must not be longer than 64 KiB");
   if (url.find("://") == std::string::npos) return InvalidArgumentError("the sink must be a URL");
   if (UpToPath(url).find('@') != std::string::npos)
     return InvalidArgumentError("the sink's URL must not contain credentials").WithHint("Use secret_file.");

@@ -85,6 +85,7 @@ def refusals(cluster, url):
     for arguments, state in ((f"'{{v}}', '{url}'", "42809"), (f"'{{pg_class}}', '{url}'", "42809"),
                              (f"'{{}}', '{url}'", "22023"), (f"'{{NULL}}', '{url}'", "22004"), ("NULL, NULL", "22004"),
                              ("'{t}', 'kafka://127.0.0.1'", "0A000"), ("'{t}', 'redis://:a@127.0.0.1'", "22023"),
+                             (f"'{{t}}', '{url}' || repeat('a', 9000000)", "22023"),
                              (f"'{{t}}', '{url}', max_lag => '178000000 years'", "22023")):
         expect(cluster.session(1), create(arguments), state)
 

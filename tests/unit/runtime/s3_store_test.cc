@@ -144,6 +144,14 @@ TEST_F(S3StoreTest, WhatDoesNotPassIsToldAtOnce) {
   EXPECT_EQ(server.connection_count(), 1);
 }
 
+TEST_F(S3StoreTest, AUrlThatLibcurlRefusesIsAnError) {
+  ScriptedServer server(context_, {});
+  const auto store = Open(server.url());
+  EXPECT_EQ(store->List(context_, std::string(size_t{9} << 20, 'a'), "").status().code(), Code::kInvalidArgument);
+  server.Stop();
+  EXPECT_EQ(server.connection_count(), 0);
+}
+
 TEST_F(S3StoreTest, AWaitEndsWithItsContext) {
   ScriptedServer server(context_, {});
   const auto store = Open(server.url());

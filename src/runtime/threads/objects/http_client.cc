@@ -83,7 +83,8 @@ class HttpClient::Connection {
     if (request.method == "POST") headers.Add("Expect:");
     AnswerBuffer answer{.bytes_max = request.answer_bytes_max};
     std::array<char, CURL_ERROR_SIZE> details{};
-    Prepare(request, headers, answer, details.data());
+    if (const CURLcode code = Prepare(request, headers, answer, details.data()); code != CURLE_OK)
+      return InvalidArgumentError(std::string("the request cannot be sent: ") + curl_easy_strerror(code));
 
     curl_multi_add_handle(transfers_, transfer_);
     const auto done = Transfer(context);
@@ -106,11 +107,12 @@ class HttpClient::Connection {
   }
 
  private:
-  void Prepare(const HttpRequest& request, const HeaderList& headers, AnswerBuffer& answer, char* details) {
+  // Returns the first failure. libcurl refuses a text of more than 8,000,000 bytes, for example.
+  CURLcode Prepare(const HttpRequest& request, const HeaderList& headers, AnswerBuffer& answer, char* details) {
     curl_easy_reset(transfer_);  // connections stay
-    const auto set = [this](CURLoption option, auto value) {
-      const CURLcode code = curl_easy_setopt(transfer_, option, value);
-      ORRERY_ASSERT(code == CURLE_OK, "libcurl knows the option");
+    CURLcode code = CURLE_OK;
+    const auto set = [&](CURLoption option, auto value) {
+      if (code == CURLE_OK) code = curl_easy_setopt(transfer_, option, value);
     };
     set(CURLOPT_URL, request.url.c_str());
     set(CURLOPT_PATH_AS_IS, 1L);  // it is signed as it is
@@ -134,6 +136,7 @@ class HttpClient::Connection {
     set(CURLOPT_ERRORBUFFER, details);
     set(CURLOPT_WRITEFUNCTION, &TakeAnswer);
     set(CURLOPT_WRITEDATA, &answer);
+    return code;
   }
 
   // How it ended, or why the context ended it.
