@@ -136,6 +136,18 @@ def refused(run, cluster, text, table, *wanted):
     check(done.returncode == 1 and all(word in done.stderr for word in wanted), f"{wanted}: {done}")
 
 
+def last_letters(run, cluster, session):
+    """A file that ends without a line break keeps its last letter in every encoding."""
+    for encoding, word in (("windows-1255", "שלום"), ("windows-1258", "chào"), ("windows-1251", "мир"),
+                           ("shift_jisx0213", "ほか"), ("iso-2022-jp", "ほか"), ("utf-7", "мир")):
+        path, table = run.folder / "last.csv", "last_" + encoding.replace("-", "_")
+        path.write_bytes(f"a,b\n1,{word}".encode(encoding))
+        done = load(run, cluster, path, table, "--encoding", encoding)
+        check(done.returncode == 0, done.stderr)
+        got = session.rows(f"SELECT b FROM {table}")
+        check([list(row) for row in got] == [[word]], f"{encoding}: {got}")
+
+
 def refusals(run, cluster, session):
     refused(run, cluster, "a,b\n1,M\xfcller\n", "x", "line 2", "--encoding windows-1252", "Müller")
     refused(run, cluster, "d,v\n01/02/2024,1\n", "x", "line 2", "--dates day-first")
@@ -156,6 +168,7 @@ def test(run):
     with cluster.session(1) as session:
         all_forms(run, cluster, session)
         run.say("the same rows out of every form")
+        last_letters(run, cluster, session)
         refusals(run, cluster, session)
     cluster.down()
 

@@ -14,6 +14,7 @@ namespace orrery::cli {
 namespace {
 
 constexpr size_t kPieceBytes = 1 << 16;
+constexpr size_t kHeldBytesMax = 32;  // of the characters that a converter holds back, in UTF-8
 
 struct ByteOrderMark {
   std::string_view bytes;
@@ -52,6 +53,16 @@ std::string Converted(std::string_view bytes, const char* encoding) {
   if (!good) return "";
   out.resize(out.size() - to_left);
   return out;
+}
+
+// The converters of windows-1255 and windows-1258 hold back each letter, because an accent may follow it.
+bool AppendHeldCharacters(iconv_t converter, std::string& out) {
+  std::array<char, kHeldBytesMax> held{};
+  char* to = held.data();
+  size_t to_left = held.size();
+  const bool is_flushed = iconv(converter, nullptr, nullptr, &to, &to_left) != size_t(-1);
+  out.append(held.data(), to);
+  return is_flushed;
 }
 
 bool IsWordByte(char c) {
@@ -112,8 +123,11 @@ StatusOr<bool> TextSource::Read(std::string& out) {
       pending_.resize(kept + read);
       offset_ += read;
     }
-    if (pending_.empty()) return false;
-    out.resize(before + pending_.size() * 3);
+    if (pending_.empty()) {
+      if (!AppendHeldCharacters(iconv_t(converter_), out)) return NoText("", 0);
+      return out.size() > before;
+    }
+    out.resize(before + pending_.size() * 3 + kHeldBytesMax);
     char* from = pending_.data();
     size_t from_left = pending_.size();
     char* to = out.data() + before;
