@@ -20,7 +20,7 @@ constexpr char kEncrypted = 1;
 constexpr size_t kHeaderBytes = 5;
 constexpr int kLevel = 3;
 constexpr size_t kHashBytes = 32;
-// Of an object's content: more is damage, and memory that nobody may ask for.
+// Of an object's content, unless its manifest states more: a larger size is damage, and must not be allocated.
 constexpr uint64_t kContentBytesMax = 1ull << 30;
 
 struct PackerDeleter {
@@ -38,9 +38,10 @@ std::string Compress(std::string_view content) {
   return out;
 }
 
-StatusOr<std::string> Decompress(std::string_view packed) {
+StatusOr<std::string> Decompress(std::string_view packed, uint64_t stated_bytes) {
   const unsigned long long bytes = ZSTD_getFrameContentSize(packed.data(), packed.size());
-  if (bytes == ZSTD_CONTENTSIZE_ERROR || bytes == ZSTD_CONTENTSIZE_UNKNOWN || bytes > kContentBytesMax) {
+  const uint64_t bytes_max = std::max(kContentBytesMax, stated_bytes);
+  if (bytes == ZSTD_CONTENTSIZE_ERROR || bytes == ZSTD_CONTENTSIZE_UNKNOWN || bytes > bytes_max) {
     return DataLossError("it is not a backup object");
   }
   std::string out(size_t(bytes), '\0');
@@ -81,16 +82,16 @@ std::string Pack(Keyring& keyring, std::string_view content) {
   return out;
 }
 
-StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes) {
+StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes, uint64_t stated_bytes) {
   if (bytes.size() < kHeaderBytes || !bytes.starts_with(kMagic)) return DataLossError("it is not a backup object");
   if (bytes[kHeaderBytes - 1] == kPlain) {
     // Anyone who can write to the store can forge such an object; the passphrase does not vouch for it.
     if (!keyring.accepts_unencrypted()) return PassphraseMismatch("it is not encrypted, but a passphrase was given");
-    return Decompress(bytes.substr(kHeaderBytes));
+    return Decompress(bytes.substr(kHeaderBytes), stated_bytes);
   }
   if (bytes[kHeaderBytes - 1] != kEncrypted) return DataLossError("it is not a backup object");
   ASSIGN_OR_RETURN(const std::string packed, keyring.Open(bytes, kHeaderBytes));
-  return Decompress(packed);
+  return Decompress(packed, stated_bytes);
 }
 
 StatusOr<KvBlock> UnpackVersions(Keyring& keyring, const DataObject& object, std::string_view bytes) {
@@ -98,7 +99,7 @@ StatusOr<KvBlock> UnpackVersions(Keyring& keyring, const DataObject& object, std
     return DataLossError("its bytes are not those that were written: " + std::to_string(bytes.size()) + " of " +
                          std::to_string(object.bytes));
   }
-  ASSIGN_OR_RETURN(const std::string content, Unpack(keyring, bytes));
+  ASSIGN_OR_RETURN(const std::string content, Unpack(keyring, bytes, object.read_bytes));
   KvBlock versions;
   RETURN_IF_ERROR(wire::Decode(content, versions));
   uint64_t count = 0;

@@ -14,7 +14,8 @@
 namespace orrery::backup {
 
 std::string Pack(Keyring& keyring, std::string_view content);
-StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes);
+// Content of more than 1 GiB is accepted only up to `stated_bytes`, its size according to the manifest.
+StatusOr<std::string> Unpack(Keyring& keyring, std::string_view bytes, uint64_t stated_bytes = 0);
 
 // The versions of an object, which has to be as the manifest says. The error does not name it yet.
 StatusOr<KvBlock> UnpackVersions(Keyring& keyring, const DataObject& object, std::string_view bytes);
