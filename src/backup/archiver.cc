@@ -7,6 +7,7 @@
 #include "orrery/backup/objects.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/halved_export.h"
 #include "orrery/kv/client/held_protection.h"
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/sync.h"
@@ -66,7 +67,8 @@ class ArchiverTask final : public Archiver {
   ArchiveStatus status_;                      // as last seen or written
   std::optional<uint64_t> checked_sequence_;  // the lease under which the location had no other history
   bool is_behind_ = false;
-  Duration quiet_pause_{0};  // until a segment comes in which nothing was written
+  Duration segment_time_ = kSegmentTimeMax;  // shorter while a key has too many versions for one export
+  Duration quiet_pause_{0};                  // until a segment comes in which nothing was written
 };
 
 void ArchiverTask::Work(const Context& context) {
@@ -219,19 +221,27 @@ Status ArchiverTask::GoOn(const Context& context) {
     checked_sequence_ = status_.sequence;
   }
   const Timestamp present = {deps_.database.Now().wall_ns - ExportDelay(deps_).count(), 0};
-  const Timestamp to = std::min(present, Timestamp{status_.SafeUntil().wall_ns + kSegmentTimeMax.count(), 0});
+  const Timestamp to = std::min(present, Timestamp{status_.SafeUntil().wall_ns + segment_time_.count(), 0});
   is_behind_ = to < present;
   if (to <= status_.SafeUntil()) return OkStatus();
   const Duration since_last(to.wall_ns - status_.watermark.wall_ns);
   const Timestamp from = status_.watermark;
   if (deps_.planted == PlantedBug::kReachesUnstored)
     RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) { status.watermark = to; }));
-  ASSIGN_OR_RETURN(const std::optional<Manifest> segment, ArchiveSegment(context, deps_, *repository_,
-                                                                         {.parent = status_.last,
-                                                                          .from = from,
-                                                                          .quiet_until = status_.quiet_until,
-                                                                          .to = to,
-                                                                          .is_due = since_last >= quiet_pause_}));
+  const SegmentWork work{.parent = status_.last,
+                         .from = from,
+                         .quiet_until = status_.quiet_until,
+                         .to = to,
+                         .is_due = since_last >= quiet_pause_};
+  auto archived = ArchiveSegment(context, deps_, *repository_, work);
+  if (const Duration half((to.wall_ns - status_.SafeUntil().wall_ns) / 2);
+      !archived.ok() && kv::NeedsShorterInterval(archived.status()) && half > Duration(0)) {
+    segment_time_ = half;
+    is_behind_ = true;
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::optional<Manifest> segment, std::move(archived));
+  segment_time_ = std::min(2 * segment_time_, kSegmentTimeMax);
   const bool was_failing = !status_.error.empty();
   RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) {
     if (segment) {

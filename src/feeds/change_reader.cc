@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "orrery/base/wire.h"
-#include "orrery/kv/api/export.h"
+#include "orrery/kv/client/halved_export.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/catalog_set.h"
@@ -32,7 +32,7 @@ Status ForEachPage(const Context& context, const kv::ResolvedInterval& interval,
   options.bytes_max = kFeedPageBytes;
   for (std::optional<kv::Span> rest = span; rest;) {
     KvBlock former;
-    ASSIGN_OR_RETURN(const kv::ExportedPart part, interval.Export(context, *rest, options, &former));
+    ASSIGN_OR_RETURN(const kv::ExportedPart part, kv::ExportInHalves(context, interval, *rest, options, &former));
     std::vector<KeyHistory> keys;
     for (auto row = part.versions.Begin(); row.Next();) {
       if (keys.empty() || keys.back().key != row.key()) keys.push_back({row.key(), {}});

@@ -1,6 +1,7 @@
 #include "replication/published_catalog.h"
 
 #include "orrery/base/wire.h"
+#include "orrery/kv/client/halved_export.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/catalog_set.h"
@@ -72,7 +73,7 @@ StatusOr<std::map<Timestamp, PublishedCatalog::Commit>> PublishedCatalog::ReadCo
   std::map<Timestamp, Commit> commits;
   for (const kv::Span& span : {sql::AllAccessRecords(), sql::AllDescriptors()}) {
     for (std::optional<kv::Span> rest = span; rest;) {
-      ASSIGN_OR_RETURN(const kv::ExportedPart part, interval.Export(context, *rest, options));
+      ASSIGN_OR_RETURN(const kv::ExportedPart part, kv::ExportInHalves(context, interval, *rest, options));
       for (auto pair = part.versions.Begin(); pair.Next();) {
         kv::ExportedVersion version;
         if (!kv::DecodeExportedVersion(pair.value(), version)) return DataLossError("malformed version in an export");

@@ -71,6 +71,8 @@ inline constexpr Row kTable[] = {
     {"eval.sorted_reader_keys_min", 128, 2, kNever},
     // Locking reads wait for an export's latch, so it is limited to some milliseconds.
     {"eval.exported_versions_max", 50'000, 100, kNever},
+    // An export returns all versions of a key in one response, which must fit into a message.
+    {"eval.exported_key_bytes_max", 32 << 20, 1024, kNever},
     {"eval.block_run_min", 16, 1, kNever},
     // Further locks are resolved in the background, so that the client does not wait.
     {"eval.resolved_by_end_max", 4000, 2, 100'000},

@@ -1,5 +1,6 @@
 #include "orrery/storage/mvcc/export.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -129,6 +130,8 @@ class Exporter {
   // Newest to oldest; leaves the iterator on the next key.
   Status VisitKey() {
     deletions_.clear();
+    const uint64_t bytes_before = bytes_;
+    int64_t newest_ns = 0;
     Timestamp ts;
     for (int steps = 0; OnKey(ts) && ts > options_.from; ++steps) {
       if (ts > options_.to) {
@@ -139,6 +142,9 @@ class Exporter {
       if (ts != provisional) {
         RETURN_IF_ERROR(Take(ts));
         if (options_.versions == VersionsWanted::kNewest) break;
+        newest_ns = std::max(newest_ns, ts.wall_ns);
+        if (options_.key_bytes_max != 0 && bytes_ - bytes_before > options_.key_bytes_max && ts.wall_ns + 1 < newest_ns)
+          return ResourceExhaustedError("a key has too many versions in the interval of an export");
       }
       Step(0, {});
     }

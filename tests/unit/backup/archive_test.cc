@@ -150,6 +150,31 @@ TEST_F(ArchiveTest, AnOutageMakesTheNextSegmentLarger) {
   });
 }
 
+TEST_F(ArchiveTest, AKeyWithManyVersionsMakesSegmentsShorter) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    database_->exported_versions_max = 20;
+    objects_.SetFault([](auto, auto) { return UnavailableError("the network is down"); });
+    std::vector<Timestamp> times;
+    for (int i = 0; i < 100; ++i) {
+      RETURN_IF_ERROR(Write(context, "t", {{"a", std::to_string(i)}}));
+      times.push_back(database_->Now());
+      Sleep(context, 20ms);
+    }
+    objects_.SetFault(nullptr);
+    RETURN_IF_ERROR(CatchUp(context));
+    for (size_t i = 0; i < times.size(); ++i) {
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, times[i]));
+      EXPECT_EQ(rows, Rows({{prefix + "a", std::to_string(i)}}));
+    }
+    return OkStatus();
+  });
+}
+
 // What was written since the last segment is erased only when the next one has it.
 TEST_F(ArchiveTest, AnEmptiedTableComesBackAsItWasJustBefore) {
   RunWithCatalog([&](const Context& context) -> Status {

@@ -40,7 +40,9 @@ class WatchedDatabase final : public kv::Database {
     ++exports;
     kv::ExportOptions small = options;
     small.bytes_max = 200;  // so that there are many pages
-    return database_->Export(context, span, small);
+    ASSIGN_OR_RETURN(kv::ExportedPart part, database_->Export(context, span, small));
+    if (part.versions.count() > exported_versions_max) return ResourceExhaustedError("too many versions");
+    return part;
   }
   StatusOr<std::vector<kv::RangeDescriptor>> ListRanges(const Context& context, const kv::Span& span) override {
     return database_->ListRanges(context, span);
@@ -50,6 +52,7 @@ class WatchedDatabase final : public kv::Database {
   bool is_lost = false;  // the node that uses it
   std::function<Status(const kv::Span&)> before_export;
   std::atomic<uint64_t> exports = 0;  // asked for
+  uint64_t exported_versions_max = ~uint64_t{0};
 
   // As nodes say it of their ranges.
   std::vector<kv::Span> FindUnchanged(const Context& context, Timestamp from, Timestamp to) {

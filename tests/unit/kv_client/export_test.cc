@@ -1,6 +1,9 @@
 // Database::Export over several ranges, in parts.
 #include "orrery/kv/api/export.h"
 
+#include <random>
+
+#include "orrery/kv/client/halved_export.h"
 #include "unit/kv_client/fixture.h"
 
 namespace orrery::kv {
@@ -46,6 +49,32 @@ TEST_F(ExportTest, ASplitThatNobodyHasToldOfIsFollowed) {
   EXPECT_EQ(Read({.to = Past()}), "bcnp/");
   cluster_.Split(K("o"), NodeId(3));
   EXPECT_EQ(Read({.to = Past(), .bytes_max = 1}), "b/c/n/p/");
+}
+
+TEST_F(ExportTest, TheVersionsOfAKeyMayExceedAMessage) {
+  const Timestamp from = Past();
+  const ResolvedInterval source(*db_);
+  std::mt19937 random(1);
+  for (int i = 0; i < 200; ++i) Write({std::string(1, "bcddddddefnnnnp"[random() % 15])});
+  const auto read_all = [&](uint64_t bytes_max) {
+    std::vector<std::pair<std::string, std::string>> rows;
+    for (std::optional<Span> rest = Span{K("a"), K("z")}; rest;) {
+      const auto part =
+          ExportInHalves(context_, source, *rest, {from, Past(), ExportedVersions::kAll, bytes_max}).value();
+      for (auto row = part.versions.Begin(); row.Next();) rows.emplace_back(row.key(), row.value());
+      rest = part.resume;
+    }
+    return rows;
+  };
+  const auto wanted = read_all(1 << 20);
+  ASSERT_EQ(wanted.size(), 200U);
+  for (const size_t limit : {30, 100, 1000}) {
+    cluster_.exported_bytes_max = limit;
+    for (const uint64_t bytes_max : {1, 50, 300, 1 << 20})
+      EXPECT_EQ(read_all(bytes_max), wanted) << limit << ", " << bytes_max;
+  }
+  cluster_.exported_bytes_max = 1;
+  EXPECT_FALSE(ExportInHalves(context_, source, {K("a"), K("z")}, {from, Past(), ExportedVersions::kAll}).ok());
 }
 
 TEST_F(ExportTest, IsOfThePast) {

@@ -242,10 +242,15 @@ std::optional<KvError> MiniCluster::Do(Evaluation& e, const ExportRequest& r, Re
       answer.resume = Span{key, r.span.end};
       break;
     }
-    std::string encoded;
-    AppendExportedVersion(encoded, {version->first, version->second});
-    answer.versions.Append(key, encoded);
+    for (auto next = version; next != versions.end() && next->first > r.from; ++next) {
+      std::string encoded;
+      AppendExportedVersion(encoded, {next->first, next->second});
+      answer.versions.Append(key, encoded);
+      if (r.versions == ExportedVersions::kNewest) break;
+    }
   }
+  if (answer.versions.bytes() > exported_bytes_max)
+    return KvError{OtherError{uint8_t(Code::kResourceExhausted), "53000", "the answer is too large"}, std::nullopt};
   out = std::move(answer);
   return std::nullopt;
 }

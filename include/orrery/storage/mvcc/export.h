@@ -31,6 +31,8 @@ struct MvccExportOptions {
   // Limits, 0: none. The key that reaches one is the last, with all of its versions.
   uint64_t bytes_max = 0;     // of keys and values given
   uint64_t versions_max = 0;  // looked at: a walk over what has not changed is to end as well
+  // ResourceExhausted if one key has more, unless its versions are too close in time for the interval to be divided.
+  uint64_t key_bytes_max = 0;
   // No version of the span is newer than this. At or below `from` only its locks are looked at.
   Timestamp newest = Timestamp::Max();
   // If known: the only keys of the span that may have versions in the interval, in order.

@@ -58,6 +58,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ExportRequest& request) {
       .versions = request.versions == ExportedVersions::kAll ? VersionsWanted::kAll : VersionsWanted::kNewest,
       .bytes_max = e.bytes_left,
       .versions_max = Knob("eval.exported_versions_max"),
+      .key_bytes_max = Knob("eval.exported_key_bytes_max"),
       .newest = e.view.write_ts_max,
       .pushed = e.pushed};
   if (e.view.recent_writes != nullptr && !request.from.IsZero() && options.newest > options.from)
