@@ -49,6 +49,7 @@ struct MixedStyle {
     }
     if (rng.Percent(25)) prepared = contested = 90;
     runs_procedures = rng.Percent(30);
+    undoes_unread_rows = rng.Percent(25);
   }
   uint64_t one_snapshot = 40;
   uint64_t watched = 15;
@@ -58,6 +59,7 @@ struct MixedStyle {
   uint64_t prepared = 20;
   uint64_t contested = 30;
   bool runs_procedures = false;
+  bool undoes_unread_rows = false;
 };
 
 class MixedWorkload final : public Workload {
@@ -86,6 +88,7 @@ class MixedWorkload final : public Workload {
     if (kind < 15) return Beat(env);
     if (kind < 30) return Judge(env, ReadSnapshots(env), Conflicts::kNone);
     if (kind < 55 && style_.runs_procedures) return Judge(env, RunProcedure(env), Conflicts::kNone);
+    if (kind >= 85 && style_.undoes_unread_rows) return Judge(env, UndoUnreadRows(env), Conflicts::kNone);
     const bool is_read_committed = !env.rng.Percent(style_.one_snapshot);
     const char* const level = is_read_committed     ? "READ COMMITTED"
                               : env.rng.Percent(60) ? "REPEATABLE READ"
@@ -159,6 +162,21 @@ class MixedWorkload final : public Workload {
     const std::string change(kItemChanges[env.rng.Below(std::size(kItemChanges))]);
     const std::string rows = " WHERE id / 8 = " + std::to_string(env.rng.Below(5));
     return SqlClient(env).Run("DO $$BEGIN COMMIT; " + change + rows + "; PERFORM pg_sleep(0.02); END$$");
+  }
+
+  // A read moves a late write above its transaction's commit, where it cannot count. The cells are read all the time,
+  // so these rows are read only after the late requests have had time to arrive.
+  Status UndoUnreadRows(ClientEnv& env) {
+    SqlClient client(env);
+    RETURN_IF_ERROR(client.Run("BEGIN"));
+    RETURN_IF_ERROR(StopBuffering(client));
+    const uint64_t first = last_id_ + 1;
+    const uint64_t last = last_id_ += 1 + env.rng.Below(8);
+    for (uint64_t id = first; id <= last; ++id)
+      RETURN_IF_ERROR(RunUndone(env, client, "INSERT INTO beats VALUES (" + std::to_string(id) + ")"));
+    RETURN_IF_ERROR(client.Run("COMMIT"));
+    RETURN_IF_ERROR(SleepBetween(env.context, env.rng, 100ms, 2s));
+    return model_.FindUndoneBeats(client, first, last);
   }
 
   static Status OpenSnapshot(SqlClient& client) {

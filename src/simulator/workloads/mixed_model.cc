@@ -112,4 +112,12 @@ Status MixedModel::FindOrphans(SqlClient& client) {
   return OkStatus();
 }
 
+Status MixedModel::FindUndoneBeats(SqlClient& client, uint64_t first, uint64_t last) {
+  SqlAnswer beats;
+  RETURN_IF_ERROR(client.Run(
+      "SELECT id::text FROM beats WHERE id BETWEEN " + std::to_string(first) + " AND " + std::to_string(last), beats));
+  if (!beats.rows.empty()) report_.Violate(kRolledBackRule, "beat " + beats.rows[0] + " exists");
+  return OkStatus();
+}
+
 }  // namespace orrery::cli

@@ -41,6 +41,7 @@ class MixedModel {
   // These return errors of the statement, and report wrong rows as violations.
   Status Read(SqlClient& client, Snapshot& snapshot, size_t group, Rng& rng);
   Status FindOrphans(SqlClient& client);
+  Status FindUndoneBeats(SqlClient& client, uint64_t first, uint64_t last);
   Status CheckFinalState(SqlClient& client);
 
  private:
