@@ -376,12 +376,14 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
   if (locks_what_it_finds) NoteLocked(batch, first_sequence);
   // Who has found nothing has a record all the same, if the batch has made one: the end of the transaction sees to it.
   if (makes_record && locks_.empty()) locks_.Add(txn().meta.anchor_key, "");
-  // An aborted transaction would have read without its own writes.
-  if (status.ok() && !nothing_left && heartbeat_ && HasMissedHeartbeats(*heartbeat_, env_.clock.Peek())) {
-    ORRERY_PROBE(context.runtime(), "client: a result waits for a heartbeat");
-    if (!ConfirmLocks(context).ok()) return CheckUsable();
-  }
-  return status;
+  return status.ok() && !nothing_left ? ConfirmResult(context) : status;
+}
+
+// T47. An aborted transaction would have read without its own writes.
+Status TxnCoordinator::ConfirmResult(const runtime::Context& context) {
+  if (!left_locks_ || !heartbeat_ || !HasMissedHeartbeats(*heartbeat_, env_.clock.Peek())) return OkStatus();
+  ORRERY_PROBE(context.runtime(), "client: a result waits for a heartbeat");
+  return ConfirmLocks(context).ok() ? OkStatus() : CheckUsable();
 }
 
 Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status,
@@ -474,7 +476,7 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
       std::vector<Request> scans;
       for (const Span& span : *covered) scans.emplace_back(ScanRequest{.span = span});
       if (!Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
-      return OkStatus();
+      return ConfirmResult(context);
     }
     const Status recovered = resends < kResendsMax ? Recover(context, covered.status()) : covered.status();
     if (!recovered.ok()) return Failed({}, 0, recovered);

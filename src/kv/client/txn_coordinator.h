@@ -148,6 +148,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   void Rename();
   Status Send(const runtime::Context& context, Batch& batch);
   Status FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status, BatchResponse& response);
+  Status ConfirmResult(const runtime::Context& context);
   void TrackLocks(const Batch& batch, LockScope scope = LockScope::kAnyRanges);
   void NoteLocked(const Batch& batch, uint32_t sequence);
   void ForgetLocks();

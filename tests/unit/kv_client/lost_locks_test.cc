@@ -76,5 +76,26 @@ TEST_F(LostLocksTest, ACommitWithoutWritesConfirmsItsLocksAfterMissedHeartbeats)
   }
 }
 
+// T47: the range has removed the intents of an aborted transaction, and may have forgotten its fence.
+TEST_F(LostLocksTest, AnAbortedTransactionReturnsNoResultAfterMissedHeartbeats) {
+  for (const bool is_delegated : {false, true}) {
+    BatchRequest abort{{}, {EndTxnRequest{.outcome = TxnStatus::kAborted}}};
+    cluster_.fate = [&](const BatchRequest& request) {
+      if (request.header.txn) abort.header.txn = request.header.txn;
+      return MiniCluster::Fate::kDeliver;
+    };
+    const auto txn = LockDurably();
+    cluster_.fate = nullptr;
+    runtime_.Advance(2 * kAbandonedAfter);
+    ASSERT_FALSE(client_->sender().Send(context_, abort).error);
+    Batch get;
+    get.Get(K("a"));
+    const DelegatedRead scan{.span = {K("a"), K("b")}, .read = [](const BatchHeader&) { return std::vector<Span>(); }};
+    const Status status = is_delegated ? txn->Delegate(context_, scan) : txn->Run(context_, get);
+    EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << is_delegated << ": " << status.ToString();
+    EXPECT_TRUE(txn->Rollback(context_).ok());
+  }
+}
+
 }  // namespace
 }  // namespace orrery::kv
