@@ -42,6 +42,23 @@ bool WantsToReadLater(const BatchRequest& batch, const PendingRequest& request) 
          });
 }
 
+// T23. Unlike on a single range, a part's timestamp is chosen before it has its latches, so a row that it confirms may
+// be newer. A part that writes has then left its versions below the timestamp that it reports.
+StatusOr<bool> ConfirmsRowsAt(const storage::Reader& reader, const CommitPart& part, Timestamp write_ts) {
+  const bool may_move = IsolationLevel(part.batch.header.txn->meta.isolation) != IsolationLevel::kSerializable;
+  for (size_t i = 0; i < part.response.responses.size(); ++i) {
+    const auto* found = std::get_if<GetResponse>(&part.response.responses[i]);
+    if (found == nullptr || found->newer < write_ts) continue;
+    if (part.writes && may_move) return false;
+    const std::string& key = std::get<GetRequest>(part.batch.requests[i]).key;
+    ASSIGN_OR_RETURN(const auto value,
+                     storage::MvccGet(reader, key, write_ts, {.lock_policy = storage::LockPolicy::kInconsistent}));
+    ASSIGN_OR_RETURN(const storage::RowFate fate, storage::MvccTraceRow(reader, key, {.ts = write_ts}));
+    if (!value || fate.left) return false;
+  }
+  return true;
+}
+
 // Storage's typed errors become kv's.
 Status TranslateError(const Status& status, const BatchRequest& batch) {
   const std::string txn_id = batch.header.txn ? batch.header.txn->meta.id : "";
@@ -224,8 +241,10 @@ Status BatchExecutor::HoldPart(const runtime::Context& context, CommitPart& part
   const Status status = ExecuteOnce(context, part.batch, attempt, part.response);
   if (attempt.must_repeat()) return NotTogether();
   part.lease = attempt.lease_sequence;
-  if (status.ok() && part.writes && !part.proposal) return NotTogether();  // its writes change nothing here
-  return status;
+  RETURN_IF_ERROR(status);
+  if (part.writes && !part.proposal) return NotTogether();  // its writes change nothing here
+  ASSIGN_OR_RETURN(const bool confirms, ConfirmsRowsAt(host_.engine(), part, attempt.write_ts));
+  return confirms ? OkStatus() : NotTogether();
 }
 
 // T16. A transaction from before our lease, whose record can no longer be, would take or wait for locks in vain:

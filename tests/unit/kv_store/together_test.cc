@@ -134,6 +134,33 @@ TEST(Together, ARangeMayOnlyConfirmALock) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// T23: without a lock, the row may be deleted or inserted between the choice of the timestamp and the confirmation.
+TEST(Together, ConfirmsOnlyARowThatExistsAtTheCommit) {
+  Cluster cluster({});
+  const Status status = RunOnHalves(cluster, [&](const Context& context) -> Status {
+    int children = 0;
+    const auto commit_after = [&](std::vector<Request> changes) {
+      const std::string child = kRight + std::to_string(++children);
+      const Transaction txn = cluster.NewTxn(child, uint8_t(IsolationLevel::kSerializable));
+      for (Request& change : changes) {
+        BatchResponse changed = cluster.Send(context, {{}, {std::move(change)}});
+        if (changed.error) return changed;
+      }
+      const Request confirmed = GetRequest{.key = kLeft, .lock = LockStrength::kKeyShared, .mode = GetMode::kMustExist};
+      BatchResponse response =
+          cluster.store(NodeId(1))->CommitTogether(context, WholeTxn(txn, {Inserted(child, "child"), confirmed}));
+      const ResolveIntentRequest release{.span = {kLeft, ""}, .txn = txn.meta, .status = TxnStatus::kAborted};
+      EXPECT_FALSE(cluster.Send(context, {{}, {release}}).error);
+      return response;
+    };
+    CLUSTER_CHECK(ErrorOf<RangeKeyMismatchError>(commit_after({PutRequest{kLeft, "inserted"}})));
+    CLUSTER_CHECK(!commit_after({PutRequest{kLeft, "updated"}}).error);
+    CLUSTER_CHECK(ErrorOf<RangeKeyMismatchError>(commit_after({DeleteRequest{kLeft}, PutRequest{kLeft, "another"}})));
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 // T7, T12: a key that was read above it moves the whole commit, which SERIALIZABLE has to prove first.
 TEST(Together, OneReadMovesTheWholeCommit) {
   Cluster cluster({});
