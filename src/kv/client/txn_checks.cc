@@ -13,20 +13,22 @@ namespace {
 constexpr size_t kCheckedAtOnceMax = 1000;
 
 // Returns the responses if all of the keys have a value under a standing lease, and no lock that would hold up a
-// foreign key check. Otherwise it returns nothing.
+// foreign key check, nor a version above `unchanged_since` if that is set. Otherwise it returns nothing.
 std::vector<Response> FindUnderLease(const runtime::Context& context, DistSender& sender, BatchRequest read,
-                                     std::span<const std::string_view> keys) {
+                                     std::span<const std::string_view> keys, Timestamp unchanged_since = {}) {
   read.header.read_from = ReadFrom::kStandingLease;
   for (const std::string_view key : keys)
     read.requests.emplace_back(GetRequest{.key = std::string(key), .durability = LockDurability::kConfirmed});
+  for (const std::string_view key : keys.first(unchanged_since.IsZero() ? 0 : keys.size()))
+    read.requests.emplace_back(RefreshRequest{.span = {std::string(key), ""}, .from = unchanged_since});
   BatchResponse response = sender.Route(context, read, DistSender::Pieces::kMany);
   if (response.error) IgnoreError(ToStatus(*response.error), "the leaseholder is asked instead");
+  response.responses.resize(keys.size());
   const auto has_value = [](const Response& one) {
     const auto* const found = std::get_if<GetResponse>(&one);
     return found != nullptr && found->value.has_value();
   };
-  if (response.error || response.responses.size() != keys.size() || !std::ranges::all_of(response.responses, has_value))
-    return {};
+  if (response.error || !std::ranges::all_of(response.responses, has_value)) return {};
   return std::move(response.responses);
 }
 
@@ -70,13 +72,23 @@ Status TxnCoordinator::KeepChecks(const runtime::Context& context, Checks how) {
   const auto part_at = [&](size_t first) {
     return std::span(keys).subspan(first, std::min(kCheckedAtOnceMax, keys.size() - first));
   };
-  const Timestamp begun = env_.clock.Now();
-  bool is_confirmed = how == Checks::kConfirm && !keys.empty();
-  for (size_t first = 0; is_confirmed && first < keys.size(); first += kCheckedAtOnceMax)
-    is_confirmed = !FindUnderLease(context, env_.sender, {.header = {.now = begun}}, part_at(first)).empty();
-  if (is_confirmed) {
+  // A row that has changed may have been deleted and inserted again, so the commit must not lie below the change.
+  Timestamp& write_ts = txn().meta.write_ts;
+  const auto confirm = [&] {
+    const Timestamp begun = env_.clock.Now();
+    for (size_t first = 0; first < keys.size(); first += kCheckedAtOnceMax) {
+      if (FindUnderLease(context, env_.sender, {.header = {.now = begun}}, part_at(first), write_ts).empty())
+        return false;
+    }
     checks_.NoteConfirmed(begun);
-    return OkStatus();
+    return true;
+  };
+  if (how == Checks::kConfirm && !keys.empty()) {
+    if (confirm()) return OkStatus();
+    if (isolation_ != IsolationLevel::kSerializable) {  // which would need a refresh to move
+      write_ts.Forward(env_.clock.Now());
+      if (confirm()) return OkStatus();
+    }
   }
   for (size_t first = 0; first < keys.size(); first += kCheckedAtOnceMax) {
     ORRERY_PROBE(context.runtime(), "client: a local check is replaced by a lock");

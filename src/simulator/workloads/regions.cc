@@ -34,6 +34,7 @@ class RegionsWorkload final : public Workload {
     const std::string action = rng_.Percent(70) ? "CASCADE" : "NO ACTION";
     const std::string key = rng_.Percent(70) ? "id" : "code";
     has_regional_snapshots_ = rng_.Percent(50);
+    revives_products_ = rng_.Percent(50);
     std::string sql = "DROP TABLE IF EXISTS prices, products, orders;";
     sql += "CREATE TABLE prices (id int PRIMARY KEY, n int) WITH (global = on);";
     sql += "CREATE TABLE products (id int PRIMARY KEY, code int UNIQUE, name text) WITH (";
@@ -58,11 +59,12 @@ class RegionsWorkload final : public Workload {
   void Step(ClientEnv& env) override {
     SqlClient client(env);
     const uint64_t choice = env.rng.Below(100);
-    const Status status = choice < 10   ? DrawTickets(env, client)
-                          : choice < 50 ? ReadPrices(env, client)
-                          : choice < 60 ? RaisePrice(env, client)
-                          : choice < 92 ? Order(env, client)
-                                        : ChangeProducts(env, client);
+    const Status status = choice < 10                                ? DrawTickets(env, client)
+                          : choice < 50                              ? ReadPrices(env, client)
+                          : choice < 60                              ? RaisePrice(env, client)
+                          : choice < 92                              ? Order(env, client)
+                          : revives_products_ && env.rng.Percent(60) ? ReviveProduct(env, client)
+                                                                     : ChangeProducts(env, client);
     if (env.life->fenced) return;
     if (faults_ == Faults::kNone && status.sqlstate() == "57014") report_.Violate(kProgressRule, status.ToString());
     report_.Count(status.ok() ? "operations committed"
@@ -100,7 +102,7 @@ class RegionsWorkload final : public Workload {
 
  private:
   static constexpr size_t kPrices = 6;
-  static constexpr uint64_t kProducts = 5;  // at a time; no number is used twice, so an orphan stays one
+  static constexpr uint64_t kProducts = 5;  // at a time; the oldest never returns, so its orphans remain
   static constexpr const char* kReadAll = "SELECT n::text FROM prices ORDER BY id";
   static constexpr std::array<const char*, 3> kLevels{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"};
 
@@ -230,12 +232,32 @@ class RegionsWorkload final : public Workload {
     return client.Run("COMMIT");
   }
 
+  // An open order finds its product again at its commit. It must not commit at a time when the product was missing.
+  Status ReviveProduct(ClientEnv& env, SqlClient& client) {
+    const std::string product = std::to_string(oldest_product_ + kProducts - 1);
+    RETURN_IF_ERROR(client.Run("DELETE FROM orders WHERE product = " + product));
+    RETURN_IF_ERROR(client.Run("DELETE FROM products WHERE id = " + product));
+    SqlAnswer missing_at;
+    RETURN_IF_ERROR(client.Run("SELECT clock_timestamp()::text", missing_at));
+    RETURN_IF_ERROR(client.Run("INSERT INTO products VALUES (" + product + ", " + product + ")"));
+    RETURN_IF_ERROR(env.context.runtime().scheduler().SleepFor(env.context, 500ms));
+    SqlAnswer orphans;
+    RETURN_IF_ERROR(client.Run("SELECT product::text FROM orders AS OF SYSTEM TIME '" + missing_at.rows.at(0) +
+                                   "' WHERE NOT EXISTS (SELECT FROM products WHERE id = product)",
+                               orphans));
+    report_.Count("products revived");
+    for (const std::string& id : orphans.rows)
+      report_.Violate(kParentRule, "product " + id + " was missing at " + missing_at.rows[0]);
+    return OkStatus();
+  }
+
   RunReport& report_;
   const ClockPromise clocks_;
   const Faults faults_;
   const bool clocks_may_differ_;
   Rng rng_;
   bool has_regional_snapshots_ = false;
+  bool revives_products_ = false;
   std::vector<DescriptorId> tables_;
   std::array<Price, kPrices> prices_;
   uint64_t oldest_product_ = 0;

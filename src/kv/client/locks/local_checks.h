@@ -2,7 +2,7 @@
 // lease, without locking them (docs/design/regions.md).
 //
 // Invariant (T48): when the transaction commits, each of these rows is locked or written by it, or was read again
-// under a standing lease less than kStandingMargin before the commit timestamp.
+// under a standing lease less than kStandingMargin before the commit timestamp, and had no version above that.
 //
 // Not thread-safe.
 #pragma once
