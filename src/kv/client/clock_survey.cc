@@ -76,7 +76,8 @@ Status ClockSurvey::RunRound(const runtime::Context& context, Scope scope) {
   std::set<NodeId> silent;
   bool leaves_region = false;
   for (const PeerSilence& peer : deps_.peers()) {
-    if (!peer.has_store || (peer.is_distant && scope == Scope::kRegion)) continue;
+    // A commit on a distant range may be known in this region to its gateway alone.
+    if (scope == Scope::kRegion ? peer.is_distant : !peer.has_store) continue;
     if (IsSilent(peer)) silent.insert(peer.node);
     else asked.push_back(peer.node);
     leaves_region = leaves_region || peer.is_distant;
