@@ -102,6 +102,8 @@ int64_t Membership::MeasureOffsetLocked(Peer& peer, const GossipMessage& message
   peer.round_trip = round_trip;
   const int64_t theirs_now = message.wall_ns + round_trip.count() / 2;
   peer.clock_offset = Duration(theirs_now - runtime_.clock().WallNowNs());
+  // T49. Timestamps come from the physical clocks, which can differ for hours after the wall clocks were set back.
+  peer.is_ahead = options_.clock != nullptr && message.time_ns > options_.clock->PhysicalNowNs();
   return AreFit(*peer.clock_offset, options_.max_clock_offset) ? message.time_ns : 0;
 }
 
@@ -339,7 +341,7 @@ std::vector<PeerSilence> Membership::Peers() const {
                      .silence = now - heard,
                      .has_store = peer.descriptor.role != NodeRole::kSql || peer.load.range_count > 0,
                      .is_distant = peer.locality.IsDistantFrom(locality_),
-                     .is_ahead = peer.clock_offset.value_or(Duration(0)) > peer.round_trip / 2});
+                     .is_ahead = peer.is_ahead});
   }
   return peers;
 }

@@ -152,5 +152,25 @@ TEST(Membership, GoesAlongWithClocksThatAgree) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// T49: after the wall clocks were set back, they agree while the clocks of the timestamps do not.
+TEST(Membership, APeerIsAheadByTheClockOfItsTimestamps) {
+  runtime::Simulator simulator(1, {.buggify = false});
+  const Status status = simulator.Run([](const runtime::Context& context) -> Status {
+    runtime::Clock& wall = context.runtime().clock();
+    HybridClock clock(wall, {});
+    Membership self(context.runtime(), {.self = Node(1, 10), .clock = &clock}, {});
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 1s));
+    for (const Duration ahead : {100ms, -10ms}) {
+      self.Receive(wire::Encode(GossipMessage{.self = Node(2, 10),
+                                              .wall_ns = wall.WallNowNs(),
+                                              .echo_mono_ns = wall.MonoNow().ns,
+                                              .time_ns = clock.PhysicalNowNs() + ahead.count()}));
+      EXPECT_EQ(self.Peers().at(0).is_ahead, ahead > 0ms);
+    }
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 }  // namespace
 }  // namespace orrery::kv

@@ -175,6 +175,7 @@ class Membership final : public NodeLiveness {
     int64_t echo_mono_ns = 0;  // of its last message
     std::optional<Duration> clock_offset;
     Duration round_trip{0};
+    bool is_ahead = false;        // as in PeerSilence
     uint64_t learned_at = 0;      // the value of changes_ when its descriptor arrived
     uint64_t agreed_at = 0;       // and when this incarnation of it last had our directory
     uint64_t directory_hash = 0;  // of its last message
