@@ -655,8 +655,7 @@ Status BatchExecutor::EraseTxnRecord(const runtime::Context& context, const TxnR
   batch.requests.push_back(std::move(query));
   const auto before = state_.descriptor();
   auto request = NewPendingRequest(batch, host_.clock().Now(), *before);
-  // The caller also repairs the store's other ranges, and a latch can outlast this replica's lease.
-  Status status = sequencer_.AcquireLatches(context.WithTimeout(host_.limits().proposal_timeout), *request);
+  Status status = sequencer_.AcquireLatches(context, *request);
   auto proposal = std::make_shared<Proposal>();
   if (status.ok()) {
     const StateLock lock(state_);

@@ -276,6 +276,29 @@ TEST(ThreeNodes, AFollowerThatIsLateWithASplitNeedsNoRaftSnapshot) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// R15: a write keeps its latches until its entry is decided, which a leader without followers never learns.
+TEST(ThreeNodes, AWaitForALatchEndsWithTheLease) {
+  Cluster cluster({.nodes = 3, .replication = 3});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, kKey, "0"));
+    CLUSTER_CHECK(cluster.Eventually(context, 60s, [&] { return cluster.OnThreeVoters(kKey); }));
+    const NodeId holder = cluster.LeaseholderOf(kKey);
+    Store& store = *cluster.store(holder);
+    BatchHeader header;
+    for (const auto& range : store.ListRanges()) {
+      if (range.descriptor.ContainsKey(kKey)) header.range = range.descriptor.range;
+    }
+    cluster.sim().Isolate(holder);
+    const BatchResponse written = store.Send(context.WithTimeout(10ms), {header, {PutRequest{kKey, "1"}}});
+    CLUSTER_CHECK(written.error && ToStatus(*written.error).code() == Code::kAmbiguous);
+    CLUSTER_CHECK(cluster.LeaseholderOf(kKey) == holder);
+    const BatchResponse read = store.Send(context.WithTimeout(5s), {header, {GetRequest{kKey}}});
+    CLUSTER_CHECK(read.error && std::holds_alternative<NotLeaseholderError>(read.error->detail));
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST(ThreeNodes, AWipedNodeIsReplaced) {
   Cluster cluster({.nodes = 3, .replication = 3});
   const Status status = cluster.Run([&](const Context& context) -> Status {

@@ -66,7 +66,7 @@ void RequestSequencer::Abandon(PendingRequest& request) {
 // OK when woken or when `until` has come.
 Status RequestSequencer::WaitWoken(const runtime::Context& context, PendingRequest& request, MonoTime until) {
   const StateLock lock(state_);
-  const runtime::Context limited = until == MonoTime::Infinite() ? context : context.WithDeadline(until);
+  const runtime::Context limited = context.WithDeadline(until);
   while (!request.woken) {
     if (!lock.Wait(limited, request.cv).ok()) return context.Check();  // OK if only our own limit has passed
   }
@@ -190,7 +190,8 @@ Status RequestSequencer::Admit(const runtime::Context& context, PendingRequest& 
       case Outcome::Kind::kProceed: return OkStatus();
       case Outcome::Kind::kWaitLatch: {
         const runtime::ScopedWait waiting(context, runtime::WaitEvent::kLatch);
-        RETURN_IF_ERROR(WaitWoken(context, request, MonoTime::Infinite()));
+        // R15. An undecided write keeps its latches beyond the lease, and a removed replica never learns its fate.
+        RETURN_IF_ERROR(WaitWoken(context, request, host_.mono_clock().MonoNow() + host_.limits().election_timeout));
         break;
       }
       case Outcome::Kind::kWaitLock: {
