@@ -60,6 +60,7 @@ bool MayHaveStaleEntries(const std::vector<Manifest>& chain) {
 // ---- what there is to read
 
 StatusOr<bool> RestoreJob::IsQuietUntil(Timestamp to, Timestamp& end) const {
+  if (!options_.place.cluster.empty() && options_.place.cluster != deps_.cluster_id) return false;
   ASSIGN_OR_RETURN(const ArchiveStatus archive, ReadArchiveStatus(context_, deps_.database));
   end = archive.watermark;
   return archive.url == options_.place.address.url && archive.watermark < to && to <= archive.quiet_until;

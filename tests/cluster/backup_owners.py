@@ -7,6 +7,33 @@ from harness.run import check
 from harness.zones import expect
 
 
+def restore_beside_idle_archive(run, idle, busy, place, busy_id):
+    """That one cluster has written nothing since its last segment says nothing of the other."""
+    def status(node):
+        return node.dbctl("archive", "status")
+
+    def restores_moment():
+        restore = idle.start_dbctl("restore", "--from", place, "--table=t", "--as-table=then", "--to", moment,
+                                   "--of-cluster", busy_id)
+        restore.communicate(timeout=120)
+        return restore.returncode == 0
+
+    for node in idle, busy:
+        node.dbctl("archive", "start", place)
+    run.wait_until(lambda: status(idle).get("reached") and status(busy).get("reached"), 30, "the archives begin", 0.3)
+    # The pauses between the segments of an idle archive double.
+    run.wait_until(lambda: age(idle, status(idle)["reached"]) > 7, 60, "the archive is idle", 0.3)
+    busy.sql("INSERT INTO t VALUES ('later')")
+    moment = busy.sql("SELECT now()")
+    run.wait_until(lambda: age(idle, moment) > status(idle)["lag_seconds"] + 1, 30, "the archive has passed it", 0.3)
+    run.wait_until(restores_moment, 30, "the moment is archived", 0.3)
+    check(idle.sql('SELECT count(*) FROM "then"') == "2", "an earlier state was restored")
+
+
+def age(node, time):
+    return float(node.sql(f"SELECT extract(epoch FROM now() - '{time}'::timestamptz)"))
+
+
 def test(run):
     place = f"file://{run.folder}/backups"
     restore = "restore", "--from", place, "--table=t"
@@ -30,7 +57,7 @@ def test(run):
         new.dbctl("dr", "plan", plan, "--from=archive", "--archive", place, "--of-cluster", first)
         new.dbctl("dr", "run", plan, "--yes")
         check(new.sql("SELECT owner FROM t") == "a", "the plan restored another cluster")
-        b.dbctl("archive", "start", place)
+        restore_beside_idle_archive(run, a, b, place, second)
 
 
 run_module.main(test, "backup_owners", 120)
