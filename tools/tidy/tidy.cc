@@ -155,11 +155,27 @@ void CheckMethodNumbers(const File& file, std::vector<Finding>& findings) {
   }
 }
 
+// The encoding omits false, and an absent field keeps its default, so such a field would always arrive as true.
+void CheckEncodedFlags(const File& file, std::vector<Finding>& findings) {
+  static const std::regex kFlag(R"(\bbool (\w+) = true;)");
+  const std::string& code = file.code;
+  for (size_t at = code.find("void Visit(V&"); at != std::string::npos; at = code.find("void Visit(V&", at + 1)) {
+    const size_t begin = std::min(code.rfind("struct ", at), at);
+    const std::string fields = code.substr(begin, at - begin), visit = code.substr(at, code.find('}', at) - at);
+    for (std::sregex_iterator flag(fields.begin(), fields.end(), kFlag), end; flag != end; ++flag) {
+      if (visit.find(", " + flag->str(1) + ")") == std::string::npos) continue;
+      const auto line = std::count(code.begin(), code.begin() + ptrdiff_t(begin) + flag->position(), '\n') + 1;
+      findings.push_back({file.path, int(line), "encoded flag that is true by default; encode its opposite"});
+    }
+  }
+}
+
 void CheckFile(const File& file, std::vector<Finding>& findings) {
   if (file.path == "include/orrery/runtime/method.h") CheckMethodNumbers(file, findings);
   if (file.path.ends_with(".md")) return CheckMarkdown(file, findings);
   CheckArrows(file, findings);
   CheckBans(file, findings);
+  CheckEncodedFlags(file, findings);
   CheckSizeAndMarks(file, findings);
   CheckFunctions(file, findings);
 }
@@ -245,6 +261,7 @@ int SelfTest() {
        "// TO"
        "DO later\n",
        "unfinished mark"},
+      {"src/backup/a.cc", "struct A {\n  bool b = true;\n  void Visit(V& v) { v(1, b); }\n};\n", "encoded flag"},
       {"include/orrery/base/a.h", "int x;\n", "#pragma once"},
       {"src/sql/exec/a.cc", "// " + std::string(kLineMax, 'x') + "\n", "line over"},
       {"include/orrery/runtime/method.h", "  kA = 7,\n  kB = 7,\n", "unique decimal number"},

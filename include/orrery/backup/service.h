@@ -66,8 +66,13 @@ struct RestoreOptions {
     v(6, to_schema);
     v(7, to_name);
     v(8, dry_run);
-    v(9, verify);
+    // False is not encoded, so only the opposite of `verify` can differ from its default. Field 9 is always set,
+    // because these bytes also identify an interrupted restore.
+    bool unused = true, skips_checks = !verify;
+    v(9, unused);
     v(10, to_database);
+    v(11, skips_checks);
+    if (skips_checks && verify) verify = false;
   }
 };
 
