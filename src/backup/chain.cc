@@ -62,6 +62,17 @@ StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std:
   return DataLossError("backup " + std::string(id) + " depends on itself");
 }
 
+Status CheckNoSpanReturns(const std::vector<Manifest>& chain, const Manifest& next) {
+  std::set<std::string_view> added;
+  for (const kv::Span& span : next.spans) added.insert(span.start);
+  for (const kv::Span& span : chain.back().spans) added.erase(span.start);
+  for (const Manifest& earlier : chain) {
+    if (std::ranges::any_of(earlier.spans, [&](const kv::Span& span) { return added.contains(span.start); }))
+      return FailedPreconditionError("a table of backup " + earlier.id + " is not in " + chain.back().id);
+  }
+  return OkStatus();
+}
+
 Status KeepOneCluster(StoredManifests& backups, const ClusterChoice& choice, Timestamp to) {
   std::set<std::string> candidates;
   for (const StoredManifest& backup : backups)

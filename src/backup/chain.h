@@ -27,6 +27,10 @@ bool IsSameExtent(const Manifest& a, const Manifest& b);
 // one that the next was made after.
 StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std::string_view id);
 
+// Fails if `next` has a span that an earlier backup of the chain has, but not the last one, such as a partition that
+// was detached for a while. The rows that were deleted meanwhile would come back, so a restore refuses such a chain.
+Status CheckNoSpanReturns(const std::vector<Manifest>& chain, const Manifest& next);
+
 struct ClusterChoice {
   std::string named, restoring;  // as in Place
 };

@@ -358,9 +358,9 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
     }
     Discard(context, deps, *repository, creation.manifest().id, owner);
     begun.reset();
-    const bool is_parent_too_old =
+    const bool is_parent_unusable =
         parent && (status.code() == Code::kFailedPrecondition || status.code() == Code::kOutOfRange);
-    if (!is_parent_too_old) return status;
+    if (!is_parent_unusable) return status;
     deps.log.Warning("the backup is a full one", {{"cause", status}, {"since", ShownTime(parent->to)}});
     parent.reset();
   }

@@ -1,6 +1,8 @@
 #include "orrery/backup/repository.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <set>
 
 #include "backup/chain.h"
@@ -8,6 +10,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/backoff.h"
+#include "orrery/runtime/for_each.h"
 #include "orrery/runtime/sync.h"
 #include "orrery/runtime/versioned_objects.h"
 
@@ -124,6 +127,10 @@ class ObjectRepository final : public Repository {
   Status NotCovered(const StoredManifests& backups, Timestamp to, const std::vector<Manifest>& chain,
                     Timestamp reached);
   Status CheckPassphraseOf(const Context& context, Kind kind, std::vector<std::string> ids);
+  // DataLoss if one of its objects is missing or has another size.
+  Status CheckPresent(const Context& context, const Manifest& backup);
+  // FailedPrecondition if the incremental backup could not be restored with its parents.
+  Status CheckParents(const Context& context, const Manifest& backup, StoredManifest parent);
   Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
   Status DeleteObjects(const Context& context, std::string_view id, bool& found);
   Status DeleteSegment(const Context& context, const std::string& id);
@@ -400,6 +407,34 @@ StatusOr<DataObject> ObjectRepository::Write(const Context& context, std::string
   return object;
 }
 
+Status ObjectRepository::CheckPresent(const Context& context, const Manifest& backup) {
+  std::map<std::string_view, const DataObject*> unlisted;
+  for (const DataObject& object : backup.objects) unlisted[object.name] = &object;
+  for (std::string after; !unlisted.empty();) {
+    ASSIGN_OR_RETURN(const runtime::ObjectPage page, ListPage(context, DataFolder(backup.id), after));
+    for (const runtime::ObjectInfo& listed : page.objects) {
+      const auto object = unlisted.find(listed.name);
+      if (object != unlisted.end() && object->second->bytes == listed.bytes) unlisted.erase(object);
+    }
+    if (page.is_last || page.objects.empty()) break;
+    after = page.objects.back().name;
+  }
+  for (const auto& [name, object] : unlisted) RETURN_IF_ERROR(Read(context, *object).status());  // listings may lag
+  return OkStatus();
+}
+
+Status ObjectRepository::CheckParents(const Context& context, const Manifest& backup, StoredManifest parent) {
+  StoredManifests parents{std::move(parent)};
+  Status damage;
+  RETURN_IF_ERROR(AddUnlistedParents(context, Kind::kFull, {}, parents, damage));
+  const StatusOr<std::vector<Manifest>> chain = WithParents(parents, backup.parent);
+  if (!chain.ok()) return FailedPreconditionError(chain.status().message());
+  RETURN_IF_ERROR(CheckNoSpanReturns(*chain, backup));
+  const Status present = runtime::ForEachInTasks(context, "check backups", kReadersMax, *chain,
+                                                 std::bind_front(&ObjectRepository::CheckPresent, this));
+  return present.code() == Code::kDataLoss ? FailedPreconditionError(present.message()) : present;
+}
+
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   manifest.parent_hash.clear();
   if (!manifest.parent.empty()) {
@@ -409,10 +444,12 @@ Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
     if (may_follow_backup) parent = ReadManifest(context, Kind::kFull, manifest.parent);
     if (!parent.ok()) return parent.status();
     manifest.parent_hash = parent->hash;
+    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, *std::move(parent)));
   }
   // A segment has the passphrase of its parent, which has just been opened.
   bool is_first = false;
   if (manifest.kind != Kind::kSegment) {
+    RETURN_IF_ERROR(CheckPresent(context, manifest));
     RETURN_IF_ERROR(CheckPassphrase(context));
     const runtime::MutexLock lock(mutex_);
     is_first = opened_backups_.empty();

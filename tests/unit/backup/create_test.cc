@@ -57,6 +57,45 @@ TEST_F(CreateTest, AnIncrementalOneHasWhatChangedAndKnowsTheWhole) {
   });
 }
 
+TEST_F(CreateTest, AnIncrementalOneIsFullIfAnyFileOfItsParentsIsLost) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    for (size_t round = 0, files = 1; round < 2 * files; ++round) {
+      for (const std::string& name : objects_.Names()) objects_.Remove(name);
+      for (const char* const key : {"a", "b", "c"}) {
+        RETURN_IF_ERROR(Write(context, "t", {{key, std::to_string(round)}}));
+        RETURN_IF_ERROR(Create(context, {.incremental = true}).status());
+      }
+      files = objects_.Names().size();
+      const std::string name = objects_.Names()[round / 2];
+      round % 2 == 0 ? objects_.Remove(name) : objects_.Write(name, objects_.Read(name).substr(1));
+      ASSIGN_OR_RETURN(const Manifest next, Create(context, {.incremental = true}));
+      RETURN_IF_ERROR(CheckTotals(context, next).Annotate("without " + name));
+    }
+    return OkStatus();
+  });
+}
+
+TEST_F(CreateTest, FailsIfAnObjectIsLostBeforeItsManifestIsWritten) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    for (const char* const name : {"t", "u"}) {
+      RETURN_IF_ERROR(MakeTable(context, name));
+      RETURN_IF_ERROR(Write(context, name, {{"a", "1"}}));
+    }
+    ASSIGN_OR_RETURN(const std::string last, PrefixOf(context, "u"));
+    RETURN_IF_ERROR(database_->Split(context, last));
+    database_->before_export = [&](const kv::Span& span) {
+      if (span.start != last) return OkStatus();
+      Sleep(context, 1s);  // the other ranges are written meanwhile
+      for (const std::string& name : objects_.Names()) objects_.Remove(name);
+      return OkStatus();
+    };
+    EXPECT_EQ(Create(context, {}).status().code(), Code::kDataLoss);
+    EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    return OkStatus();
+  });
+}
+
 // A load writes rows before anybody can see the table that they are of.
 TEST_F(CreateTest, AnIncrementalOneKnowsTheRowsOfALoadFromBeforeItsParent) {
   RunWithCatalog([&](const Context& context) -> Status {
