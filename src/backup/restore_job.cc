@@ -11,6 +11,7 @@
 #include "orrery/backup/objects.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/counter.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "orrery/sql/catalog/sequence_holders.h"
@@ -53,6 +54,19 @@ std::string Counted(uint64_t rows) { return std::to_string(rows) + " rows"; }
 bool MayHaveStaleEntries(const std::vector<Manifest>& chain) {
   return std::ranges::none_of(chain,
                               [](const Manifest& one) { return one.entries_version >= uint32_t(kLatestResults); });
+}
+
+// Earlier versions archived the move of a table to cold storage as its anchor, without its rows.
+Status CheckHasColdRows(const runtime::Context& context, Repository& repository, const std::vector<Manifest>& chain,
+                        const sql::RestoredStorage& storage, Timestamp to) {
+  if (!kv::IsColdStorage(storage.from_storage)) return OkStatus();
+  std::string anchor = storage.from_prefix;
+  ordered::AppendUint(anchor, storage.table->descriptor.primary_index);
+  ASSIGN_OR_RETURN(const KvBlock found,
+                   ChainReader::Create(repository, chain, {anchor, anchor + '\0'}, to)->Next(context));
+  if (found.empty()) return OkStatus();
+  return DataLossError("the archive lacks the rows of table " + NameOf(*storage.table) +
+                       " from its move to cold storage until the next backup");
 }
 
 }  // namespace
@@ -313,6 +327,7 @@ Status RestoreJob::CheckSource() const {
     if (manifest.to == to_ && !manifest.tables.empty()) known = &manifest;
   for (const StorageCopy& copy : copies_) {
     const sql::Table& table = *copy.storage.table;
+    RETURN_IF_ERROR(CheckHasColdRows(context_, repository_, chain_, copy.storage, to_));
     RETURN_IF_ERROR(CheckEntryCounts(table, copy.read, MayHaveStaleEntries(chain_)));
     if (known == nullptr || table.is_sequence()) continue;
     const auto is_it = [&](const TableTotals& totals) { return totals.id == copy.storage.from.value(); };

@@ -6,6 +6,7 @@
 
 #include "backup/unfinished.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/loader.h"
 #include "orrery/runtime/runtime.h"
@@ -80,6 +81,7 @@ class PieceLoad {
       while (at_ + 1 < targets.size() && row.key() >= targets[at_ + 1].from_prefix) ++at_;
       const RowTarget& target = targets[at_];
       if (!row.key().starts_with(target.from_prefix)) continue;  // of a table that is gone, or temporary
+      if (kv::ColdAnchorOf(row.key()) == row.key()) continue;    // RestoreJob::CheckSource reports it
       const std::string_view in_table = row.key().substr(target.from_prefix.size());
       if (!totals_[at_].Add(in_table, row.value()) || spec_.dry_run) continue;
       RETURN_IF_ERROR(target.translator ? target.translator->Add(in_table, row.value(), write)

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/kv/api/cold_keys.h"
 #include "orrery/kv/api/export.h"
 
 namespace orrery::kv {
@@ -29,6 +30,14 @@ Status SelectVersions(const KvBlock& all, const Span& span, const ExportOptions&
   return OkStatus();
 }
 
+// Only an ordinary export replaces an anchor with the rows that it stands for.
+bool HasColdAnchor(const ChangedSpan& changed) {
+  if (changed.span.end <= kColdKeysStart) return false;
+  for (auto row = changed.versions.Begin(); row.Next();)
+    if (!ColdAnchorOf(row.key()).empty()) return true;
+  return false;
+}
+
 }  // namespace
 
 ResolvedInterval::ResolvedInterval(const runtime::Context& context, Database& database, const SurveyChanges& survey,
@@ -41,6 +50,7 @@ ResolvedInterval::ResolvedInterval(const runtime::Context& context, Database& da
   std::vector<ChangedSpan> all;
   for (ResolvedChanges& store : survey(context, request_)) {
     for (Span& span : store.unchanged) all.push_back({std::move(span), {}});
+    std::erase_if(store.changed, HasColdAnchor);
     std::ranges::move(store.changed, std::back_inserter(all));
   }
   std::ranges::stable_sort(all, [](const auto& a, const auto& b) { return a.span.start < b.span.start; });
