@@ -186,9 +186,12 @@ Status ArchiverTask::Begin(const Context& context, const Place& place, const Sta
     deps_.log.Error("the archive is broken and begins anew",
                     {{"since", ShownTime(status_.watermark)}, {"cause", cause}});
   }
-  // First: if this node ends in between, the next one finds kept what it goes on from, be it the old watermark.
+  // First: if this node ends in between, the next one finds kept what it goes on from. That is the old watermark only
+  // if its protection has never ended.
   if (deps_.planted != PlantedBug::kForgetsProtection) {
-    const Timestamp since = status_.watermark.IsZero() ? backup.to : std::min(status_.watermark, backup.to);
+    ASSIGN_OR_RETURN(const std::vector<kv::Protection> held, kv::ListProtections(context, deps_.database));
+    const auto own = std::ranges::find(held, kArchiveOwner, &kv::Protection::owner);
+    const Timestamp since = own == held.end() ? backup.to : std::min(own->since, backup.to);
     RETURN_IF_ERROR(kv::Protect(context, deps_.database, kArchiveOwner, since, kOutageMax).status());
   }
   RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) {

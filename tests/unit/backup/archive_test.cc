@@ -150,6 +150,39 @@ TEST_F(ArchiveTest, AnOutageMakesTheNextSegmentLarger) {
   });
 }
 
+// Nothing else notices that a dropped table was erased while the archive had no protection.
+TEST_F(ArchiveTest, AGapIsRememberedWhenTheNewBackupFails) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    RETURN_IF_ERROR(StopArchive(context, *database_).status());
+    Sleep(context, 1min);
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    const Timestamp lost = database_->Now();
+    sql::TruncateTablesCommand truncate;
+    truncate.tables = {{.name = "t"}};
+    RETURN_IF_ERROR(RunDdl(context, truncate));
+    Sleep(context, 5h);
+    EXPECT_EQ(CountRows(context, prefix), 0U);
+
+    int manifests = 0;
+    objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view name) {
+      const bool fails = call == runtime::MemoryObjects::Call::kPut && name.starts_with("backups/") && ++manifests == 1;
+      return fails ? ResourceExhaustedError("no room") : OkStatus();
+    });
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    RETURN_IF_ERROR(CatchUp(context));
+    objects_.SetFault(nullptr);
+    EXPECT_EQ(manifests, 2);
+    EXPECT_EQ(ReadArchiveStatus(context, *database_)->gaps.size(), 1U);
+    EXPECT_EQ(RowsAt(context, prefix, lost).status().code(), Code::kOutOfRange);
+    return OkStatus();
+  });
+}
+
 // What was written since the last segment is erased only when the next one has it.
 TEST_F(ArchiveTest, AnEmptiedTableComesBackAsItWasJustBefore) {
   RunWithCatalog([&](const Context& context) -> Status {
