@@ -76,6 +76,18 @@ TEST_F(FolderStoreTest, WhoDeletesTheLastObjectIsInNobodysWay) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+// A link to itself fails as a bad sector or a missing privilege would.
+TEST_F(FolderStoreTest, AnErrorDoesNotHideAnObjectOrADirectory) {
+  ASSERT_TRUE(store_->Put(context_, "a/b", "whole").ok());
+  const fs::path objects = folder_ + "/of/objects";
+  fs::create_symlink("gone", objects / "a/dangling");
+  fs::create_symlink("c", objects / "c");
+  EXPECT_EQ(AllNames(context_, *store_, "a/"), std::vector<std::string>{"a/b"});
+  EXPECT_EQ(store_->List(context_, "c/", "").status().sqlstate(), "58030");
+  fs::create_symlink("loop", objects / "a/loop");
+  EXPECT_EQ(store_->List(context_, "a/", "").status().sqlstate(), "58030");
+}
+
 TEST_F(FolderStoreTest, SaysWhatTheDiskSays) {
   std::ofstream(folder_ + "-file") << "no folder";
   const auto store = runtime_->OpenObjectStore({.url = "file://" + folder_ + "-file"});

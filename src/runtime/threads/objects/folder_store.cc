@@ -33,6 +33,12 @@ bool MayHave(std::string_view folder, std::string_view prefix, std::string_view 
   return has_prefix && (folder > after || after.starts_with(folder));
 }
 
+// It was deleted meanwhile, or is no regular file. Any other error must not hide an object from a listing.
+bool IsNoObject(const std::error_code& error) {
+  return error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory ||
+         error == std::errc::is_a_directory || error == std::errc::not_supported;
+}
+
 class FolderStore final : public ObjectStore {
  public:
   explicit FolderStore(FolderLocation location) : folder_(std::move(location.folder)) {}
@@ -77,7 +83,8 @@ class FolderStore final : public ObjectStore {
       }
       std::error_code error;
       const uint64_t bytes = fs::file_size(PathOf(name), error);
-      if (error) continue;  // deleted meanwhile
+      if (IsNoObject(error)) continue;
+      if (error) return ErrnoError(error.value(), "listing", PathOf(name));
       if (page.objects.size() == kFolderPageMax) {
         page.is_last = false;
         break;
@@ -147,8 +154,10 @@ class FolderStore final : public ObjectStore {
     for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
       std::string name = folder + entry->path().filename().string();
       if (!CheckObjectName(name).ok()) continue;  // what is being written, and what others keep there
-      std::error_code gone;
-      const bool is_folder = entry->is_directory(gone);
+      std::error_code unknown;
+      const bool is_folder = entry->is_directory(unknown);
+      if (unknown && !IsNoObject(unknown) && MayHave(name + '/', prefix, after))
+        return ErrnoError(unknown.value(), "listing", PathOf(name));
       if (is_folder) name += '/';
       if (is_folder ? MayHave(name, prefix, after) : name.starts_with(prefix) && name > after) {
         rest.push_back(std::move(name));
