@@ -77,6 +77,20 @@ def refuses(cluster, message, *options):
     check(sorted(node.store.rglob("*")) == before, "a refused start changed the store")
 
 
+def start_with_bad_sectors(run, cluster, *options):
+    """As without encryption, unreadable files keep no node from starting."""
+    for number, mode in (2, 0o601), (3, 0o1600):  # programs/bad_sectors.cc
+        for pattern in "columns/*", "engine/OPTIONS*":
+            max(cluster.nodes[number].store.glob(pattern)).chmod(mode)
+    os.environ["LD_PRELOAD"] = str(run.bin / "libbad_sectors.so")
+    for number in cluster.nodes:
+        cluster.start(number, *options)
+    del os.environ["LD_PRELOAD"]
+    cluster.await_ready(*cluster.nodes)
+    expect(cluster.session(3), f"SELECT count(v) FROM {MARKER}", "40003")
+    cluster.stop(*cluster.nodes)
+
+
 def test(run):
     cluster = ZonedCluster(run)
     for _ in range(3):
@@ -140,6 +154,7 @@ def test(run):
     check(not list(cluster.folder.glob("n?/former-*")), "a store was replaced")
     cluster.stop(*cluster.nodes)
     key.write_text(third.hex())
+    start_with_bad_sectors(run, cluster, by_file)
     run.command([run.bin / "dbserver", "recover", "--store", cluster.nodes[1].store, by_file])
 
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "orrery/storage/engine/rocksdb_engine.h"
+#include "storage/engine/rocksdb_errors.h"
 
 namespace orrery::storage {
 namespace {
@@ -217,12 +218,14 @@ class EncryptedFileSystem final : public rocksdb::FileSystemWrapper {
 
 constexpr std::string_view kUnfinishedSuffix = ".encrypting";
 
+// This runs at every start, so a file on a bad sector is left to its reader, which repairs or discards it (B58).
 IOStatus EncryptFile(EncryptedFileSystem& files, const std::string& name, const std::function<void()>& on_begin) {
   std::unique_ptr<FSSequentialFile> in;
   std::string buffer(kCipherHeader, '\0');
   Slice bytes;
   IOStatus status = files.target()->NewSequentialFile(name, {}, &in, nullptr);
   if (status.ok()) status = in->Read(buffer.size(), {}, &bytes, buffer.data(), nullptr);
+  if (IsFileLost(status)) return IOStatus::OK();
   if (!status.ok() || bytes.empty() || FileCipher::IsEncrypted(bytes.ToStringView())) return status;
   on_begin();
   const std::string copy = name + std::string(kUnfinishedSuffix);
@@ -246,7 +249,7 @@ IOStatus EncryptDirectory(EncryptedFileSystem& files, const std::string& path, c
     const std::string name = path + "/" + names[i];
     bool is_directory = false;
     status = files.IsDirectory(name, {}, &is_directory, nullptr);
-    if (!status.ok()) break;
+    if (!status.ok() && !IsFileLost(status)) break;
     if (is_directory) status = EncryptDirectory(files, name, progress);
     else if (names[i].starts_with("LOG") || name.ends_with(kUnfinishedSuffix))
       status = files.DeleteFile(name, {}, nullptr);
