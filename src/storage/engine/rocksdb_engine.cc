@@ -384,13 +384,19 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
     return AfterWrite(status, "taking a load's files in");
   }
 
-  std::unique_ptr<StagedVersions> Stage(uint64_t id) override { return staged().Create(id); }
+  std::unique_ptr<StagedVersions> Stage(uint64_t id) override {
+    has_staged_ = true;
+    return staged().Create(id);
+  }
   void DropStaged(std::optional<uint64_t> id) override { staged().Drop(id); }
   Status IngestStaged(uint64_t id, const IteratorOptions&) override {
     if (health_->refuses_writes()) return health_->error();
     const LogPriority::Ingestion ingestion(*log_priority_);
     const rocksdb::Status status = staged().Ingest(id);
     seekers_->Clear();
+    // A file of the previous incarnation is still lost at the next start, so the caller must give up the store (B58).
+    const bool is_lost = !has_staged_ && (status.IsCorruption() || IsFileLost(status));
+    if (is_lost) return FromRocks(rocksdb::Status::Corruption(status.getState()), "ingesting a staged file");
     return AfterWrite(status, "ingesting a staged file");
   }
 
@@ -704,6 +710,7 @@ class RocksDbEngineImpl : public RocksDbEngine, public SuffixWalks, public SizeE
   const std::shared_ptr<SeekerPool> seekers_ = std::make_shared<SeekerPool>();
   const std::shared_ptr<BulkViews> bulk_ = std::make_shared<BulkViews>();
   std::atomic<uint64_t> next_load_{1};
+  std::atomic<bool> has_staged_{false};  // since Open
   KeyIndex locks_;
   KeyIndex records_;  // of kState: transaction records, mostly, which nearly every commit looks for in vain
   std::atomic<uint64_t> syncs_{0}, sync_ns_{0};

@@ -224,5 +224,24 @@ TEST(StagedVersionsTest, SurviveARestartAndCanBeIngestedAgain) {
   EXPECT_TRUE(std::filesystem::is_empty(folder.path() + "/staged"));
 }
 
+TEST(StagedVersionsTest, OneThatIsLostBeforeARestartIsDataLossAndNotFatal) {
+  const Folder folder;
+  auto store = std::move(*OpenStore(folder.path(), {}));
+  for (const uint64_t id : {1, 2}) {
+    WriteBatch rows;
+    rows.Put(ColumnFamily::kMvcc, Row('a', 1), "value");
+    const auto staged = store->Stage(id);
+    ASSERT_TRUE(staged->Add(rows).ok());
+    ASSERT_TRUE(staged->Finish().ok());
+  }
+  store.reset();
+  std::filesystem::remove(folder.path() + "/staged/1.sst");
+  std::filesystem::resize_file(folder.path() + "/staged/2.sst", 100);
+  StoreOptions options;
+  options.on_fatal = [](const Status& error) { ADD_FAILURE() << error.ToString(); };
+  store = std::move(*OpenStore(folder.path(), options));
+  for (const uint64_t id : {1, 2}) EXPECT_EQ(store->IngestStaged(id, {"a", "z"}).code(), Code::kDataLoss) << id;
+}
+
 }  // namespace
 }  // namespace orrery::storage
