@@ -132,6 +132,7 @@ sql::QueryEngine* NodeImpl::BuildQueryEngine(runtime::TaskGroup& group) {
                               .cluster_id = identity_->identity()->cluster_id,
                               .temp_directory = options_.store_folder,
                               .check_disk_space = [this] { return engine_.CheckSpace().status; },
+                              .stored_until = kept_bound_,
                               .planted = options_.store.planted});
   group.Spawn({.name = "column files"}, [this](const Context& context) {
     query_engine_->MaintainColumnFiles(context);

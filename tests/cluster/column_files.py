@@ -2,6 +2,7 @@
 """Column files serve reports after kills and lease moves, are never stale, and are rebuilt or removed as needed."""
 
 import json
+import shutil
 
 from harness import ranges, run as run_module, servers
 from harness.run import check
@@ -117,6 +118,28 @@ def damage(files):
     files.expect_files("after corruption and deletion")
 
 
+def rolled_back_engines(files):
+    """An earlier copy of a store is unpacked over it, which leaves the newer column files."""
+    copies = {files.cluster.store(number): files.run.folder / f"copy{number}" for number in files.cluster.nodes}
+
+    def save():
+        for store, copy in copies.items():
+            shutil.rmtree(store / "columns")
+            shutil.copytree(store, copy)
+
+    def put_back():
+        for store, copy in copies.items():
+            shutil.rmtree(store / "engine")
+            shutil.copytree(copy, store, dirs_exist_ok=True)
+    files.restart(meanwhile=save)
+    files.session.query("UPDATE facts SET amount = amount + 1 WHERE id = 5000")
+    files.report()
+    files.await_built()
+    files.restart(meanwhile=put_back)
+    files.report()
+    files.await_built()
+
+
 def collected_history(files):
     """The deletion leaves no trace once garbage collection has removed it, so the file cannot be used."""
     files.session.query("ALTER TABLE facts SET (history_seconds = 0); DELETE FROM facts WHERE id BETWEEN 200 AND 9200")
@@ -144,6 +167,7 @@ def test(run):
     build(files)
     changes(files)
     damage(files)
+    rolled_back_engines(files)
     if run_module.LONG:
         collected_history(files)
     removal(files)

@@ -36,6 +36,7 @@ struct QueryEngineOptions {
   std::string cluster_id;
   std::string temp_directory;  // the store's; column files are in a directory below it
   std::function<Status()> check_disk_space;
+  Timestamp stored_until = Timestamp::Max();  // the bound of the clock that the store had at the start (B49)
   kv::PlantedBug planted = kv::PlantedBug::kNone;
 };
 

@@ -131,7 +131,9 @@ void ColumnFiles::Load(const runtime::Context& context) {
     if (context.cancelled()) return;
     const StatusOr<ColumnFilePtr> file = ColumnFile::Open(files, path);
     if (!file.ok()) discarded_.Add();
-    if (file.ok() && (loaded_bytes += (*file)->disk_bytes()) <= node_.file_bytes && cache_.HasSpaceForFiles()) {
+    // A later file was built from rows that the engine does not have, because it was put back to an earlier copy.
+    const bool is_usable = file.ok() && (*file)->header().snapshot.ts <= node_.stored_until;
+    if (is_usable && (loaded_bytes += (*file)->disk_bytes()) <= node_.file_bytes && cache_.HasSpaceForFiles()) {
       cache_.PutIfVacant(std::make_shared<const Chunk>(Chunk::OfFile(*file)));
       Register(*file);
     } else {
