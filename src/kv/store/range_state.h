@@ -33,6 +33,8 @@ std::array<EngineSpan, 3> DataSpansOf(const RangeDescriptor& range);
 void StageClearData(storage::WriteBatch& batch, const RangeDescriptor& range);
 // NotFound if the replica has no data, or a Raft snapshot is replacing them.
 StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& reader, RangeId range);
+// Completes the installations of Raft snapshots that a crash has interrupted.
+Status CompleteInstalls(storage::Engine& engine, uint64_t load_bytes_min);
 
 // Reads the store's records whose keys consist of the prefix and a range ID.
 template <class Record>

@@ -133,6 +133,8 @@ Status RewriteIndex(storage::OverlayBatch& batch, ResidenceId locator,
 }
 
 StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store) {
+  // The next start would otherwise install the snapshot's descriptor, which names the lost stores.
+  RETURN_IF_ERROR(CompleteInstalls(engine, /*load_bytes_min=*/0));
   ASSIGN_OR_RETURN(const auto ranges, ReadRanges(engine, node, store));
   RETURN_IF_ERROR(CheckCover(ranges));
   const RangeDescriptor& first = ranges.begin()->second;

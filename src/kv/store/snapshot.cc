@@ -185,6 +185,12 @@ StatusOr<RangeDescriptor> InstalledDescriptor(const storage::Reader& reader, Ran
   return descriptor;
 }
 
+Status CompleteInstalls(storage::Engine& engine, uint64_t load_bytes_min) {
+  ASSIGN_OR_RETURN(const auto markers, ListByRange<InstallMarkerRecord>(engine, local_keys::kInstallMarkerPrefix));
+  for (const auto& [range, marker] : markers) RETURN_IF_ERROR(InstallChunks(engine, range, marker, load_bytes_min));
+  return OkStatus();
+}
+
 // ---- Sending.
 
 void SnapshotTransfer::Enqueue(std::shared_ptr<Replica> replica, RaftEnvelope envelope) {
@@ -506,11 +512,7 @@ void SnapshotTransfer::RunInstaller(const runtime::Context& context) {
 
 // At start: installs that a crash interrupted are completed, transfers that it interrupted are forgotten.
 Status SnapshotTransfer::FinishInstalls() {
-  ASSIGN_OR_RETURN(const auto markers,
-                   ListByRange<InstallMarkerRecord>(deps().engine, local_keys::kInstallMarkerPrefix));
-  for (const auto& [range, marker] : markers) {
-    RETURN_IF_ERROR(InstallChunks(deps().engine, range, marker, options().load_bytes_min));
-  }
+  RETURN_IF_ERROR(CompleteInstalls(deps().engine, options().load_bytes_min));
   deps().engine.DropStaged(std::nullopt);
   storage::WriteBatch waste;
   const auto it = deps().engine.NewIterator(

@@ -69,5 +69,27 @@ TEST(RaftLogTest, ARecoveredStoreKeepsItsUnappliedWritesButNoChangeOfMembership)
   EXPECT_TRUE(*recovered == tail);
 }
 
+TEST(RaftLogTest, ARecoveredStoreDoesNotInstallTheFormerMembershipLater) {
+  storage::MemEngine engine;
+  const RangeId range(1);
+  InitialRange initial;
+  initial.self = ReplicaId(1);
+  initial.descriptor.range = range;
+  initial.descriptor.end = kMaxKey;
+  for (const uint64_t id : {1, 2}) initial.descriptor.replicas.push_back({NodeId(id), StoreId(id), ReplicaId(id)});
+  storage::WriteBatch batch;
+  StageInitialRange(batch, initial);
+  const std::string key = local_keys::StagedChunk(range, 0);
+  const std::string chunk = SealRecord(key, batch.bytes());
+  batch.Put(storage::ColumnFamily::kState, key, chunk);
+  PutRecord(batch, storage::ColumnFamily::kState, local_keys::InstallMarker(range),
+            InstallMarkerRecord{1, initial.self, {}});
+  ASSERT_TRUE(engine.Write(batch, storage::SyncMode::kNoSync).ok());
+
+  ASSERT_TRUE(LeaveOtherStores(engine, NodeId(1), StoreId(1)).ok());
+  ASSERT_TRUE(CompleteInstalls(engine, 0).ok());  // as the next start does
+  EXPECT_EQ(InstalledDescriptor(engine, range).value().replicas.size(), 1U);
+}
+
 }  // namespace
 }  // namespace orrery::kv
