@@ -170,11 +170,16 @@ StatusOr<std::vector<std::string>> PosixFileSystem::List(std::string_view path_v
   DIR* folder = ::opendir(path.c_str());
   if (!folder) return ErrnoError(errno, "listing", path);
   std::vector<std::string> names;
-  while (const dirent* entry = ::readdir(folder)) {
+  for (;;) {
+    errno = 0;  // which alone tells an error from the end
+    const dirent* const entry = ::readdir(folder);
+    if (entry == nullptr) break;
     const std::string_view name = entry->d_name;
     if (name != "." && name != "..") names.emplace_back(name);
   }
+  const int error = errno;
   ::closedir(folder);
+  if (error != 0) return ErrnoError(error, "listing", path);
   std::sort(names.begin(), names.end());
   return names;
 }
