@@ -3,9 +3,9 @@
 #include "backup/archive.h"
 #include "backup/extent.h"
 #include "backup/lineage.h"
-#include "backup/unfinished.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/ignore_error.h"
+#include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
 
@@ -36,7 +36,7 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
     // What others may remove from now on was read.
     bool has_all = true;
     if (deps.planted != PlantedBug::kForgetsProtection) {
-      ASSIGN_OR_RETURN(has_all, RenewProtection(context, deps.database, kArchiveOwner, work.from, kOutageMax));
+      ASSIGN_OR_RETURN(has_all, kv::RenewProtection(context, deps.database, kArchiveOwner, work.from, kOutageMax));
     }
     if (!has_all)
       return FailedPreconditionError("later changes may have been garbage-collected before they were archived");

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "backup/cluster_records.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/residence.h"
@@ -215,19 +214,6 @@ Status ForgetWith(const Context& context, kv::Txn& txn, const Work& work) {
   write.Delete(HeaderKey<Work>(work.id()));
   for (auto row = std::get<kv::ScanResponse>(read.responses[0]).rows.Begin(); row.Next();) write.Delete(row.key());
   return txn.Run(context, write);
-}
-
-StatusOr<bool> RenewProtection(const Context& context, kv::Database& database, std::string_view owner, Timestamp since,
-                               Duration length) {
-  bool has_held = false;
-  RETURN_IF_ERROR(ChangeRecord<kv::Protections>(context, database, kv::kProtections, [&](kv::Protections& protections) {
-    const Timestamp now = database.Now();
-    const auto own = std::ranges::find(protections.all, owner, &kv::Protection::owner);
-    has_held = LeftOf(protections, owner, now) > kClocksDiffer && own->since <= since;
-    if (has_held) *own = {std::string(owner), since, now.wall_ns + length.count()};
-    return OkStatus();
-  }));
-  return has_held;
 }
 
 // NOLINTBEGIN(bugprone-macro-parentheses): a type takes none

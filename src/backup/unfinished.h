@@ -128,9 +128,4 @@ Status RewriteWith(const runtime::Context& context, kv::Txn& txn, const Work& wo
 template <class Work>
 Status ForgetWith(const runtime::Context& context, kv::Txn& txn, const Work& work);
 
-// Renews the owner's protection if it has held since that time. Unlike kv::Protect, it does not begin one that has
-// ended, so the next call cannot take the interruption for a protected time.
-StatusOr<bool> RenewProtection(const runtime::Context& context, kv::Database& database, std::string_view owner,
-                               Timestamp since, Duration length);
-
 }  // namespace orrery::backup

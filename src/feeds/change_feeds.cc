@@ -102,8 +102,7 @@ StatusOr<std::string> ChangeFeeds::Create(const Context& context, std::string_vi
   const Timestamp checked = database.Now();
   ASSIGN_OR_RETURN(record.description, Describe(context, spec, checked));
   RETURN_IF_ERROR(registry_.Reserve(context, record));
-  // Only briefly, in case the job is not created. Its first step extends the protection.
-  RETURN_IF_ERROR(ProtectFeed(context, database, record.id, FeedSpec(), checked).status());
+  RETURN_IF_ERROR(BeginFeedProtection(context, database, record.id, checked));
   const Timestamp start = database.Now();  // whatever is dropped after this is kept
   record.checkpoint = wire::Encode(FeedCheckpoint{json.value("initial_scan", true) ? Timestamp() : start, start});
   RETURN_IF_ERROR(

@@ -17,13 +17,18 @@ constexpr Duration kFeedSendTimeout = 60s;
 
 std::string FeedProtection(uint64_t job) { return "change feed " + std::to_string(job); }
 
+// Keeps the history that the feed needs until it would exceed its lag. False: it has not been protected throughout.
+StatusOr<bool> RenewFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job,
+                                   const FeedSpec& spec, Timestamp needed, const std::vector<DescriptorId>& tables) {
+  const Duration left(needed.wall_ns + spec.lag_ns_max - database.Now().wall_ns);
+  return kv::RenewProtection(context, database, FeedProtection(job), {needed.wall_ns - 1, 0},
+                             left + kFeedProtectionMargin, tables);
+}
+
 }  // namespace
 
-StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
-                           Timestamp needed, const std::vector<DescriptorId>& tables) {
-  const Duration left(needed.wall_ns + spec.lag_ns_max - database.Now().wall_ns);
-  return kv::Protect(context, database, FeedProtection(job), {needed.wall_ns - 1, 0}, left + kFeedProtectionMargin,
-                     tables);
+Status BeginFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job, Timestamp needed) {
+  return kv::Protect(context, database, FeedProtection(job), {needed.wall_ns - 1, 0}, kFeedProtectionMargin).status();
 }
 
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job) {
@@ -102,8 +107,8 @@ Status FeedJob::Follow() {
       if (const auto read = reader_.TablesAt(context_, checkpoint_.needed()); read.ok()) {
         for (const auto& [id, table] : *read) tables.push_back(id);
       }
-      ASSIGN_OR_RETURN(const bool has_held,
-                       ProtectFeed(context_, sources_.database, job_.record().id, spec_, checkpoint_.needed(), tables));
+      ASSIGN_OR_RETURN(const bool has_held, RenewFeedProtection(context_, sources_.database, job_.record().id, spec_,
+                                                                checkpoint_.needed(), tables));
       if (!has_held) return fatal_ = AbortedError("the history that the change feed needs may have been removed");
       protect_at_ = Now() + kFeedChores;
     }

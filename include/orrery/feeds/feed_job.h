@@ -62,9 +62,8 @@ struct FeedSources {
   kv::SurveyChanges survey;
 };
 
-// Keeps the history that the feed needs until it would exceed its lag. False: it has not been protected throughout.
-StatusOr<bool> ProtectFeed(const runtime::Context& context, kv::Database& database, uint64_t job, const FeedSpec& spec,
-                           Timestamp needed, const std::vector<DescriptorId>& tables = {});
+// Keeps the history since `needed`, but only briefly, in case the job is not created. The job renews the protection.
+Status BeginFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job, Timestamp needed);
 Status EndFeedProtection(const runtime::Context& context, kv::Database& database, uint64_t job);
 
 // Names those of its tables that exist, and the sink.

@@ -35,22 +35,37 @@ Status ChangeProtections(const Context& context, Database& database, const std::
   });
 }
 
-}  // namespace
+enum class IfEnded : uint8_t { kBegin, kLeave };
 
-StatusOr<bool> Protect(const Context& context, Database& database, std::string_view owner, Timestamp since,
-                       Duration length, const std::vector<DescriptorId>& tables) {
+StatusOr<bool> SetProtection(const Context& context, Database& database, Protection wanted, Duration length,
+                             IfEnded if_ended) {
   bool has_held = false;
   RETURN_IF_ERROR(ChangeProtections(context, database, [&](Protections& protections) {
     const int64_t now = database.Now().wall_ns;
     has_held = std::ranges::any_of(protections.all, [&](const Protection& former) {
-      return former.owner == owner && former.since <= since && now < former.until_wall_ns - kClocksDiffer.count();
+      return former.owner == wanted.owner && former.since <= wanted.since &&
+             now < former.until_wall_ns - kClocksDiffer.count();
     });
+    if (!has_held && if_ended == IfEnded::kLeave) return;
     std::erase_if(protections.all, [&](const Protection& protection) {
-      return protection.owner == owner || protection.until_wall_ns < now - kClocksDiffer.count();
+      return protection.owner == wanted.owner || protection.until_wall_ns < now - kClocksDiffer.count();
     });
-    protections.all.push_back({std::string(owner), since, now + length.count(), tables});
+    wanted.until_wall_ns = now + length.count();
+    protections.all.push_back(wanted);
   }));
   return has_held;
+}
+
+}  // namespace
+
+StatusOr<bool> Protect(const Context& context, Database& database, std::string_view owner, Timestamp since,
+                       Duration length, const std::vector<DescriptorId>& tables) {
+  return SetProtection(context, database, {std::string(owner), since, 0, tables}, length, IfEnded::kBegin);
+}
+
+StatusOr<bool> RenewProtection(const Context& context, Database& database, std::string_view owner, Timestamp since,
+                               Duration length, const std::vector<DescriptorId>& tables) {
+  return SetProtection(context, database, {std::string(owner), since, 0, tables}, length, IfEnded::kLeave);
 }
 
 Status EndProtection(const Context& context, Database& database, std::string_view owner) {

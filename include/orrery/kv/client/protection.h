@@ -40,6 +40,9 @@ struct Protections {
 // everything since then is still there.
 StatusOr<bool> Protect(const runtime::Context& context, Database& database, std::string_view owner, Timestamp since,
                        Duration length, const std::vector<DescriptorId>& tables = {});
+// Like Protect, but changes nothing if it returns false, so that a later call cannot overlook the interruption.
+StatusOr<bool> RenewProtection(const runtime::Context& context, Database& database, std::string_view owner,
+                               Timestamp since, Duration length, const std::vector<DescriptorId>& tables = {});
 Status EndProtection(const runtime::Context& context, Database& database, std::string_view owner);
 
 // Those that have not lapsed.
