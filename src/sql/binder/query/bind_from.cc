@@ -93,15 +93,21 @@ StatusOr<RelationPtr> QueryBinder::FromItem(const ParsedFrom& item, Scope& scope
 }
 
 StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scope) {
+  const auto refuse_sample = [&] {
+    if (item.sample_method.empty()) return OkStatus();
+    return context_.Error("0A000", "TABLESAMPLE clause can only be applied to tables and materialized views",
+                          item.position);
+  };
   if (item.table.schema.empty())
     for (CteFrame* frame = context_.nesting().ctes; frame; frame = frame->outer) {
       if (frame->cte->name != item.table.name) continue;
-      if (!item.sample_method.empty())
-        return context_.Error("0A000", "TABLESAMPLE clause can only be applied to tables and materialized views",
-                              item.position);
+      RETURN_IF_ERROR(refuse_sample());
       return FromCte(*frame, item, scope);
     }
-  if (auto rows = FromTransitionTable(item, scope); !rows.ok() || *rows) return rows;
+  if (auto rows = FromTransitionTable(item, scope); !rows.ok() || *rows) {
+    RETURN_IF_ERROR(refuse_sample());
+    return rows;
+  }
   const bool locks_rows =
       LockOf(scope, item.alias.name.empty() ? item.table.name : item.alias.name).strength != RowLock::kNone;
   const TableLockMode mode = locks_rows ? TableLockMode::kRowShare : TableLockMode::kAccessShare;
@@ -110,6 +116,7 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
                    item.table.only ? catalog_.WithSystemColumns(named) : catalog_.WithDescendants(named, mode));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
+  if (table->is_view() || table->is_sequence()) RETURN_IF_ERROR(refuse_sample());
   if (table->is_view()) return FromView(item, table, scope);
   RETURN_IF_ERROR(CheckPopulated(*table));
   RETURN_IF_ERROR(AddTable(scope, {alias, table->schema_name, table->name(), table}));

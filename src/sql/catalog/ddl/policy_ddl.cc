@@ -109,6 +109,8 @@ Status PolicyDdl::Run(const ChangePolicy& statement) {
   ASSIGN_OR_RETURN(const TablePtr table, TableOfPolicy(statement.table));
   if (!table) return ddl_.schemas.NoTable({statement.table.schema, statement.table.name});
   RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *table));
+  if (statement.creates && table->descriptor.kind != RelationKind::kTable)
+    return {Code::kInvalidArgument, "42809", "\"" + table->name() + "\" is not a table"};
   TableDescriptor after = table->descriptor;
   const auto taken = [&](const std::string& name) {
     return Status(Code::kAlreadyExists, "42710",

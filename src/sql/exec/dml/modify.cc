@@ -400,9 +400,9 @@ class UpdateOperator final : public ModifyOperator {
  private:
   static Buffering BufferingOf(const PhysicalUpdate& node) {
     const PhysicalTableLeaf* scan = SimpleScanOf(*node.inputs[0]);
-    if (scan == nullptr || node.table->family || MovesRows(node, 0) || MovesRows(node, scan->index))
-      return Buffering::kWhole;
-    return Buffering::kNone;
+    // The input of a view scans another table, whose index numbers mean nothing for the view.
+    if (scan == nullptr || node.table->family || scan->table->id() != node.table->id()) return Buffering::kWhole;
+    return MovesRows(node, 0) || MovesRows(node, scan->index) ? Buffering::kWhole : Buffering::kNone;
   }
 
   Status UpdateRow(ExecState& state, std::span<Datum> row, RowBatch& out) {
