@@ -409,6 +409,21 @@ RelationPtr QueryBinder::ProjectTargets(Block& block, const std::vector<bool>& l
   return project;
 }
 
+// Volatile functions also run for the rows that OFFSET skips. Their targets become references to the new columns.
+RelationPtr QueryBinder::ComputeVolatileTargets(Block& block, const std::vector<bool>& late, RelationPtr sorted) {
+  RelationPtr project = Over(Relation::Kind::kProject, sorted);
+  for (const RelationColumn& column : sorted->columns)
+    project->exprs.push_back(MakeColumn(column.id, column.type, column.name));
+  for (size_t i = 0; i < block.targets.size(); ++i) {
+    Target& target = block.targets[i];
+    if (!late[i] || VolatilityOf(*target.expr) != Volatility::kVolatile) continue;
+    const RelationColumn column{context_.NewColumn(), target.name, target.expr->type};
+    project->columns.push_back(column);
+    project->exprs.push_back(std::exchange(target.expr, MakeColumn(column.id, column.type, column.name)));
+  }
+  return project->columns.size() > sorted->columns.size() ? project : sorted;
+}
+
 StatusOr<Output> QueryBinder::Assemble(Block& block) {
   const std::vector<bool> late = block.AfterSort();
   const bool any_late = std::find(late.begin(), late.end(), true) != late.end();
@@ -443,6 +458,7 @@ StatusOr<Output> QueryBinder::Assemble(Block& block) {
   for (size_t i = 0; i < block.targets.size(); ++i)
     if (late[i] && HasSet(*block.targets[i].expr)) sets.push_back(&block.targets[i].expr);
   ExpandSets(output.root, sets, block.expansions);
+  if (block.select.offset) output.root = ComputeVolatileTargets(block, late, std::move(output.root));
   RETURN_IF_ERROR(Limit(block.select, block.scope, output));
   if (block.visible == block.targets.size() && !any_late) return output;
   RelationPtr visible = Over(Relation::Kind::kProject, std::move(output.root));

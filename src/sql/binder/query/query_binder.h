@@ -87,6 +87,7 @@ class QueryBinder {
   Status DistinctOn(Block& block);
   StatusOr<Output> Assemble(Block& block);
   RelationPtr ProjectTargets(Block& block, const std::vector<bool>& late);
+  RelationPtr ComputeVolatileTargets(Block& block, const std::vector<bool>& late, RelationPtr sorted);
   Status Limit(const ParsedSelect& select, const Scope& scope, Output& output);
   StatusOr<ExprPtr> LimitExpression(const ParsedExpr& expr, std::string_view name, const Scope& scope);
   StatusOr<ExprPtr> VariableFree(const ParsedExpr& expr, std::string_view name, const Scope& scope);
