@@ -221,13 +221,18 @@ void NoteTriggers(const BindContext& context, const BoundNode& change) {
     });
     if (at == changes.end()) at = changes.insert(at, {.table = table, .event = event, .is_named = false});
     at->is_named |= table->id() == named.id();
+    // Such a trigger may change any column, and so any generated one.
+    const bool is_rewritten = std::ranges::any_of(table->descriptor.triggers, [](const TriggerDescriptor& trigger) {
+      return trigger.for_each_row && trigger.timing == TriggerTiming::kBefore && trigger.IsFor(TriggerEvent::kUpdate);
+    });
     for (const BoundAssignment& assignment : set) {
       if (named.columns()[assignment.ordinal].hidden) continue;
       const ColumnDescriptor& assigned =
           table->columns()[size_t(table->FindColumn(named.columns()[assignment.ordinal].name))];
       at->columns.push_back(assigned.id);
       for (const ColumnDescriptor& column : table->columns()) {
-        if (column.generated == Generated::kStored && UsesColumn(column.default_sql.value_or(""), assigned.name))
+        if (column.generated != Generated::kStored) continue;
+        if (is_rewritten || UsesColumn(column.default_sql.value_or(""), assigned.name))
           at->columns.push_back(column.id);
       }
     }
