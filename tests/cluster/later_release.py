@@ -204,11 +204,14 @@ def copied_index(port: int) -> None:
     admin = Session(port, timeout=60)
     admin.query("CREATE DATABASE indexed")
     Session(port, database="indexed", timeout=60).query("""CREATE TABLE t (a text, b text);
-        CREATE INDEX ON t (quote_ident(a), (b::int)); INSERT INTO t VALUES ('json', '1_000')""")
+        CREATE INDEX ON t (quote_ident(a), (b::int)); INSERT INTO t VALUES ('json', '1_000');
+        CREATE DOMAIN d AS int NOT NULL CHECK (VALUE > 0)""")
     admin.query("CREATE DATABASE reindexed TEMPLATE indexed")
     copy = Session(port, database="reindexed", timeout=60)
     copy.query("CREATE INDEX CONCURRENTLY ON t (quote_ident(a))")
     expect(copy, "SELECT count(*) FROM orrery.index_faults", "0")
+    expect(copy, "SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'd_check'", "CHECK ((VALUE > 0))")
+    expect(copy, "SELECT count(*) - count(DISTINCT oid) FROM pg_constraint", "0")
 
 
 def referenced_expression(port: int) -> None:

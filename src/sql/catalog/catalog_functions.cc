@@ -85,7 +85,7 @@ class CatalogInfoImpl final : public CatalogInfo {
       return std::optional(CheckText(*check, Of(style)));
     ASSIGN_OR_RETURN(const AccessPtr access, catalog_.FindAccess(context_));
     for (const TypeDescriptor& type : access->types()) {
-      if (type.not_null && type.NotNullOid() == constraint) return std::optional<std::string>("NOT NULL");
+      if (type.not_null && NotNullOid(type.id) == constraint) return std::optional<std::string>("NOT NULL");
       for (const DomainCheck& own : type.checks)
         if (own.oid == constraint) return std::optional(CheckText({own.name, own.sql, own.not_valid}, Of(style)));
     }

@@ -17,6 +17,8 @@ inline constexpr Oid kHashedOids = 0x4000'0000;
 inline Oid TableOid(const Table& table) { return Oid(table.id().value()); }
 // The index of the primary key, and the constraint (another catalog, hence the same number).
 inline Oid PrimaryKeyOid(const Table& table) { return kIndexOids + TableOid(table); }
+// Of a domain's NOT NULL constraint. The IDs next to the domain's own may belong to other objects in a copy.
+inline Oid NotNullOid(DescriptorId domain) { return kIndexOids + Oid(domain.value()); }
 
 // Deals out OIDs by hash; give it the tables in the order of their ids, always the same kind of object, and two
 // objects never get the same number. A number moves only if an object with an equal hash comes or goes.

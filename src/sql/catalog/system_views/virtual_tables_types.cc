@@ -11,6 +11,7 @@
 #include "orrery/sql/types/shown_expression.h"
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/ddl/enum_numbers.h"
+#include "sql/catalog/object_oids.h"
 #include "sql/catalog/sequences/sequences.h"
 #include "sql/catalog/system_views/shown_privileges.h"
 #include "sql/catalog/system_views/shown_types.h"
@@ -343,7 +344,7 @@ void AddDomainConstraints(const CatalogView& view, std::vector<Row>& rows) {
   const auto zero = Datum::Int(0);
   for (const TypeDescriptor& type : TypesOf(view)) {
     std::vector<DomainCheck> checks = type.checks;
-    if (type.not_null && view.dialect() == Dialect::k17) checks.push_back({type.NotNullOid(), type.NotNullName()});
+    if (type.not_null && view.dialect() == Dialect::k17) checks.push_back({NotNullOid(type.id), type.NotNullName()});
     for (const DomainCheck& check : checks) {
       Row& row = rows.emplace_back(Row{Number(check.oid), Text(check.name), Number(type.schema.value()), Char('c'), no,
                                        no, Datum::Bool(!check.not_valid), zero, Number(type.id.value()), zero, zero,
