@@ -66,8 +66,8 @@ std::vector<DescriptorId> PortalSet::TablesInUse() const {
 Status PortalSet::CheckNotInUse(std::span<const CatalogTxn::RelationChange> changes) const {
   const std::vector<DescriptorId> in_use = TablesInUse();
   const auto layout = [](const TableDescriptor& table) {
-    return std::tuple(table.storage, table.columns.size(), table.indexes.size(), table.is_partition,
-                      table.is_partitioned() ? table.children.size() : 0);
+    return std::tuple(table.storage, table.columns.size(), table.indexes.size(), table.checks.size(),
+                      table.is_partition, table.is_partitioned() ? table.children.size() : 0);
   };
   for (const auto& [before, after] : changes) {
     if (!before || before->is_view() || std::ranges::count(in_use, before->id()) == 0) continue;
