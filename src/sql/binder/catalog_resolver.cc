@@ -47,7 +47,8 @@ std::string FullName(const ParsedTableName& name) {
 StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name, TableLockMode mode) {
   RETURN_IF_ERROR(CheckDatabase(name));
   const bool is_in_policy = !context_.policies().guarded.empty();
-  if (name.schema == kRelationsById && (!context_.nesting().views.empty() || is_in_policy)) {
+  const bool has_ids = context_.options().names_tables_by_id || !context_.nesting().views.empty() || is_in_policy;
+  if (name.schema == kRelationsById && has_ids) {
     uint64_t id = 0;
     std::from_chars(name.name.data(), name.name.data() + name.name.size(), id);
     ASSIGN_OR_RETURN(TableUse use,

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_replace.h"
-#include "orrery/sql/catalog/null_test.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
 
@@ -26,9 +26,8 @@ DdlValidation DeferrableKeyValidation(const Table& table, const IndexDescriptor&
       present += " AND " + NullTestOperand(column, TypeOfPart(table.descriptor, part).oid) + " IS NOT NULL";
   }
   return {"SELECT pg_catalog.format('Key (%s)=(" + values + ") is duplicated.', '" +
-              absl::StrReplaceAll(columns, {{"'", "''"}}) + "', " + columns + ") FROM ONLY " +
-              QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name()) + " WHERE " + present +
-              " GROUP BY " + columns + " HAVING pg_catalog.count(*) > 1 LIMIT 1",
+              absl::StrReplaceAll(columns, {{"'", "''"}}) + "', " + columns + ") FROM ONLY " + SqlOfTable(table) +
+              " WHERE " + present + " GROUP BY " + columns + " HAVING pg_catalog.count(*) > 1 LIMIT 1",
           Status(Code::kFailedPrecondition, "23505", "could not create unique index \"" + index.name + "\"")
               .WithFields({.schema = table.schema_name, .table = table.name(), .constraint = index.name})};
 }
@@ -46,8 +45,8 @@ DdlValidation ExclusionValidation(const Table& table, const IndexDescriptor& ind
     if (part.exclusion_operator == "=") groups += (groups.empty() ? "PARTITION BY " : ", ") + name;
   }
   const std::string rows = "WITH r AS (SELECT pg_catalog.row_number() OVER () AS n" + targets + " FROM ONLY " +
-                           QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name()) +
-                           (index.predicate_sql.empty() ? "" : " WHERE " + index.predicate_sql) + ") ";
+                           SqlOfTable(table) + (index.predicate_sql.empty() ? "" : " WHERE " + index.predicate_sql) +
+                           ") ";
   const std::string last = "k" + std::to_string(index.parts.back().declared_position);
   const std::string pairs = ConflictsAreAdjacent(table.descriptor, index)
                                 ? "(SELECT " + last + " && pg_catalog.lag(" + last + ") OVER (" + groups +

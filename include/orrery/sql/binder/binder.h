@@ -42,6 +42,8 @@ struct BinderOptions {
   EvalContext* eval = nullptr;
   bool has_row_versions = true;  // false until the upgrade is finalized
   bool is_replica = false;       // session_replication_role, for rules
+  // The server has generated the text, with SqlOfTable. A client's text could bypass the privileges on schemas so.
+  bool names_tables_by_id = false;
 };
 
 // How far a schema change has come. ALTER TABLE is bound in steps, PostgreSQL's passes, each against the table as those

@@ -3,9 +3,9 @@
 #include <array>
 
 #include "orrery/sql/catalog/buckets.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/names.h"
-#include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
@@ -42,9 +42,7 @@ bool KeepsInvertedClass(Oid type, const IndexPart& part) {
 
 using Kind = ParsedAlterTable::Kind;
 
-std::string TableSql(const Table& table, bool only = false) {
-  return (only ? "ONLY " : "") + QuoteIdentifier(table.schema_name) + "." + QuoteIdentifier(table.name());
-}
+std::string TableSql(const Table& table, bool only = false) { return (only ? "ONLY " : "") + SqlOfTable(table); }
 
 Status FieldsOf(const Status& status, const Table& table, const std::string& column, const std::string& constraint) {
   ErrorFields fields;

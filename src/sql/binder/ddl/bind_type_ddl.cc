@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/sql/catalog/ddl/type_commands.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/type_names.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/array.h"
@@ -157,9 +158,8 @@ Status TypeDdlBinder::CheckRows(Oid domain, const std::string& condition, BoundD
       const Status error(Code::kInvalidArgument, of_nulls ? "23502" : "23514",
                          of + (of_nulls ? "null values" : "values that violate the new constraint"));
       out.validations.push_back({"SELECT NULL FROM (SELECT " + QuoteIdentifier(column.name) + " AS value FROM " +
-                                     QuoteIdentifier(table->schema_name) + "." + QuoteIdentifier(table->name()) +
-                                     ") AS v WHERE " + (of_nulls ? "value IS NULL" : "NOT (" + condition + ")") +
-                                     " LIMIT 1",
+                                     SqlOfTable(*table) + ") AS v WHERE " +
+                                     (of_nulls ? "value IS NULL" : "NOT (" + condition + ")") + " LIMIT 1",
                                  error.WithFields(std::move(fields))});
     }
   }

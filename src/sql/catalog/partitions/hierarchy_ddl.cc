@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/parser/parser.h"
@@ -27,10 +28,6 @@ Status LinkError(std::string_view sqlstate, const std::string& message) {
   return {Code::kInvalidArgument, sqlstate, message};
 }
 std::string InQuotes(const std::string& name) { return "\"" + name + "\""; }
-std::string FromItemOf(const Table& table) {
-  return (table.descriptor.is_partitioned() ? "" : "ONLY ") + QuoteIdentifier(table.schema_name) + "." +
-         QuoteIdentifier(table.name());
-}
 
 Status CheckSameShape(const Table& parent, const Table& child, Dialect dialect) {
   for (const ColumnDescriptor& column : child.columns()) {
@@ -168,7 +165,7 @@ Status HierarchyDdl::Forbid(const TablePtr& table, const std::string& condition,
     RETURN_IF_ERROR(ddl_.changes.CheckFresh(ddl_.context, member->id()));
   }
   ddl_.result.validations.push_back(
-      {"SELECT NULL FROM " + FromItemOf(*table) + " WHERE " + condition + " LIMIT 1",
+      {"SELECT NULL FROM " + SqlOfOwnRows(*table) + " WHERE " + condition + " LIMIT 1",
        LinkError("23514", message).WithFields({.schema = table->schema_name, .table = table->name()})});
   return OkStatus();
 }
@@ -294,8 +291,8 @@ Status HierarchyDdl::CheckUnreferenced(const Table& partition) {
         same.push_back("c." + SqlOfPart(user->descriptor, {key->columns[i]}) + " = p." +
                        SqlOfPart(ancestor->descriptor, {key->parent_columns[i]}));
       ddl_.result.validations.push_back(
-          {"SELECT NULL FROM " + FromItemOf(*user) + " c, " + FromItemOf(partition) + " p WHERE " + Conjunction(same) +
-               " LIMIT 1",
+          {"SELECT NULL FROM " + SqlOfOwnRows(*user) + " c, " + SqlOfOwnRows(partition) + " p WHERE " +
+               Conjunction(same) + " LIMIT 1",
            LinkError("23503", "removing partition " + InQuotes(partition.name()) + " violates foreign key constraint " +
                                   InQuotes(key->name))});
     }

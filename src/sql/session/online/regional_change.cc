@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_join.h"
 #include "orrery/base/quoting.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/catalog/privilege_rules.h"
@@ -141,8 +142,8 @@ class RegionalConversion {
   // Like a rewrite, it fires no triggers. No constraint has the column yet, so there is none to check afterwards.
   Status FillFromParent(const RegionFollower& follower) const {
     const std::string own = QuoteIdentifier(follower.column), parents = "p." + QuoteIdentifier(layout_.column);
-    std::string sql = "UPDATE " + RegionalTableSql(*follower.table) + " c SET " + own + " = " + parents + " FROM " +
-                      RegionalTableSql(*table_) + " p WHERE c." + own + " OPERATOR(pg_catalog.<>) " + parents;
+    std::string sql = "UPDATE " + SqlOfTable(*follower.table) + " c SET " + own + " = " + parents + " FROM " +
+                      SqlOfTable(*table_) + " p WHERE c." + own + " OPERATOR(pg_catalog.<>) " + parents;
     for (size_t i = 0; i < follower.key.columns.size(); ++i) {
       sql += " AND c." + SqlOfPart(follower.table->descriptor, {follower.key.columns[i]}) +
              ComparedAsParent(*follower.table, follower.key, *table_, i) + " = p." +
@@ -153,8 +154,9 @@ class RegionalConversion {
     RETURN_IF_ERROR(parts_.names.Refresh());
     const RestrictedOperation as_owner(state, parts_.transaction, *parts_.roles.known(),
                                        OwnerOf(follower.table->descriptor));
-    ASSIGN_OR_RETURN(const BoundStatement bound,
-                     parts_.compiler.NewBinder(BindAs::kServer).Bind(state.context, update));
+    BinderOptions options = parts_.compiler.OptionsFor(BindAs::kServer);
+    options.names_tables_by_id = true;
+    ASSIGN_OR_RETURN(const BoundStatement bound, Binder(options).Bind(state.context, update));
     ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(bound, {.functions = parts_.catalog.Functions()}));
     parts_.transaction.NoteWrites(*plan);
     MemoryAccount memory = state.NewStatementMemory();

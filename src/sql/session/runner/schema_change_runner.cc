@@ -611,8 +611,9 @@ Status SchemaChangeRunner::RunJob(const TableJob& job, std::span<const CatalogTx
 Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
   ASSIGN_OR_RETURN(std::vector<ParsedStatement> parsed, sql::Parse(validation.sql, {.is_stored = true}));
   if (parsed.size() != 1) return InternalError("a validation is one query");
-  Binder binder = compiler_.NewBinder(BindAs::kServer);
-  ASSIGN_OR_RETURN(BoundStatement bound, binder.Bind(state_.context, parsed[0]));
+  BinderOptions options = compiler_.OptionsFor(BindAs::kServer);
+  options.names_tables_by_id = true;
+  ASSIGN_OR_RETURN(BoundStatement bound, Binder(options).Bind(state_.context, parsed[0]));
   RETURN_IF_ERROR(state_.routines->CheckMayCall(bound.functions));
   ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(bound, {.functions = catalog_.Functions()}));
   MemoryAccount memory = state_.NewStatementMemory();

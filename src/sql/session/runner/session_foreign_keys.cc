@@ -15,8 +15,8 @@
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/names.h"
-#include "orrery/sql/catalog/null_test.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
@@ -31,6 +31,7 @@
 #include "orrery/sql/types/stored_objects.h"
 #include "sql/session/commands/trigger_commands.h"
 #include "sql/session/routines/statement_hooks.h"
+#include "sql/session/runner/present_constraints.h"
 #include "sql/session/runner/statement_runner.h"
 #include "sql/session/session_catalog.h"
 #include "sql/session/session_state.h"
@@ -45,12 +46,6 @@ using Changes = std::span<const ForeignKeyChange>;
 
 constexpr size_t kAtOnceMax = 1000;    // keys of one statement
 constexpr size_t kActedOnMax = 65536;  // of one that changes children, whose writes are sorted together
-
-// Constraints cover partitions, but not inheritance children.
-std::string QualifiedName(const Table& table) {
-  return (table.descriptor.is_partitioned() ? "" : "ONLY ") + QuoteIdentifier(table.schema_name) + "." +
-         QuoteIdentifier(table.name());
-}
 
 const ColumnDescriptor& ColumnById(const Table& table, uint32_t id) {
   return table.columns()[size_t(table.OrdinalOfId(id))];
@@ -219,7 +214,8 @@ class ForeignKeyEnforcer::Round {
 
   // `first`, the number of the first row that has a fault, is meant for 23503.
   Status Settle(const ForeignKeyWork& work, uint64_t& first) {
-    const Status status = SettleAll(work);
+    const bool may_be_outdated = transaction_.catalog && transaction_.catalog->has_changes();
+    const Status status = may_be_outdated ? SettleWithPresentTables(work) : SettleAll(work);
     first = fault_;
     return status;
   }
@@ -243,8 +239,8 @@ class ForeignKeyEnforcer::Round {
       match += of_parent + " = " + column + AsParent(use, i);
     }
     FirstRow orphan;
-    RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + QualifiedName(*use.child) + " c WHERE (" + is_set +
-                            ") AND NOT EXISTS (SELECT 1 FROM " + QualifiedName(*use.parent) + " p WHERE " + match +
+    RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + SqlOfOwnRows(*use.child) + " c WHERE (" + is_set +
+                            ") AND NOT EXISTS (SELECT 1 FROM " + SqlOfOwnRows(*use.parent) + " p WHERE " + match +
                             ") LIMIT 1",
                         {}, {}, orphan));
     return orphan.found ? MissingParent(use, orphan.values, state_.eval.format) : OkStatus();
@@ -257,7 +253,7 @@ class ForeignKeyEnforcer::Round {
     for (const ForeignKeyChange& change : changes) {
       const KeyQuery query = QueryOfParent(use, types, change);
       FirstRow parent;
-      RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*use.parent) + " t WHERE " + query.condition + locking,
+      RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(*use.parent) + " t WHERE " + query.condition + locking,
                           query.parameters, query.types, parent));
       out.push_back(parent.found);
     }
@@ -289,11 +285,17 @@ class ForeignKeyEnforcer::Round {
     if (!column.default_sql) return false;
     if (!IsLiteralSql(*column.default_sql) || BaseTypeOf(column.type) != column.type) return true;
     FirstRow parent;
-    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(*work.use.parent) + " t WHERE t." +
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(*work.use.parent) + " t WHERE t." +
                             QuoteIdentifier(ColumnById(*work.use.parent, work.key().parent_columns[0]).name) + " = (" +
                             *column.default_sql + ")::" + FormatType(column.full_type()) + AsParent(work.use, 0),
                         {}, {}, parent));
     return !parent.found;
+  }
+
+  Status SettleWithPresentTables(const ForeignKeyWork& work) {
+    ASSIGN_OR_RETURN(const std::optional<ForeignKeyUse> use,
+                     FindPresentUse(state_.context, *transaction_.catalog, work));
+    return use ? SettleAll({*use, work.kind, work.changes}) : OkStatus();
   }
 
   Status SettleAll(const ForeignKeyWork& work) {
@@ -335,19 +337,9 @@ class ForeignKeyEnforcer::Round {
                              {.as_server = true, .foreign_keys = &changes_}, sink);
   }
 
-  // The transaction may have changed the parent or its partitions since a deferred check was noted.
-  StatusOr<ForeignKeyUse> WithPresentParent(ForeignKeyUse use) {
-    if (!transaction_.catalog || !transaction_.catalog->has_changes()) return use;
-    ASSIGN_OR_RETURN(const TableUse present, transaction_.catalog->FindTableById(state_.context, use.parent->id()));
-    if (!present.table || present.table->descriptor.version == use.parent->descriptor.version) return use;
-    use.parent = present.table;
-    if (use.parent_partitions) use.parent_partitions = std::make_shared<PartitionMap>(use.parent->descriptor);
-    return use;
-  }
-
   // The keys are of the child, or of a parent that was.
   StatusOr<std::vector<bool>> HaveParents(const ForeignKeyWork& work, Changes changes) {
-    ASSIGN_OR_RETURN(const ForeignKeyUse use, WithPresentParent(work.use));
+    const ForeignKeyUse& use = work.use;
     const bool of_child = work.kind == WorkKind::kChildWritten;
     if (of_child ? ParentsHaveKeys(use) : !use.parent->descriptor.is_partitioned()) {
       MemoryAccount memory = state_.NewStatementMemory();
@@ -392,7 +384,7 @@ class ForeignKeyEnforcer::Round {
     const std::vector<Oid> types = TypesOf(table, columns);
     const auto has_two = [&](Changes changes) -> StatusOr<bool> {
       const KeyQuery query = QueryOf(table, columns, types, changes, false);
-      std::string sql = "SELECT 1 FROM " + QualifiedName(table) + " t";
+      std::string sql = "SELECT 1 FROM " + SqlOfOwnRows(table) + " t";
       if (!query.source.empty()) sql += ", " + query.source;
       sql += " WHERE " + query.condition;
       for (size_t i = 0; i < columns.size() && !query.source.empty(); ++i)
@@ -416,7 +408,7 @@ class ForeignKeyEnforcer::Round {
         // Somebody may be about to take the other row away.
         const KeyQuery query = QueryOf(table, columns, types, some.subspan(i, 1), false);
         FirstRow locked;
-        RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(table) + " t WHERE " + query.condition + " FOR SHARE",
+        RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(table) + " t WHERE " + query.condition + " FOR SHARE",
                             query.parameters, query.types, locked));
         ASSIGN_OR_RETURN(is_double, has_two(some.subspan(i, 1)));
         if (!is_double) continue;
@@ -434,7 +426,7 @@ class ForeignKeyEnforcer::Round {
     const KeyQuery query = QueryOfParent(work.use, TypesOf(*work.use.child, work.key().columns), change);
     FirstRow was;
     const Timestamp snapshot = txn_.read_timestamp();
-    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(parent) + " t WHERE " + query.condition, query.parameters,
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(parent) + " t WHERE " + query.condition, query.parameters,
                         query.types, was));
     return was.found || txn_.read_timestamp() != snapshot ? ChangedMeanwhile() : OkStatus();
   }
@@ -454,7 +446,7 @@ class ForeignKeyEnforcer::Round {
     const KeyQuery query = QueryOf(child, work.key().columns, TypesOf(*work.use.parent, work.key().parent_columns),
                                    changes, false, &work.use);
     FirstRow found;
-    RETURN_IF_ERROR(Run("SELECT 1 FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : ", ") +
+    RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(child) + " t" + (query.source.empty() ? "" : ", ") +
                             query.source + " WHERE " + query.condition + " LIMIT 1" + std::string(lock),
                         query.parameters, query.types, found));
     return found.found;
@@ -527,12 +519,12 @@ class ForeignKeyEnforcer::Round {
         QueryOf(child, key.columns, TypesOf(*work.use.parent, key.parent_columns), changes, takes_new, &work.use);
     std::string sql;
     if (cascades && deletes) {
-      sql = "DELETE FROM " + QualifiedName(child) + " t" + (query.source.empty() ? "" : " USING ");
+      sql = "DELETE FROM " + SqlOfOwnRows(child) + " t" + (query.source.empty() ? "" : " USING ");
     } else {
       const std::vector<uint32_t>& columns = deletes && !key.set_columns.empty() ? key.set_columns : key.columns;
       const std::string new_value = query.source.empty() ? "$" : "k.k";
       for (size_t i = 0; i < columns.size(); ++i) {
-        sql += i == 0 ? "UPDATE " + QualifiedName(child) + " t SET " : ", ";
+        sql += i == 0 ? "UPDATE " + SqlOfOwnRows(child) + " t SET " : ", ";
         sql += QuoteIdentifier(ColumnById(child, columns[i]).name) + " = ";
         if (takes_new) sql += new_value + std::to_string(key.columns.size() + i + 1);
         else sql += work.action() == ForeignKeyAction::kSetNull ? "NULL" : "DEFAULT";

@@ -240,6 +240,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->controls = state_.settings.hot().planner;
   BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
   options.resolved = resolved;
+  options.names_tables_by_id = state_.frames.top().is_server();
   options.variables = state_.frames.top().variables();
   options.routine_uses = &compiled->routines;
   compiled->routines.routines = options.functions.additions().routines;

@@ -15,6 +15,7 @@
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/column_tuning.h"
+#include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_statistics.h"
@@ -41,8 +42,7 @@ namespace {
 constexpr uint64_t kSampleBytes = uint64_t{64} << 20;
 
 std::string ScanQuery(const Table& table, const std::string& targets) {
-  return "/*+ SeqScan(t) */ SELECT " + targets + " FROM ONLY " + QuoteIdentifier(table.schema_name) + "." +
-         QuoteIdentifier(table.name()) + " AS t";
+  return "/*+ SeqScan(t) */ SELECT " + targets + " FROM ONLY " + SqlOfTable(table) + " AS t";
 }
 
 // The leading columns of indexes are often restricted together.
