@@ -11,10 +11,11 @@ from concurrent import futures
 import client
 import options as option
 from compare import Answer, answer, values
-from matrix import Binary, Cell, Elsewhere, Reported, Step, calls, datatypes, dependents, expressions, keys
+from matrix import Binary, Cell, Elsewhere, Reported, Step, calls, datatypes, dependents, expressions, keys, relations
 from pair import Pair
 
-MATRICES = {"expressions": expressions, "types": datatypes, "dependents": dependents, "keys": keys, "calls": calls}
+MATRICES = {"expressions": expressions, "types": datatypes, "dependents": dependents, "keys": keys, "calls": calls,
+            "relations": relations}
 CLEAN = ["DROP SCHEMA IF EXISTS matrix CASCADE", "DROP ROLE IF EXISTS matrix_user, matrix_owner"]
 SETUP = ["CREATE ROLE matrix_user", "CREATE ROLE matrix_owner", "CREATE SCHEMA matrix AUTHORIZATION matrix_user"]
 
