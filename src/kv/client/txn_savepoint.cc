@@ -1,10 +1,38 @@
 // Savepoints (T30) and the views of cursors: what of its own past a transaction still sees.
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "kv/client/txn_coordinator.h"
 
 namespace orrery::kv {
+namespace {
+
+// As in PostgreSQL, a cursor does not lock and return a row that its own transaction has changed since it was opened.
+// Such a row has no newer committed version, and yet differs from the one in the cursor's view.
+Status OmitRewrittenRows(const runtime::Context& context, Txn& in_view, Batch& locks) {
+  Batch earlier;
+  std::vector<GetResponse*> locked;
+  for (size_t i = 0; i < locks.responses.size(); ++i) {
+    const auto* const get = std::get_if<GetRequest>(&locks.requests[i]);
+    auto* const row = std::get_if<GetResponse>(&locks.responses[i]);
+    if (get == nullptr || row == nullptr || !row->value || !row->newer.IsZero()) continue;
+    if (in_view.isolation() == IsolationLevel::kReadCommitted && !MayLeaveUnlocked(*get)) continue;
+    earlier.requests.emplace_back(GetRequest{.key = get->key});
+    locked.push_back(row);
+  }
+  RETURN_IF_ERROR(in_view.Run(context, earlier));
+  for (size_t i = 0; i < locked.size(); ++i) {
+    const std::optional<std::string>& seen = std::get<GetResponse>(earlier.responses[i]).value;
+    if (seen && seen != locked[i]->value) locked[i]->value.reset();
+  }
+  return OkStatus();
+}
+
+}  // namespace
 
 ResolveIntentRequest GiveBackRequest(TxnMeta txn, Span span, SequenceRange sequences) {
   txn.write_ts = {};
@@ -150,11 +178,12 @@ void TxnCoordinator::ExchangeView(ReadView& view) {
 // Rows that a cursor locks are read as they are now: what has changed since it found them is for its owner to judge.
 Status TxnCoordinator::RunAsOfNow(const runtime::Context& context, Batch& batch) {
   ReadView view{.read_ts = txn().read_ts, .uncertainty_limit = txn().uncertainty_limit, .started = txn().started};
+  const bool may_have_written = last_sequence_ > view_sequence_ || buffer_.has_unsent();
   ExchangeView(view);
   BeginStatement();
-  Status status = Run(context, batch);
+  const Status status = Run(context, batch);
   ExchangeView(view);
-  return status;
+  return status.ok() && may_have_written ? OmitRewrittenRows(context, *this, batch) : status;
 }
 
 }  // namespace orrery::kv
