@@ -85,7 +85,6 @@ struct TypeDescriptor {
   std::string not_null_name;  // of the constraint, under PostgreSQL 17; empty: the default. From cluster version 26 on
   bool is_new = false;        // the current transaction has created it, under PostgreSQL 17; not stored
   std::string NotNullName() const { return not_null_name.empty() ? name + "_not_null" : not_null_name; }
-  uint32_t NotNullOid() const { return uint32_t(id.value() + 2); }  // a domain has no `relation`, which would have it
   template <class V>
   void Visit(V& v) {
     int32_t shifted = base_typmod + 1;
