@@ -22,7 +22,9 @@ Timestamp Raft::QuorumPromise() const {
 }
 
 LeaseStatus Raft::LeaseAt(MonoTime now) const {
-  const bool may_hold = IsLeader() && !transfer_target_ && IsVoter(conf_, config_.id) &&
+  // The end of the joint configuration would cut the lease short at a moment that the driver cannot prepare for (B15).
+  const bool is_leaving = conf_.auto_leave && !Contains(conf_.voters, config_.id);
+  const bool may_hold = IsLeader() && !transfer_target_ && IsVoter(conf_, config_.id) && !is_leaving &&
                         log_.applied() >= term_start_;  // B7, B11, B13
   if (!may_hold) return {};
   const auto acked = JointValue<MonoTime>(conf_, [&](ReplicaId id) {
@@ -35,6 +37,12 @@ LeaseStatus Raft::LeaseAt(MonoTime now) const {
                          ns % 1'000'000 * config_.clock_rate_error_ppm / 1'000'000 + 1;
   return {.held = true, .valid_until = acked.value_or(kNever) + Duration(ns - margin),
           .promised_read_ts = QuorumPromise()};
+}
+
+// B12. The leader counts itself in the quorum of its lease, so it owes the same promise as the other voters. It is not
+// enough that it stops serving when it is deposed, because other nodes may be reading under that lease (I26).
+void Raft::BindToOwnLease() {
+  if (const LeaseStatus lease = LeaseAt(now_); lease.held) bound_until_ = std::max(bound_until_, lease.valid_until);
 }
 
 Status Raft::ReadIndex(uint64_t context) {

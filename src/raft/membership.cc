@@ -46,6 +46,7 @@ StatusOr<ConfState> Raft::ApplyConfChange(const Entry& entry) {
 
 void Raft::AdoptConf(ConfState conf) {
   if (IsLeader()) promise_floor_.Forward(QuorumPromise());
+  BindToOwnLease();  // the new quorum may support a shorter one
   conf_ = std::move(conf);
   if (!IsLeader()) return;
   const std::vector<ReplicaId> members = AllMembers(conf_);

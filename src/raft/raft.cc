@@ -99,6 +99,7 @@ MonoTime Raft::NextDeadline() const {
 
 void Raft::BecomeFollower(RaftTerm term, ReplicaId leader) {
   ORRERY_ASSERT(term >= term_, "raft: terms only grow");
+  BindToOwnLease();
   if (term > term_) {
     term_ = term;
     vote_ = ReplicaId();  // only on a strictly greater term (B3)

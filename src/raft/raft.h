@@ -135,6 +135,7 @@ class Raft {
 
   // lease.cc
   Timestamp QuorumPromise() const;
+  void BindToOwnLease();
   void StartReadRound();
   void ConfirmReads();
 
@@ -176,8 +177,8 @@ class Raft {
     Timestamp reads_end;
   };
   std::optional<DeferredCampaign> deferred_campaign_;
-  // Until then this replica keeps its promise to a leader: no vote for another, no campaign (B12,
-  // 7b).
+  // Until then this replica keeps its promise to a leader, which may have been itself: no vote for another, no
+  // campaign (B12, 7b).
   MonoTime bound_until_ = kNever;
 
   // Leader.

@@ -299,6 +299,7 @@ void ClusterSim::RequestOnLeader(Node& node) {
     ++counts_.transfers;
     // R6: a lease of this term was valid, so its holder knows all that was served before.
     const RaftTerm term = node.raw->GetStatus().term;
+    lease_ends_.erase(term);
     if (served_reads_.contains(term)) node.raw->SetReadsEnd(ServedUpTo(term));
   }
 }
@@ -326,7 +327,12 @@ void ClusterSim::ProposeMembership(Node& node) {
   if (change.steps.empty() && !conf.IsJoint()) return;
   if (conf.IsJoint()) change.steps.clear();
   change.transition = ConfTransition(Below(3));
-  (void)node.raw->ProposeConfChange(change);
+  if (!node.raw->ProposeConfChange(change).ok()) return;
+  const auto demotes_leader = [&](const ConfChangeStep& step) {
+    return step == ConfChangeStep{ConfChangeKind::kAddLearner, node.id};
+  };
+  if (!Contains(conf.voters, node.id) || std::ranges::any_of(change.steps, demotes_leader))
+    resigned_terms_.insert(node.raw->GetStatus().term);
 }
 
 void ClusterSim::Compact(Node& node) {
@@ -469,6 +475,11 @@ void ClusterSim::CheckLeader(Node& node) {
     if (!term.ok() || *term != decided_[i].term)
       return Fail("I3: new leader lacks index " + ToString(index));
   }
+  for (const auto& [term, end] : lease_ends_) {
+    const Node& earlier = nodes_[leaders_.at(term).value() - 1];
+    if (term < status.term && earlier.id != node.id && !resigned_terms_.contains(term) && NowOf(earlier) < end)
+      Fail("B12: replica " + ToString(node.id) + " is elected before the lease of term " + ToString(term) + " ends");
+  }
   // B29, R7: it knows of every read an earlier leader may have served.
   const Timestamp served = ServedUpTo(status.term);
   if (!served.IsZero()) ++counts_.takeovers_after_reads;
@@ -519,6 +530,7 @@ void ClusterSim::CheckLeases() {
       Fail("I7: replica " + ToString(node.id) + " holds a lease after a later election");
     }
     served_reads_[newest_term].Forward(lease.promised_read_ts);
+    lease_ends_[newest_term] = std::max(lease_ends_[newest_term], lease.valid_until);
     // B13: whatever earlier leaders may have acknowledged is applied before the first read.
     for (size_t i = decided_.size(); i > 0 && counts_.lease_reads % 16 == 0; --i) {
       if (decided_[i - 1].term >= newest_term) continue;

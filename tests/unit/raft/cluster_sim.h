@@ -138,6 +138,10 @@ class ClusterSim {
   std::map<RaftIndex, RaftTerm> committed_in_;  // by the leader of which term
   // Highest timestamp read under a lease, by the leader's term.
   std::map<RaftTerm, Timestamp> served_reads_;
+  // Follower read leases last as long as the lease was to last when they were granted, also if the leader has stepped
+  // down or crashed since. It ends them itself only before a transfer, or before it proposes its own removal.
+  std::map<RaftTerm, MonoTime> lease_ends_;  // by the clock of the term's leader
+  std::set<RaftTerm> resigned_terms_;
   std::map<uint64_t, RaftIndex> read_floor_;
   int64_t read_clock_ = 100;
 };

@@ -7,6 +7,7 @@
 #include <limits>
 #include <set>
 
+#include "orrery/base/wire.h"
 #include "orrery/raft/memory_storage.h"
 #include "orrery/raft/raw_node.h"
 
@@ -438,6 +439,47 @@ TEST(RaftPaper, S6_ARestartedVoterIgnoresVoteRequestsForOneElectionTimeout) {  /
   EXPECT_TRUE(r.Step(VoteFrom(3, 7)).empty());
   r.now = r.now + 1000ms;
   EXPECT_FALSE(r.Step(VoteFrom(3, 7)).at(0).reject);
+}
+
+// B12: the leader is one of the quorum that its lease rests on, and others may still be reading under that lease.
+TEST(RaftPaper, S6_ADeposedLeaderVotesForNobodyUntilItsLeaseHasEnded) {
+  Replica r(3);
+  r.Lead(3);
+  const RaftTerm term = r.status().term;
+  const RaftIndex last = r.status().last_index;
+  r.Step({.type = MessageType::kAppResp, .from = ReplicaId(2), .term = term, .index = last, .sent_at = r.now});
+  const LeaseStatus lease = r.raw().LeaseAt(r.now);
+  ASSERT_TRUE(lease.ValidAt(r.now));
+  r.Step({.type = MessageType::kAppResp, .from = ReplicaId(3), .term = term.Next(), .reject = true});
+  r.now = lease.valid_until + Duration(-1);
+  EXPECT_TRUE(r.Step(VoteFrom(3, term.Next().value(), term, last)).at(0).reject);
+  r.now = lease.valid_until;
+  EXPECT_FALSE(r.Step(VoteFrom(3, term.Next().value(), term, last)).at(0).reject);
+}
+
+// B12, B15: when it has left the joint configuration, its successor campaigns without waiting for any lease.
+TEST(RaftPaper, S6_ALeaderThatInheritsItsRemovalHasNoLease) {
+  const ConfChange swap{
+      .steps = {{ConfChangeKind::kAddVoter, ReplicaId(4)}, {ConfChangeKind::kAddLearner, ReplicaId(1)}}};
+  const Entry entry{.term = kT5, .index = kI10.Next(), .kind = EntryKind::kConfChange, .payload = wire::Encode(swap)};
+  Replica r(3, {entry});
+  r.Lead(3);
+  const RaftIndex last = r.status().last_index;
+  for (const uint64_t from : {2, 3}) {
+    const Message ack{.type = MessageType::kAppResp,
+                      .from = ReplicaId(from),
+                      .to = ReplicaId(1),
+                      .term = r.status().term,
+                      .index = last,
+                      .sent_at = r.now};
+    ASSERT_TRUE(r.raw().Step(ack, r.now).ok());
+  }
+  ASSERT_EQ(r.raw().TakeReady().committed_entries.size(), 2U);
+  ASSERT_TRUE(r.raw().ApplyConfChange(entry).ok());
+  r.raw().OnApplied(last);
+  ASSERT_EQ(r.status().role, Role::kLeader);
+  EXPECT_EQ(r.status().last_index, last.Next());  // the end of the joint configuration
+  EXPECT_FALSE(r.raw().LeaseAt(r.now).held);
 }
 
 TEST(RaftPaper, S6_AMembershipWaitsUntilTheLastOneHandedOnTheReadPromise) {  // B29
