@@ -259,7 +259,7 @@ TEST(Loans, APartIsAnIndex) {
 
 TEST(Loans, WhatABorrowerNeeds) {
   constexpr LentPart kPart = 2;
-  BorrowedReads borrowed;
+  BorrowedReads borrowed(MonoTime{0});
   const ReadLoan loan{LeaseSequence(4), RaftIndex(10), Timestamp{1000, 0}, 1'000'000};
   EXPECT_FALSE(borrowed.Allows(kPart, {1, 0}, MonoTime{0}, LeaseSequence(4), RaftIndex(10)));
   ASSERT_TRUE(borrowed.Take(kPart, loan, MonoTime{500}));

@@ -33,7 +33,8 @@ class FollowerReads {
         fitness_(fitness),
         gate_(gate),
         sequencer_(sequencer),
-        standing_(host, state, fitness, sequencer) {}
+        standing_(host, state, fitness, sequencer),
+        borrowed_(host.mono_clock().MonoNow()) {}
 
   StandingLeases& standing() { return standing_; }
 

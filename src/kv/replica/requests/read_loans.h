@@ -91,6 +91,9 @@ class LentReads {
 // Of a replica: the latest loan of each part, until it is over or recalled.
 class BorrowedReads {
  public:
+  // The node may have answered a recall before this replica existed.
+  explicit BorrowedReads(MonoTime created) : recalled_at_(created) {}
+
   // Whether it was taken. Of what was asked for before a recall came, the answer may have been overtaken by it.
   bool Take(LentPart part, const ReadLoan& loan, MonoTime asked_at) {
     const MonoTime until = asked_at + std::min(Duration(int64_t(loan.duration_ns)), kLoanMax);
@@ -130,7 +133,7 @@ class BorrowedReads {
   };
   absl::flat_hash_map<LentPart, Loan> loans_;
   MonoTime until_;
-  MonoTime recalled_at_{-1};
+  MonoTime recalled_at_;
 };
 
 }  // namespace orrery::kv
