@@ -430,6 +430,8 @@ void StoreImpl::OnSplitApplied(const SplitTrigger& split, Timestamp read_promise
     // it has promised nothing to anybody, and if it refused its vote for a time the left half's leaseholder would not
     // be elected.
     const bool promised = before && before->log().hard_state().term > kInitialTerm;
+    // B29: that leader has also counted its acknowledgements of read promises.
+    if (promised && before->raft() != nullptr) read_promise.Forward(before->raft()->ReadPromise());
     const Status loaded =
         replica->Load(promised ? raft::StartMode::kRestarted : raft::StartMode::kFresh, read_promise);
     if (!loaded.ok()) return;  // removed here, or its state is damaged: it takes no part

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/replica/driver/raft_driver.h"
+#include "kv/replica/records.h"
 #include "orrery/base/wire.h"
 #include "unit/kv_store/cluster.h"
 
@@ -82,6 +83,34 @@ TEST(ReplicaLife, OneWithoutDataMakesRoomForTheYounger) {
     RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 5s));
     RETURN_IF_ERROR(cluster.Put(context, kKey, "2"));
     return cluster.CheckReplicasAgree(context);
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
+// B29: a voter that is late with a split answers the heartbeats of the right half, and the leader counts these answers.
+TEST(ReplicaLife, TheRightHalfOfASplitKeepsTheReadPromiseOfOneWithoutData) {
+  Cluster cluster({.nodes = 2});
+  const Status status = cluster.Run([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, kKey, "1"));
+    RETURN_IF_ERROR(Change(context, cluster, AdminSplitRequest{kKey}));  // its right half shows the next range ID
+    RETURN_IF_ERROR(Change(context, cluster, AdminChangeReplicasRequest{.add = OnSecond(cluster)}));
+    const Timestamp promise{context.runtime().clock().WallNowNs() + Duration(4s).count(), 0};
+    RaftEnvelope heartbeat;
+    for (const auto& range : cluster.store(NodeId(1))->ListRanges()) {
+      if (range.descriptor.ContainsKey(kKey)) heartbeat.range = range.descriptor.range.Next();
+    }
+    heartbeat.from = {NodeId(1), cluster.StoreOf(NodeId(1)), ReplicaId(1), {}};
+    heartbeat.to = {NodeId(2), cluster.StoreOf(NodeId(2)), ReplicaId(2), {}};
+    heartbeat.message = {.type = raft::MessageType::kHeartbeat,
+                         .from = ReplicaId(1),
+                         .to = ReplicaId(2),
+                         .term = kInitialTerm.Next(),
+                         .read_promise = promise};
+    cluster.store(NodeId(2))->HandleRaftMessages(context, NodeId(1), wire::Encode(RaftMessageBatch{{heartbeat}}));
+    RETURN_IF_ERROR(Change(context, cluster, AdminSplitRequest{kKey + "2"}));
+    const BatchResponse written = cluster.Send(context, {{}, {PutRequest{kKey + "2", "1"}}});
+    CLUSTER_CHECK(!written.error && written.ts > promise);
+    return OkStatus();
   });
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
