@@ -132,6 +132,34 @@ TEST(Unchanged, LaterLeadersWriteAboveWhatIsNamed) {
   }
 }
 
+// R6, B25: these successors ignore the read promise, and begin at the clock of the leaseholder, which may be behind.
+TEST(Unchanged, SuccessorsByTransferOrSplitWriteAboveWhatIsNamed) {
+  for (const bool splits : {false, true}) {
+    Unchanged ranges(1);
+    const Status status = ranges.cluster.Run([&](const Context& context) -> Status {
+      RETURN_IF_ERROR(ranges.SetUp(context));
+      const std::string row = ranges.Row(1);
+      const NodeId holder = ranges.cluster.LeaseholderOf(row);
+      BatchRequest change;
+      for (const auto& range : ranges.cluster.store(holder)->ListRanges()) {
+        if (range.descriptor.ContainsKey(row)) change.header.range = range.descriptor.range;
+      }
+      if (splits) change.requests.emplace_back(AdminSplitRequest{row});
+      else change.requests.emplace_back(AdminTransferLeaseRequest{NodeId(holder.value() % 3 + 1)});
+      const Timestamp from = PastMoment(context);
+      const Timestamp to{context.runtime().clock().WallNowNs() + Duration(450ms).count(), 0};
+      // The first range is left out, because the transaction of a split would advance the clock there.
+      const ResolveChangesRequest request{from, to, {{row, row + '\0'}}};
+      CLUSTER_CHECK(!ranges.cluster.store(holder)->ResolveChanges(context, request).unchanged.empty());
+      CLUSTER_CHECK(!ranges.cluster.store(holder)->Send(context, change).error);
+      const BatchResponse written = ranges.cluster.Send(context, {{}, {PutRequest{row, "1"}}});
+      CLUSTER_CHECK(!written.error && written.ts > to);
+      return OkStatus();
+    });
+    EXPECT_TRUE(status.ok()) << splits << ": " << status.ToString();
+  }
+}
+
 // Of a transaction from before that may yet commit, nobody knows; and whoever is late writes above what was named.
 TEST(Unchanged, WhatIsNamedStaysSo) {
   Unchanged ranges(3);

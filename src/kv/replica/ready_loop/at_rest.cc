@@ -12,9 +12,11 @@ std::optional<Closing> AtRest::EndWrites(Timestamp from, Timestamp to, CycleOutp
   if (group_.applied().write_ts_max > from || group_.applied().MayHaveLocks()) return std::nullopt;
   if (!BindLaterLeaders(group_.soft_state().term, to, out)) return std::nullopt;
   const RangeDescriptor& descriptor = *group_.descriptor();
+  const bool records_read = !Planted(host_, PlantedBug::kForgetsExports);
+  // T3: a transfer, a split and a merge take the clock for the end of all reads.
+  if (records_read) host_.clock().Forward(to);
   const StateLock lock(state_);
-  if (!Planted(host_, PlantedBug::kForgetsExports))
-    sequencer_.reads(lock).AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
+  if (records_read) sequencer_.reads(lock).AddRead(SpanRef(descriptor.start, descriptor.end), to, {});
   if (activity_.has_requests()) return std::nullopt;
   return Closing{{group_.range(), lock->applied.index, to}, group_.soft_state().term};
 }
