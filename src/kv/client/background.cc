@@ -13,8 +13,9 @@ constexpr int kBorrowers = 2;  // tasks: one leaseholder that does not answer ho
 
 }  // namespace
 
-Background::Background(const KvClientOptions& options, DistSender& sender, runtime::Runtime& runtime)
-    : options_(options), sender_(sender), runtime_(runtime) {}
+Background::Background(const KvClientOptions& options, DistSender& sender, runtime::Runtime& runtime,
+                       const HybridClock& clock)
+    : options_(options), sender_(sender), runtime_(runtime), clock_(clock) {}
 
 Background::~Background() { ORRERY_ASSERT(!tasks_, "Background: stopped before it is destroyed"); }
 
@@ -145,7 +146,7 @@ void Background::Beat(const runtime::Context& context, Heartbeat& heartbeat) {
     heartbeat.next = context.runtime().clock().MonoNow() + options_.heartbeat_interval;
   }
   request.requests.emplace_back(HeartbeatTxnRequest{});
-  const Timestamp sent{context.runtime().clock().WallNowNs(), 0};
+  const Timestamp sent = clock_.Peek();
   const BatchResponse response = sender_.Route(context, request, DistSender::Pieces::kOne);
   const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
   runtime::MutexLock lock(heartbeat.mutex);

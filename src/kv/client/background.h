@@ -41,7 +41,7 @@ struct CleanUp {
 
 class Background {
  public:
-  Background(const KvClientOptions& options, DistSender& sender, runtime::Runtime& runtime);
+  Background(const KvClientOptions& options, DistSender& sender, runtime::Runtime& runtime, const HybridClock& clock);
   ~Background();
 
   void Start(const runtime::Context& context);
@@ -82,6 +82,7 @@ class Background {
   const KvClientOptions options_;
   DistSender& sender_;
   runtime::Runtime& runtime_;
+  const HybridClock& clock_;
   std::unique_ptr<runtime::TaskGroup> tasks_;
   runtime::Mutex mutex_{"kv_client.background"};
   runtime::CondVar not_empty_;

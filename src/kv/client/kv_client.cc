@@ -25,7 +25,7 @@ class KvClientImpl : public KvClient, public Database {
         own_remote_(deps.remote ? nullptr : NewTransportNodeSender(deps.clock)),
         sender_(options.routing, deps.clock, deps.remote ? *deps.remote : *own_remote_, deps.first_range,
                 std::move(deps.silence), deps.version, std::move(deps.quorum_silence)),
-        background_(options, sender_, deps.runtime),
+        background_(options, sender_, deps.runtime, deps.clock),
         peers_(deps.peers),
         clocks_(deps, options.routing, sender_) {
     sender_.OnLoanDue([this](BatchRequest read) { background_.Borrow(std::move(read)); });
