@@ -144,7 +144,7 @@ class Exporter {
         if (options_.versions == VersionsWanted::kNewest) break;
         newest_ns = std::max(newest_ns, ts.wall_ns);
         if (options_.key_bytes_max != 0 && bytes_ - bytes_before > options_.key_bytes_max && ts.wall_ns + 1 < newest_ns)
-          return ResourceExhaustedError("a key has too many versions in the interval of an export");
+          return {Code::kResourceExhausted, "54000", "a key has too many versions in the interval of an export"};
       }
       Step(0, {});
     }

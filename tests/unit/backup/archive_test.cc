@@ -1,5 +1,7 @@
 #include "orrery/backup/archive.h"
 
+#include <set>
+
 #include "cluster_fixture.h"
 #include "orrery/kv/client/protection.h"
 
@@ -205,6 +207,27 @@ TEST_F(ArchiveTest, AKeyWithManyVersionsMakesSegmentsShorter) {
       EXPECT_EQ(rows, Rows({{prefix + "a", std::to_string(i)}}));
     }
     return OkStatus();
+  });
+}
+
+TEST_F(ArchiveTest, OverloadIsReportedAndFollowedByAPause) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    names_unchanged_ = false;
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    std::set<int64_t> attempts;
+    size_t requests = 0;
+    database_->before_export = [&](const kv::Span&) {
+      attempts.insert(context.runtime().clock().WallNowNs() / 1'000'000'000);
+      ++requests;
+      return ResourceExhaustedError("overloaded");
+    };
+    Sleep(context, 1min);
+    database_->before_export = nullptr;
+    EXPECT_LE(requests, 2 * attempts.size()) << "attempts follow each other without a pause";
+    EXPECT_NE(ReadArchiveStatus(context, *database_)->error.find("overloaded"), std::string::npos);
+    return CatchUp(context);
   });
 }
 

@@ -41,7 +41,8 @@ class WatchedDatabase final : public kv::Database {
     kv::ExportOptions small = options;
     small.bytes_max = 200;  // so that there are many pages
     ASSIGN_OR_RETURN(kv::ExportedPart part, database_->Export(context, span, small));
-    if (part.versions.count() > exported_versions_max) return ResourceExhaustedError("too many versions");
+    if (part.versions.count() > exported_versions_max)
+      return Status(Code::kResourceExhausted, "54000", "too many versions");
     return part;
   }
   StatusOr<std::vector<kv::RangeDescriptor>> ListRanges(const Context& context, const kv::Span& span) override {

@@ -250,7 +250,7 @@ std::optional<KvError> MiniCluster::Do(Evaluation& e, const ExportRequest& r, Re
     }
   }
   if (answer.versions.bytes() > exported_bytes_max)
-    return KvError{OtherError{uint8_t(Code::kResourceExhausted), "53000", "the answer is too large"}, std::nullopt};
+    return KvError{OtherError{uint8_t(Code::kResourceExhausted), "54000", "too many versions"}, std::nullopt};
   out = std::move(answer);
   return std::nullopt;
 }

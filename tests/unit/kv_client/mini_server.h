@@ -85,7 +85,7 @@ class MiniCluster : public NodeSender {
 
   bool clocks_are_known = true;  // else what is newer than a reader may be older than its beginning (T11)
   size_t resolved_max = ~size_t{0};  // locks that one ResolveIntent resolves
-  size_t exported_bytes_max = ~size_t{0};  // the transport's limit for the response to an export
+  size_t exported_bytes_max = ~size_t{0};  // a larger export is refused like a key with too many versions
   std::vector<std::string> log;  // one line a batch that reached a leaseholder: "n2 r3 Put EndTxn"
   enum class Fate { kDeliver, kLoseRequest, kLoseAnswer };
   std::function<Fate(const BatchRequest&)> fate;  // of each batch on the way; lost ones are Ambiguous

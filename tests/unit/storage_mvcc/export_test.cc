@@ -57,7 +57,7 @@ class Export : public ::testing::Test {
 TEST_F(Export, RefusesTooManyVersionsOfAKeyIfTheIntervalCanBeDivided) {
   for (const int64_t ts : {2, 4, 5}) Put("a", ts);
   MvccExportOptions options{.from = {1, 0}, .to = {9, 0}, .versions = VersionsWanted::kAll, .key_bytes_max = 1};
-  EXPECT_EQ(Run(options).status().sqlstate(), "53000");
+  EXPECT_EQ(Run(options).status().sqlstate(), "54000");
   options.from = {2, 0};
   EXPECT_EQ(Run(options).value(), "a@5=v5 a@4=v4 ");
 }

@@ -7,8 +7,10 @@
 namespace orrery::kv {
 
 // Whether an export has failed for a reason that a shorter interval may avoid: a range refuses to return more than
-// eval.exported_key_bytes_max of one key.
-inline bool NeedsShorterInterval(const Status& status) { return status.sqlstate() == "53000"; }
+// eval.exported_key_bytes_max of one key. Overload has the same code with another SQLSTATE, and needs a pause instead.
+inline bool NeedsShorterInterval(const Status& status) {
+  return status.code() == Code::kResourceExhausted && status.sqlstate() == "54000";
+}
 
 // Like ResolvedInterval::Export, but reads a refused interval in halves. `former` then stays empty. All versions of a
 // key are in memory at once, so the caller must bound the interval.
