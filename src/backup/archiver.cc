@@ -4,6 +4,7 @@
 
 #include "backup/archive.h"
 #include "backup/lineage.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
@@ -172,7 +173,7 @@ Status ArchiverTask::Step(const Context& context, const ArchiveSettings& setting
   // rests on; or the location continues with another history.
   const bool is_broken = status.code() == Code::kFailedPrecondition || status.code() == Code::kOutOfRange ||
                          status.code() == Code::kNotFound;
-  return is_broken ? Begin(context, place, status) : status;
+  return is_broken && !IsStoreFailure(status) ? Begin(context, place, status) : status;
 }
 
 // A full backup, which the segments then follow. `cause`: why the archive does not go on where it was.

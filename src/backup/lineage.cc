@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backup/cluster_records.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/encryption.h"
 
 namespace orrery::backup {
@@ -49,6 +50,7 @@ Status RecordExport(const Context& context, kv::Database& database, const Manife
 
 // The manifest is corrupt, of a later format, or encrypted differently. Trying again would not help.
 bool IsUnreadableManifest(const Status& status) {
+  if (IsStoreFailure(status)) return false;
   return status.code() == Code::kDataLoss || status.code() == Code::kUnimplemented || IsPassphraseMismatch(status);
 }
 

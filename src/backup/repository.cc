@@ -6,6 +6,7 @@
 #include <set>
 
 #include "backup/chain.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/wire.h"
@@ -163,7 +164,7 @@ Status ObjectRepository::Retry(const Context& context, const Call& call) {
   const runtime::Clock& clock = context.runtime().clock();
   const MonoTime end = clock.MonoNow() + patience_;
   while (true) {
-    const Status status = call();
+    const Status status = MarkStoreFailure(call());
     const Duration pause = backoff.PauseAfter(status);
     if (status.code() != Code::kUnavailable || clock.MonoNow() + pause > end) return status;
     if (!context.runtime().scheduler().SleepFor(context, pause).ok()) return status;

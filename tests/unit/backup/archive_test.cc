@@ -152,6 +152,32 @@ TEST_F(ArchiveTest, AnOutageMakesTheNextSegmentLarger) {
   });
 }
 
+// The archiver is restarted each time, because only its first segment lists the location.
+TEST_F(ArchiveTest, NoRejectedRequestCausesAGap) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    for (const Code code : {Code::kOk, Code::kFailedPrecondition, Code::kNotFound, Code::kDataLoss, Code::kInternal,
+                            Code::kPermissionDenied, Code::kResourceExhausted}) {
+      for (int failing = 1, calls = 1; failing <= calls; ++failing) {
+        calls = 0;
+        objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view) {
+          const bool describes_object =
+              call == runtime::MemoryObjects::Call::kGet && (code == Code::kNotFound || code == Code::kDataLoss);
+          return code != Code::kOk && !describes_object && ++calls == failing ? Status(code, "rejected") : OkStatus();
+        });
+        RETURN_IF_ERROR(Write(context, "t", {{"a", std::to_string(failing)}}));
+        const auto archiver = Archiver::Start(context, Deps(context));
+        RETURN_IF_ERROR(CatchUp(context));
+        objects_.SetFault(nullptr);
+        if (!ReadArchiveStatus(context, *database_)->gaps.empty())
+          return InternalError(std::string(CodeName(code)) + " for request " + std::to_string(failing));
+      }
+    }
+    return OkStatus();
+  });
+}
+
 // Nothing else notices that a dropped table was erased while the archive had no protection.
 TEST_F(ArchiveTest, AGapIsRememberedWhenTheNewBackupFails) {
   RunWithCatalog([&](const Context& context) -> Status {
