@@ -3,6 +3,7 @@
 #include "backup/archive.h"
 #include "backup/extent.h"
 #include "backup/lineage.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/client/protection.h"
@@ -47,6 +48,7 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
   };
   const Status status = finish();
   if (status.ok()) return is_published ? std::optional(std::move(segment)) : std::nullopt;
+  if (status.payload<UnansweredManifest>() != nullptr) return status;
   IgnoreError(repository.Delete(context.Detached().WithTimeout(kCleaningTimeout), segment.id),
               "no manifest refers to what remains");
   return status;

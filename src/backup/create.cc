@@ -10,6 +10,7 @@
 #include "backup/extent.h"
 #include "backup/lineage.h"
 #include "backup/row_counter.h"
+#include "backup/store_failure.h"
 #include "backup/unfinished.h"
 #include "orrery/backup/corrected_entries.h"
 #include "orrery/backup/objects.h"
@@ -355,6 +356,10 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
       IgnoreError(Forget<UnfinishedBackup>(context, deps.database, creation.manifest().id),
                   "the next backup removes the record");
       return creation.manifest();
+    }
+    if (status.payload<UnansweredManifest>() != nullptr) {
+      protection->Leave();  // as if this node were lost: nobody deletes the objects until the protection expires
+      return status;
     }
     Discard(context, deps, *repository, creation.manifest().id, owner);
     begun.reset();

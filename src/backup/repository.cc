@@ -9,6 +9,7 @@
 #include "backup/store_failure.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/for_each.h"
@@ -23,6 +24,7 @@ using runtime::Context;
 constexpr Duration kUsualPatience = 10s;
 constexpr Duration kPauseMin = 100ms;
 constexpr Duration kPauseMax = 4s;
+constexpr Duration kLateRequestMax = 15min;  // S3 accepts a signature for as long
 constexpr size_t kReadersMax = 8;  // of manifests, at a time
 // Segments have the end of their time in their names. One may begin long before it ends: so many behind a moment are
 // looked at, too.
@@ -132,7 +134,10 @@ class ObjectRepository final : public Repository {
   Status CheckPresent(const Context& context, const Manifest& backup);
   // FailedPrecondition if the incremental backup could not be restored with its parents.
   Status CheckParents(const Context& context, const Manifest& backup, StoredManifest parent);
+  Status PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes);
   Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
+  // Deletes the objects of the oldest unanswered segment if its manifest has not arrived in time.
+  Status SettleUnanswered(const Context& context);
   Status DeleteObjects(const Context& context, std::string_view id, bool& found);
   Status DeleteSegment(const Context& context, const std::string& id);
   Status DeleteSegments(const Context& context, const Manifest& deleted, const StoredManifests& backups);
@@ -148,6 +153,8 @@ class ObjectRepository final : public Repository {
   std::map<std::string, std::set<std::string>, std::less<>> written_ ABSL_GUARDED_BY(mutex_);
   // Manifests that have been opened, and that CheckPassphrase need not read again. Segments are too many to remember.
   std::set<std::string, std::less<>> opened_backups_ ABSL_GUARDED_BY(mutex_);
+  // Segments that failed with UnansweredManifest, and when.
+  std::map<std::string, MonoTime, std::less<>> unanswered_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A store that keeps objects may refuse one that is there already: an answer was lost, or another node has written it.
@@ -382,15 +389,37 @@ Status ObjectRepository::CheckPassphrase(const Context& context) {
   return CheckPassphraseOf(context, Kind::kSegment, {segments.objects.front().name.substr(kSegmentFolder.size())});
 }
 
+Status ObjectRepository::PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes) {
+  const Status status = Put(context, ManifestName(manifest.kind, manifest.id), bytes);
+  const Code code = status.code();
+  if (code != Code::kUnavailable && code != Code::kCancelled && code != Code::kDeadlineExceeded) return status;
+  const runtime::MutexLock lock(mutex_);
+  if (manifest.kind == Kind::kSegment) unanswered_[manifest.id] = context.runtime().clock().MonoNow();
+  return status.WithPayload(std::make_shared<UnansweredManifest>());
+}
+
+Status ObjectRepository::SettleUnanswered(const Context& context) {
+  std::string id;
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (unanswered_.empty() || context.runtime().clock().MonoNow() - unanswered_.begin()->second < kLateRequestMax)
+      return OkStatus();
+    id = unanswered_.extract(unanswered_.begin()).key();
+    written_.erase(id);  // listings show them by now
+  }
+  const Status stored = Get(context, ManifestName(Kind::kSegment, id)).status();
+  bool found = false;
+  return stored.code() == Code::kNotFound ? DeleteObjects(context, id, found) : stored;
+}
+
 // Stores have no conditional write. Of two backups that race into an empty place with different passphrases, at least
 // one sees the other after it has written its manifest, and withdraws.
 Status ObjectRepository::PutFirstOfItsPassphrase(const Context& context, const Manifest& backup,
                                                  std::string_view bytes) {
-  const std::string name = ManifestName(backup.kind, backup.id);
-  RETURN_IF_ERROR(Put(context, name, bytes));
+  RETURN_IF_ERROR(PutManifest(context, backup, bytes));
   const Status checked = CheckPassphrase(context);
   if (!IsPassphraseMismatch(checked)) return OkStatus();  // the backup is whole, whatever else the store answers
-  RETURN_IF_ERROR(Erase(context, name).Annotate(checked.message()));
+  RETURN_IF_ERROR(Erase(context, ManifestName(backup.kind, backup.id)).Annotate(checked.message()));
   return checked;
 }
 
@@ -457,8 +486,8 @@ Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   }
   manifest.key_check = HexEncode(keyring_.KeyCheck());
   const std::string bytes = PackManifest(keyring_, manifest);
-  RETURN_IF_ERROR(is_first ? PutFirstOfItsPassphrase(context, manifest, bytes)
-                           : Put(context, ManifestName(manifest.kind, manifest.id), bytes));
+  RETURN_IF_ERROR(is_first ? PutFirstOfItsPassphrase(context, manifest, bytes) : PutManifest(context, manifest, bytes));
+  IgnoreError(SettleUnanswered(context), "objects without a manifest only take up space");
   runtime::MutexLock lock(mutex_);
   written_.erase(manifest.id);
   return OkStatus();

@@ -1,6 +1,8 @@
 // Marks on the errors of an object store, for callers that draw conclusions from an error of a Repository.
 #pragma once
 
+#include <string>
+
 #include "orrery/base/status.h"
 
 namespace orrery::backup {
@@ -13,5 +15,11 @@ inline Status MarkStoreFailure(const Status& status) {
   return is_mistakable ? status.WithSqlState("58030") : status;
 }
 inline bool IsStoreFailure(const Status& status) { return status.sqlstate() == "58030"; }
+
+// W4. The request that writes a manifest got no answer, so the store may still carry it out, even after later requests.
+// The manifest's objects must stay for now.
+struct UnansweredManifest final : ErrorPayload {
+  std::string DebugString() const override { return "the manifest may still be stored"; }
+};
 
 }  // namespace orrery::backup

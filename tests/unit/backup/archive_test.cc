@@ -178,6 +178,31 @@ TEST_F(ArchiveTest, NoRejectedRequestCausesAGap) {
   });
 }
 
+TEST_F(ArchiveTest, AnUnansweredManifestMayArriveLate) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    for (const bool arrives : {true, false}) {
+      Rows held;
+      Sleep(context, 5min);  // until segments without changes are rare
+      RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+      HoldManifest("archive/", held);
+      RETURN_IF_ERROR(CatchUp(context));
+      if (held.empty()) return InternalError("no manifest was written");
+      if (arrives) objects_.Write(held.begin()->first, held.begin()->second);
+    }
+    Sleep(context, 2h);
+    archiver.reset();
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+    EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    return OkStatus();
+  });
+}
+
 // Nothing else notices that a dropped table was erased while the archive had no protection.
 TEST_F(ArchiveTest, AGapIsRememberedWhenTheNewBackupFails) {
   RunWithCatalog([&](const Context& context) -> Status {

@@ -144,6 +144,15 @@ class ClusterFixture : public BackupFixture {
   static void Sleep(const Context& context, Duration time) {
     (void)context.runtime().scheduler().SleepFor(context, time).ok();
   }
+  // The next manifest under the prefix gets no answer, and is not stored. `held` receives it.
+  void HoldManifest(const std::string& prefix, Rows& held) {
+    objects_.LoseAnswer(prefix, [this, prefix, &held] {
+      std::vector<std::string> names = objects_.Names();
+      std::erase_if(names, [&](const std::string& name) { return !name.starts_with(prefix); });
+      held[names.back()] = objects_.Read(names.back());
+      objects_.Remove(names.back());
+    });
+  }
   // Until everything committed by now is archived.
   Status CatchUp(const Context& context) {
     const Timestamp now = database_->Now();

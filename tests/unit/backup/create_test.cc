@@ -254,6 +254,27 @@ TEST_F(CreateTest, AnErrorAfterPublicationKeepsDependentBackups) {
   });
 }
 
+TEST_F(CreateTest, AnUnansweredManifestMayArriveLate) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const bool arrives : {true, false}) {
+      Rows held;
+      HoldManifest("backups/", held);
+      EXPECT_FALSE(Create(context, {}).ok());
+      RETURN_IF_ERROR(Create(context, {}).status());
+      if (arrives) objects_.Write(held.begin()->first, held.begin()->second);
+      Sleep(context, 10min);
+      RETURN_IF_ERROR(Create(context, {}).status());
+      RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+      ASSIGN_OR_RETURN(const std::vector<Manifest> backups, repository->ListBackups(context));
+      for (const Manifest& backup : backups) RETURN_IF_ERROR(repository->Delete(context, backup.id));
+      EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    }
+    return OkStatus();
+  });
+}
+
 // Its rows stay until the backup has read them.
 TEST_F(CreateTest, ATableThatIsEmptiedMeanwhileIsThereAsItWas) {
   RunWithCatalog([&](const Context& context) -> Status {
