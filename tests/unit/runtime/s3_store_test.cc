@@ -111,6 +111,27 @@ TEST_F(S3StoreTest, AnErrorInASuccessfulAnswerIsAnError) {
   EXPECT_EQ(store->Delete(context_, "a").code(), Code::kFailedPrecondition);
 }
 
+TEST_F(S3StoreTest, A404WithoutACodeCountsOnlyIfAListingConfirmsIt) {
+  const std::string no_route = Answer("404 Not Found", "404 page not found");
+  const auto listing = [](const std::string& key) {
+    return Answer("200 OK",
+                  "<ListBucketResult><Contents><Key>" + key + "</Key><Size>1</Size></Contents></ListBucketResult>");
+  };
+  ScriptedServer server(context_, {no_route, no_route, no_route, listing("prefix/a"), Answer("200 OK", "whole"),  //
+                                   no_route, listing("prefix/ab"),                                                //
+                                   no_route, no_route, Answer("403 Forbidden"),                                   //
+                                   no_route, Answer("200 OK"),                                                    //
+                                   no_route, listing("prefix/a")});
+  const auto store = Open(server.url());
+  const Context limited = context_.WithTimeout(60s);
+  const StatusOr<std::string> present = store->Get(limited, "a");
+  ASSERT_TRUE(present.ok()) << present.status().ToString();
+  EXPECT_EQ(store->Get(limited, "a").status().code(), Code::kNotFound);
+  EXPECT_EQ(store->Delete(limited, "a").code(), Code::kPermissionDenied);
+  EXPECT_TRUE(store->Put(limited, "a", "THE END").ok());
+  EXPECT_TRUE(store->List(limited, "", "").ok());
+}
+
 TEST_F(S3StoreTest, AnUploadIsCompleteWhenTheServiceSaysSo) {
   constexpr size_t kPartBytes = 32 << 20;
   std::string large(2 * kPartBytes, 'x');

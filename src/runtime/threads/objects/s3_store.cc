@@ -122,12 +122,28 @@ class S3Store final : public ObjectStore, public VersionedObjects {
       return UnavailableError("the service has not confirmed that the upload is complete");
     }
     const S3Error error = ParseError(answer.status, answer.body);
+    if (error.status == 404 && error.code.empty() && !IsAbsent(context, request))
+      return UnavailableError("the service returned 404 without an error code");
     if (renewed_ != nullptr && RejectsCredentials(error)) {
       renewed_->Reject(credentials);
       ASSIGN_OR_RETURN(const S3Credentials fresh, renewed_->Get(context));
       if (fresh != credentials) return UnavailableError(StatusOf(error).message());
     }
     return StatusOf(error);
+  }
+
+  // A 404 without a code comes from a service that omits the code, or from a gateway that has no route to the service.
+  // Only a listing tells them apart.
+  bool IsAbsent(const Context& context, const S3Request& failed) {
+    if (failed.method == "PUT" || !failed.query.empty()) return false;
+    const std::string key = failed.path.substr(path_.size());
+    S3Request request{.method = "GET", .path = path_};
+    request.query = {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", key}};
+    const auto answer = AskOnce(context, request, kTellingBytesMax);
+    if (!answer.ok()) return false;
+    const auto listing = ParseListing(answer->body);
+    if (!listing.ok()) return false;
+    return listing->objects.empty() ? listing->continuation.empty() : listing->objects.front().key != key;
   }
 
   StatusOr<HttpAnswer> Send(const Context& context, const S3Request& request, const S3Credentials& credentials,
