@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -34,6 +35,17 @@ TEST_F(PosixFiles, AtomicWriteReplacesAndLeavesNothingBehind) {
   ASSERT_TRUE(files_.Remove(Path("a/b/f")).ok());
   EXPECT_FALSE(*files_.Exists(Path("a/b/f")));
   EXPECT_EQ(files_.ReadFile(Path("a/b/f")).status().code(), Code::kNotFound);
+}
+
+// Linux opens this directory of a process that has exited, but fails to read it.
+TEST_F(PosixFiles, AnErrorIsNotTheEndOfADirectory) {
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(0);
+  ASSERT_GT(child, 0);
+  siginfo_t exited{};
+  ASSERT_EQ(::waitid(P_PID, id_t(child), &exited, WEXITED | WNOWAIT), 0);
+  EXPECT_FALSE(files_.List("/proc/" + std::to_string(child) + "/net").ok());
+  EXPECT_EQ(::waitpid(child, nullptr, 0), child);
 }
 
 TEST_F(PosixFiles, WritesAtOffsets) {
