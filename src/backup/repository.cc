@@ -25,7 +25,8 @@ constexpr Duration kUsualPatience = 10s;
 constexpr Duration kPauseMin = 100ms;
 constexpr Duration kPauseMax = 4s;
 constexpr Duration kLateRequestMax = 15min;  // S3 accepts a signature for as long
-constexpr size_t kReadersMax = 8;  // of manifests, at a time
+constexpr int kReadsMax = 3;                 // of an object that seems corrupt
+constexpr size_t kReadersMax = 8;            // of manifests, at a time
 // Segments have the end of their time in their names. One may begin long before it ends: so many behind a moment are
 // looked at, too.
 constexpr size_t kSegmentsBeyond = 16;
@@ -70,11 +71,9 @@ class ObjectRepository final : public Repository {
   Status CheckPassphrase(const Context& context) override;
 
   StatusOr<KvBlock> Read(const Context& context, const DataObject& object) override {
-    const auto bytes = Get(context, object.name);
-    if (bytes.status().code() == Code::kNotFound) return Named(object.name, DataLossError("it is missing"));
-    if (!bytes.ok()) return bytes.status();
-    auto versions = UnpackVersions(keyring_, object, *bytes);
-    if (!versions.ok()) return Named(object.name, versions.status());
+    auto versions = GetUnpacked<KvBlock>(
+        context, object.name, [&](std::string_view bytes) { return UnpackVersions(keyring_, object, bytes); });
+    if (versions.status().code() == Code::kNotFound) return Named(object.name, DataLossError("it is missing"));
     return versions;
   }
 
@@ -104,6 +103,17 @@ class ObjectRepository final : public Repository {
   template <class Call>
   Status Retry(const Context& context, const Call& call);
   StatusOr<std::string> Get(const Context& context, std::string_view name);
+  // A response can be cut off or altered on the way. Callers delete data or restart the archive when an object is
+  // corrupt, so only repeated reads establish that.
+  template <class T, class Unpack>
+  StatusOr<T> GetUnpacked(const Context& context, std::string_view name, const Unpack& unpack) {
+    for (int reads = 1;; ++reads) {
+      ASSIGN_OR_RETURN(const std::string bytes, Get(context, name));
+      StatusOr<T> unpacked = unpack(bytes);
+      if (unpacked.ok()) return unpacked;
+      if (unpacked.status().code() != Code::kDataLoss || reads == kReadsMax) return Named(name, unpacked.status());
+    }
+  }
   Status Put(const Context& context, std::string_view name, std::string_view bytes);
   Status Erase(const Context& context, std::string_view name) {
     const Status status = Named(name, Retry(context, [&] { return store_->Delete(context, name); }));
@@ -215,19 +225,19 @@ StatusOr<std::vector<std::string>> ObjectRepository::List(const Context& context
 
 StatusOr<StoredManifest> ObjectRepository::ReadManifest(const Context& context, Kind kind, std::string_view id) {
   if (!IsManifestId(id)) return NotFoundError("there is no backup " + Printable(id));
-  const std::string name = ManifestName(kind, id);
-  auto bytes = Get(context, name);
-  if (bytes.status().code() == Code::kNotFound) {
+  const auto unpack = [&](std::string_view bytes) -> StatusOr<StoredManifest> {
+    ASSIGN_OR_RETURN(Manifest manifest, UnpackManifest(keyring_, id, bytes));
+    return StoredManifest{std::move(manifest), HashOfManifest(bytes)};
+  };
+  auto stored = GetUnpacked<StoredManifest>(context, ManifestName(kind, id), unpack);
+  if (stored.status().code() == Code::kNotFound) {
     return NotFoundError("there is no backup " + std::string(id) + " in " + store_->name());
   }
-  if (!bytes.ok()) return bytes.status();
-  auto manifest = UnpackManifest(keyring_, id, *bytes);
-  if (!manifest.ok()) return Named(name, manifest.status());
-  if (kind != Kind::kSegment) {
+  if (stored.ok() && kind != Kind::kSegment) {
     const runtime::MutexLock lock(mutex_);
     opened_backups_.emplace(id);
   }
-  return StoredManifest{*std::move(manifest), HashOfManifest(*bytes)};
+  return stored;
 }
 
 StatusOr<std::vector<StatusOr<StoredManifest>>> ObjectRepository::ReadEach(const Context& context, Kind kind,

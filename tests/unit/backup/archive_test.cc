@@ -203,6 +203,34 @@ TEST_F(ArchiveTest, AnUnansweredManifestMayArriveLate) {
   });
 }
 
+TEST_F(ArchiveTest, ATruncatedResponseIsNotTakenForACorruptObject) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    ASSIGN_OR_RETURN(const Manifest oldest, Create(context, {}));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    const Timestamp written = database_->Now();
+    RETURN_IF_ERROR(CatchUp(context));
+    archiver.reset();
+    Rows whole;  // every other read of an object returns half of it
+    objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view name) {
+      if (call != runtime::MemoryObjects::Call::kGet || objects_.Read(name).empty()) return OkStatus();
+      const auto [saved, is_new] = whole.try_emplace(std::string(name), objects_.Read(name));
+      objects_.Write(name, saved->second.substr(0, saved->second.size() / (is_new ? 2 : 1)));
+      if (!is_new) whole.erase(saved);
+      return OkStatus();
+    });
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    RETURN_IF_ERROR(repository->Delete(context, oldest.id));
+    ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+    EXPECT_EQ(rows.size(), 1U);
+    return OkStatus();
+  });
+}
+
 // Nothing else notices that a dropped table was erased while the archive had no protection.
 TEST_F(ArchiveTest, AGapIsRememberedWhenTheNewBackupFails) {
   RunWithCatalog([&](const Context& context) -> Status {
