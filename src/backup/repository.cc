@@ -144,6 +144,7 @@ class ObjectRepository final : public Repository {
   Status CheckPresent(const Context& context, const Manifest& backup);
   // FailedPrecondition if the incremental backup could not be restored with its parents.
   Status CheckParents(const Context& context, const Manifest& backup, StoredManifest parent);
+  StatusOr<StoredManifest> ReadParent(const Context& context, const Manifest& manifest);
   Status PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes);
   Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
   // Deletes the objects of the oldest unanswered segment if its manifest has not arrived in time.
@@ -475,16 +476,29 @@ Status ObjectRepository::CheckParents(const Context& context, const Manifest& ba
   return present.code() == Code::kDataLoss ? FailedPreconditionError(present.message()) : present;
 }
 
+// It is read each time: somebody may have deleted it, and then this one would lead nowhere.
+StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, const Manifest& manifest) {
+  auto parent = ReadManifest(context, manifest.kind, manifest.parent);
+  if (manifest.kind != Kind::kSegment || parent.status().code() != Code::kNotFound) return parent;
+  parent = ReadManifest(context, Kind::kFull, manifest.parent);
+  if (parent.status().code() != Code::kNotFound) return parent;
+  // Old backups are deleted with all segments up to the oldest one that stays, so this segment continues from there.
+  Status damage;
+  ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
+  const auto oldest =
+      std::ranges::find_if(backups, [&](const StoredManifest& one) { return IsSameExtent(one.manifest, manifest); });
+  if (oldest == backups.end() || oldest->manifest.to < manifest.from || oldest->manifest.to >= manifest.to)
+    return parent;
+  return *oldest;
+}
+
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   manifest.parent_hash.clear();
   if (!manifest.parent.empty()) {
-    // It is read each time: somebody may have deleted it, and then this one would lead nowhere.
-    auto parent = ReadManifest(context, manifest.kind, manifest.parent);
-    const bool may_follow_backup = manifest.kind == Kind::kSegment && parent.status().code() == Code::kNotFound;
-    if (may_follow_backup) parent = ReadManifest(context, Kind::kFull, manifest.parent);
-    if (!parent.ok()) return parent.status();
-    manifest.parent_hash = parent->hash;
-    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, *std::move(parent)));
+    ASSIGN_OR_RETURN(StoredManifest parent, ReadParent(context, manifest));
+    manifest.parent = parent.manifest.id;
+    manifest.parent_hash = parent.hash;
+    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, std::move(parent)));
   }
   // A segment has the passphrase of its parent, which has just been opened.
   bool is_first = false;

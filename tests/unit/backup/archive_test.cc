@@ -364,6 +364,31 @@ TEST_F(ArchiveTest, NothingWaitsForOneThatHasEnded) {
   });
 }
 
+TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsDeletedWithAnOldBackup) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const Duration idle : {Duration(0s), Duration(20min), Duration(0s)}) {
+      RETURN_IF_ERROR(CatchUp(context));
+      Sleep(context, idle);
+      RETURN_IF_ERROR(Create(context, {}).status());
+      RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+      const std::string value = database_->Now().ToString();
+      RETURN_IF_ERROR(Write(context, "t", {{"a", value}}));
+      const Timestamp written = database_->Now();
+      RETURN_IF_ERROR(CatchUp(context));
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+      EXPECT_EQ(rows, Rows({{prefix + "a", value}}));
+      RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    }
+    EXPECT_TRUE(ReadArchiveStatus(context, *database_)->gaps.empty());
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, BeginsAnewWhenItsBackupIsDeleted) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
