@@ -132,6 +132,16 @@ TEST_F(S3StoreTest, A404WithoutACodeCountsOnlyIfAListingConfirmsIt) {
   EXPECT_TRUE(store->List(limited, "", "").ok());
 }
 
+TEST_F(S3StoreTest, AWebPageConfirmsNoChange) {
+  const std::string page = Answer("200 OK", "<html>Back soon</html>");
+  ScriptedServer server(context_, {page, Answer("200 OK", "<Stored/>", "ETag: t\r\n"), page, Answer("204 No Content")});
+  const auto store = Open(server.url());
+  EXPECT_TRUE(store->Put(context_.WithTimeout(60s), "a", "THE END").ok());
+  EXPECT_TRUE(store->Delete(context_.WithTimeout(60s), "a").ok());
+  server.Stop();
+  EXPECT_EQ(server.requests().size(), 4U);
+}
+
 TEST_F(S3StoreTest, AnUploadIsCompleteWhenTheServiceSaysSo) {
   constexpr size_t kPartBytes = 32 << 20;
   std::string large(2 * kPartBytes, 'x');

@@ -117,6 +117,9 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     ASSIGN_OR_RETURN(HttpAnswer answer, Send(context, request, credentials, answer_bytes_max));
     // A service may begin a successful answer before it knows how the request ends.
     if (answer.status >= 200 && answer.status < 300 && !IsErrorDocument(answer.body)) {
+      const bool changes_object = request.method == "PUT" || request.method == "DELETE";
+      if (changes_object && answer.tag.empty() && !answer.body.empty())  // such as a proxy's maintenance page
+        return UnavailableError("the response does not come from an S3-compatible service");
       const bool completes_upload = request.method == "POST" && request.query.contains("uploadId");
       if (!completes_upload || ConfirmsUpload(answer.body)) return answer;
       return UnavailableError("the service has not confirmed that the upload is complete");
