@@ -6,8 +6,10 @@
 #include <set>
 
 #include "backup/chain.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/objects.h"
 #include "orrery/base/hash.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/wire.h"
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/for_each.h"
@@ -22,7 +24,9 @@ using runtime::Context;
 constexpr Duration kUsualPatience = 10s;
 constexpr Duration kPauseMin = 100ms;
 constexpr Duration kPauseMax = 4s;
-constexpr size_t kReadersMax = 8;  // of manifests, at a time
+constexpr Duration kLateRequestMax = 15min;  // S3 accepts a signature for as long
+constexpr int kReadsMax = 3;                 // of an object that seems corrupt
+constexpr size_t kReadersMax = 8;            // of manifests, at a time
 // Segments have the end of their time in their names. One may begin long before it ends: so many behind a moment are
 // looked at, too.
 constexpr size_t kSegmentsBeyond = 16;
@@ -67,11 +71,9 @@ class ObjectRepository final : public Repository {
   Status CheckPassphrase(const Context& context) override;
 
   StatusOr<KvBlock> Read(const Context& context, const DataObject& object) override {
-    const auto bytes = Get(context, object.name);
-    if (bytes.status().code() == Code::kNotFound) return Named(object.name, DataLossError("it is missing"));
-    if (!bytes.ok()) return bytes.status();
-    auto versions = UnpackVersions(keyring_, object, *bytes);
-    if (!versions.ok()) return Named(object.name, versions.status());
+    auto versions = GetUnpacked<KvBlock>(
+        context, object.name, [&](std::string_view bytes) { return UnpackVersions(keyring_, object, bytes); });
+    if (versions.status().code() == Code::kNotFound) return Named(object.name, DataLossError("it is missing"));
     return versions;
   }
 
@@ -101,6 +103,17 @@ class ObjectRepository final : public Repository {
   template <class Call>
   Status Retry(const Context& context, const Call& call);
   StatusOr<std::string> Get(const Context& context, std::string_view name);
+  // A response can be cut off or altered on the way. Callers delete data or restart the archive when an object is
+  // corrupt, so only repeated reads establish that.
+  template <class T, class Unpack>
+  StatusOr<T> GetUnpacked(const Context& context, std::string_view name, const Unpack& unpack) {
+    for (int reads = 1;; ++reads) {
+      ASSIGN_OR_RETURN(const std::string bytes, Get(context, name));
+      StatusOr<T> unpacked = unpack(bytes);
+      if (unpacked.ok()) return unpacked;
+      if (unpacked.status().code() != Code::kDataLoss || reads == kReadsMax) return Named(name, unpacked.status());
+    }
+  }
   Status Put(const Context& context, std::string_view name, std::string_view bytes);
   Status Erase(const Context& context, std::string_view name) {
     const Status status = Named(name, Retry(context, [&] { return store_->Delete(context, name); }));
@@ -131,7 +144,11 @@ class ObjectRepository final : public Repository {
   Status CheckPresent(const Context& context, const Manifest& backup);
   // FailedPrecondition if the incremental backup could not be restored with its parents.
   Status CheckParents(const Context& context, const Manifest& backup, StoredManifest parent);
+  StatusOr<StoredManifest> ReadParent(const Context& context, const Manifest& manifest);
+  Status PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes);
   Status PutFirstOfItsPassphrase(const Context& context, const Manifest& backup, std::string_view bytes);
+  // Deletes the objects of the oldest unanswered segment if its manifest has not arrived in time.
+  Status SettleUnanswered(const Context& context);
   Status DeleteObjects(const Context& context, std::string_view id, bool& found);
   Status DeleteSegment(const Context& context, const std::string& id);
   Status DeleteSegments(const Context& context, const Manifest& deleted, const StoredManifests& backups);
@@ -147,6 +164,8 @@ class ObjectRepository final : public Repository {
   std::map<std::string, std::set<std::string>, std::less<>> written_ ABSL_GUARDED_BY(mutex_);
   // Manifests that have been opened, and that CheckPassphrase need not read again. Segments are too many to remember.
   std::set<std::string, std::less<>> opened_backups_ ABSL_GUARDED_BY(mutex_);
+  // Segments that failed with UnansweredManifest, and when.
+  std::map<std::string, MonoTime, std::less<>> unanswered_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A store that keeps objects may refuse one that is there already: an answer was lost, or another node has written it.
@@ -163,7 +182,7 @@ Status ObjectRepository::Retry(const Context& context, const Call& call) {
   const runtime::Clock& clock = context.runtime().clock();
   const MonoTime end = clock.MonoNow() + patience_;
   while (true) {
-    const Status status = call();
+    const Status status = MarkStoreFailure(call());
     const Duration pause = backoff.PauseAfter(status);
     if (status.code() != Code::kUnavailable || clock.MonoNow() + pause > end) return status;
     if (!context.runtime().scheduler().SleepFor(context, pause).ok()) return status;
@@ -207,19 +226,19 @@ StatusOr<std::vector<std::string>> ObjectRepository::List(const Context& context
 
 StatusOr<StoredManifest> ObjectRepository::ReadManifest(const Context& context, Kind kind, std::string_view id) {
   if (!IsManifestId(id)) return NotFoundError("there is no backup " + Printable(id));
-  const std::string name = ManifestName(kind, id);
-  auto bytes = Get(context, name);
-  if (bytes.status().code() == Code::kNotFound) {
+  const auto unpack = [&](std::string_view bytes) -> StatusOr<StoredManifest> {
+    ASSIGN_OR_RETURN(Manifest manifest, UnpackManifest(keyring_, id, bytes));
+    return StoredManifest{std::move(manifest), HashOfManifest(bytes)};
+  };
+  auto stored = GetUnpacked<StoredManifest>(context, ManifestName(kind, id), unpack);
+  if (stored.status().code() == Code::kNotFound) {
     return NotFoundError("there is no backup " + std::string(id) + " in " + store_->name());
   }
-  if (!bytes.ok()) return bytes.status();
-  auto manifest = UnpackManifest(keyring_, id, *bytes);
-  if (!manifest.ok()) return Named(name, manifest.status());
-  if (kind != Kind::kSegment) {
+  if (stored.ok() && kind != Kind::kSegment) {
     const runtime::MutexLock lock(mutex_);
     opened_backups_.emplace(id);
   }
-  return StoredManifest{*std::move(manifest), HashOfManifest(*bytes)};
+  return stored;
 }
 
 StatusOr<std::vector<StatusOr<StoredManifest>>> ObjectRepository::ReadEach(const Context& context, Kind kind,
@@ -381,15 +400,37 @@ Status ObjectRepository::CheckPassphrase(const Context& context) {
   return CheckPassphraseOf(context, Kind::kSegment, {segments.objects.front().name.substr(kSegmentFolder.size())});
 }
 
+Status ObjectRepository::PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes) {
+  const Status status = Put(context, ManifestName(manifest.kind, manifest.id), bytes);
+  const Code code = status.code();
+  if (code != Code::kUnavailable && code != Code::kCancelled && code != Code::kDeadlineExceeded) return status;
+  const runtime::MutexLock lock(mutex_);
+  if (manifest.kind == Kind::kSegment) unanswered_[manifest.id] = context.runtime().clock().MonoNow();
+  return status.WithPayload(std::make_shared<UnansweredManifest>());
+}
+
+Status ObjectRepository::SettleUnanswered(const Context& context) {
+  std::string id;
+  {
+    const runtime::MutexLock lock(mutex_);
+    if (unanswered_.empty() || context.runtime().clock().MonoNow() - unanswered_.begin()->second < kLateRequestMax)
+      return OkStatus();
+    id = unanswered_.extract(unanswered_.begin()).key();
+    written_.erase(id);  // listings show them by now
+  }
+  const Status stored = Get(context, ManifestName(Kind::kSegment, id)).status();
+  bool found = false;
+  return stored.code() == Code::kNotFound ? DeleteObjects(context, id, found) : stored;
+}
+
 // Stores have no conditional write. Of two backups that race into an empty place with different passphrases, at least
 // one sees the other after it has written its manifest, and withdraws.
 Status ObjectRepository::PutFirstOfItsPassphrase(const Context& context, const Manifest& backup,
                                                  std::string_view bytes) {
-  const std::string name = ManifestName(backup.kind, backup.id);
-  RETURN_IF_ERROR(Put(context, name, bytes));
+  RETURN_IF_ERROR(PutManifest(context, backup, bytes));
   const Status checked = CheckPassphrase(context);
   if (!IsPassphraseMismatch(checked)) return OkStatus();  // the backup is whole, whatever else the store answers
-  RETURN_IF_ERROR(Erase(context, name).Annotate(checked.message()));
+  RETURN_IF_ERROR(Erase(context, ManifestName(backup.kind, backup.id)).Annotate(checked.message()));
   return checked;
 }
 
@@ -435,16 +476,29 @@ Status ObjectRepository::CheckParents(const Context& context, const Manifest& ba
   return present.code() == Code::kDataLoss ? FailedPreconditionError(present.message()) : present;
 }
 
+// It is read each time: somebody may have deleted it, and then this one would lead nowhere.
+StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, const Manifest& manifest) {
+  auto parent = ReadManifest(context, manifest.kind, manifest.parent);
+  if (manifest.kind != Kind::kSegment || parent.status().code() != Code::kNotFound) return parent;
+  parent = ReadManifest(context, Kind::kFull, manifest.parent);
+  if (parent.status().code() != Code::kNotFound) return parent;
+  // Old backups are deleted with all segments up to the oldest one that stays, so this segment continues from there.
+  Status damage;
+  ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
+  const auto oldest =
+      std::ranges::find_if(backups, [&](const StoredManifest& one) { return IsSameExtent(one.manifest, manifest); });
+  if (oldest == backups.end() || oldest->manifest.to < manifest.from || oldest->manifest.to >= manifest.to)
+    return parent;
+  return *oldest;
+}
+
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   manifest.parent_hash.clear();
   if (!manifest.parent.empty()) {
-    // It is read each time: somebody may have deleted it, and then this one would lead nowhere.
-    auto parent = ReadManifest(context, manifest.kind, manifest.parent);
-    const bool may_follow_backup = manifest.kind == Kind::kSegment && parent.status().code() == Code::kNotFound;
-    if (may_follow_backup) parent = ReadManifest(context, Kind::kFull, manifest.parent);
-    if (!parent.ok()) return parent.status();
-    manifest.parent_hash = parent->hash;
-    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, *std::move(parent)));
+    ASSIGN_OR_RETURN(StoredManifest parent, ReadParent(context, manifest));
+    manifest.parent = parent.manifest.id;
+    manifest.parent_hash = parent.hash;
+    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, std::move(parent)));
   }
   // A segment has the passphrase of its parent, which has just been opened.
   bool is_first = false;
@@ -456,8 +510,8 @@ Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   }
   manifest.key_check = HexEncode(keyring_.KeyCheck());
   const std::string bytes = PackManifest(keyring_, manifest);
-  RETURN_IF_ERROR(is_first ? PutFirstOfItsPassphrase(context, manifest, bytes)
-                           : Put(context, ManifestName(manifest.kind, manifest.id), bytes));
+  RETURN_IF_ERROR(is_first ? PutFirstOfItsPassphrase(context, manifest, bytes) : PutManifest(context, manifest, bytes));
+  IgnoreError(SettleUnanswered(context), "objects without a manifest only take up space");
   runtime::MutexLock lock(mutex_);
   written_.erase(manifest.id);
   return OkStatus();

@@ -1,5 +1,7 @@
 #include "orrery/backup/archive.h"
 
+#include <set>
+
 #include "cluster_fixture.h"
 #include "orrery/kv/client/protection.h"
 
@@ -150,6 +152,85 @@ TEST_F(ArchiveTest, AnOutageMakesTheNextSegmentLarger) {
   });
 }
 
+// The archiver is restarted each time, because only its first segment lists the location.
+TEST_F(ArchiveTest, NoRejectedRequestCausesAGap) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    for (const Code code : {Code::kOk, Code::kFailedPrecondition, Code::kNotFound, Code::kDataLoss, Code::kInternal,
+                            Code::kPermissionDenied, Code::kResourceExhausted}) {
+      for (int failing = 1, calls = 1; failing <= calls; ++failing) {
+        calls = 0;
+        objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view) {
+          const bool describes_object =
+              call == runtime::MemoryObjects::Call::kGet && (code == Code::kNotFound || code == Code::kDataLoss);
+          return code != Code::kOk && !describes_object && ++calls == failing ? Status(code, "rejected") : OkStatus();
+        });
+        RETURN_IF_ERROR(Write(context, "t", {{"a", std::to_string(failing)}}));
+        const auto archiver = Archiver::Start(context, Deps(context));
+        RETURN_IF_ERROR(CatchUp(context));
+        objects_.SetFault(nullptr);
+        if (!ReadArchiveStatus(context, *database_)->gaps.empty())
+          return InternalError(std::string(CodeName(code)) + " for request " + std::to_string(failing));
+      }
+    }
+    return OkStatus();
+  });
+}
+
+TEST_F(ArchiveTest, AnUnansweredManifestMayArriveLate) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    for (const bool arrives : {true, false}) {
+      Rows held;
+      Sleep(context, 5min);  // until segments without changes are rare
+      RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+      HoldManifest("archive/", held);
+      RETURN_IF_ERROR(CatchUp(context));
+      if (held.empty()) return InternalError("no manifest was written");
+      if (arrives) objects_.Write(held.begin()->first, held.begin()->second);
+    }
+    Sleep(context, 2h);
+    archiver.reset();
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+    EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    return OkStatus();
+  });
+}
+
+TEST_F(ArchiveTest, ATruncatedResponseIsNotTakenForACorruptObject) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    ASSIGN_OR_RETURN(const Manifest oldest, Create(context, {}));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    const Timestamp written = database_->Now();
+    RETURN_IF_ERROR(CatchUp(context));
+    archiver.reset();
+    Rows whole;  // every other read of an object returns half of it
+    objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view name) {
+      if (call != runtime::MemoryObjects::Call::kGet || objects_.Read(name).empty()) return OkStatus();
+      const auto [saved, is_new] = whole.try_emplace(std::string(name), objects_.Read(name));
+      objects_.Write(name, saved->second.substr(0, saved->second.size() / (is_new ? 2 : 1)));
+      if (!is_new) whole.erase(saved);
+      return OkStatus();
+    });
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    RETURN_IF_ERROR(repository->Delete(context, oldest.id));
+    ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+    EXPECT_EQ(rows.size(), 1U);
+    return OkStatus();
+  });
+}
+
 // Nothing else notices that a dropped table was erased while the archive had no protection.
 TEST_F(ArchiveTest, AGapIsRememberedWhenTheNewBackupFails) {
   RunWithCatalog([&](const Context& context) -> Status {
@@ -208,6 +289,27 @@ TEST_F(ArchiveTest, AKeyWithManyVersionsMakesSegmentsShorter) {
   });
 }
 
+TEST_F(ArchiveTest, OverloadIsReportedAndFollowedByAPause) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    names_unchanged_ = false;
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    std::set<int64_t> attempts;
+    size_t requests = 0;
+    database_->before_export = [&](const kv::Span&) {
+      attempts.insert(context.runtime().clock().WallNowNs() / 1'000'000'000);
+      ++requests;
+      return ResourceExhaustedError("overloaded");
+    };
+    Sleep(context, 1min);
+    database_->before_export = nullptr;
+    EXPECT_LE(requests, 2 * attempts.size()) << "attempts follow each other without a pause";
+    EXPECT_NE(ReadArchiveStatus(context, *database_)->error.find("overloaded"), std::string::npos);
+    return CatchUp(context);
+  });
+}
+
 // What was written since the last segment is erased only when the next one has it.
 TEST_F(ArchiveTest, AnEmptiedTableComesBackAsItWasJustBefore) {
   RunWithCatalog([&](const Context& context) -> Status {
@@ -258,6 +360,31 @@ TEST_F(ArchiveTest, NothingWaitsForOneThatHasEnded) {
     Sleep(context, 2min);
     EXPECT_EQ(*kv::ProtectedSince(context, *database_), (Timestamp{9, 0}));
     EXPECT_FALSE(*kv::Protect(context, *database_, "somebody", {8, 0}, 1min)) << "it had lapsed";
+    return OkStatus();
+  });
+}
+
+TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsDeletedWithAnOldBackup) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const Duration idle : {Duration(0s), Duration(20min), Duration(0s)}) {
+      RETURN_IF_ERROR(CatchUp(context));
+      Sleep(context, idle);
+      RETURN_IF_ERROR(Create(context, {}).status());
+      RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+      const std::string value = database_->Now().ToString();
+      RETURN_IF_ERROR(Write(context, "t", {{"a", value}}));
+      const Timestamp written = database_->Now();
+      RETURN_IF_ERROR(CatchUp(context));
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+      EXPECT_EQ(rows, Rows({{prefix + "a", value}}));
+      RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    }
+    EXPECT_TRUE(ReadArchiveStatus(context, *database_)->gaps.empty());
     return OkStatus();
   });
 }

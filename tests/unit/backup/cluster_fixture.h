@@ -41,7 +41,8 @@ class WatchedDatabase final : public kv::Database {
     kv::ExportOptions small = options;
     small.bytes_max = 200;  // so that there are many pages
     ASSIGN_OR_RETURN(kv::ExportedPart part, database_->Export(context, span, small));
-    if (part.versions.count() > exported_versions_max) return ResourceExhaustedError("too many versions");
+    if (part.versions.count() > exported_versions_max)
+      return Status(Code::kResourceExhausted, "54000", "too many versions");
     return part;
   }
   StatusOr<std::vector<kv::RangeDescriptor>> ListRanges(const Context& context, const kv::Span& span) override {
@@ -142,6 +143,15 @@ class ClusterFixture : public BackupFixture {
   }
   static void Sleep(const Context& context, Duration time) {
     (void)context.runtime().scheduler().SleepFor(context, time).ok();
+  }
+  // The next manifest under the prefix gets no answer, and is not stored. `held` receives it.
+  void HoldManifest(const std::string& prefix, Rows& held) {
+    objects_.LoseAnswer(prefix, [this, prefix, &held] {
+      std::vector<std::string> names = objects_.Names();
+      std::erase_if(names, [&](const std::string& name) { return !name.starts_with(prefix); });
+      held[names.back()] = objects_.Read(names.back());
+      objects_.Remove(names.back());
+    });
   }
   // Until everything committed by now is archived.
   Status CatchUp(const Context& context) {

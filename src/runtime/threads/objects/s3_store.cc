@@ -117,17 +117,36 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     ASSIGN_OR_RETURN(HttpAnswer answer, Send(context, request, credentials, answer_bytes_max));
     // A service may begin a successful answer before it knows how the request ends.
     if (answer.status >= 200 && answer.status < 300 && !IsErrorDocument(answer.body)) {
+      const bool changes_object = request.method == "PUT" || request.method == "DELETE";
+      if (changes_object && answer.tag.empty() && !answer.body.empty())  // such as a proxy's maintenance page
+        return UnavailableError("the response does not come from an S3-compatible service");
       const bool completes_upload = request.method == "POST" && request.query.contains("uploadId");
       if (!completes_upload || ConfirmsUpload(answer.body)) return answer;
       return UnavailableError("the service has not confirmed that the upload is complete");
     }
     const S3Error error = ParseError(answer.status, answer.body);
+    if (error.status == 404 && error.code.empty() && !IsAbsent(context, request))
+      return UnavailableError("the service returned 404 without an error code");
     if (renewed_ != nullptr && RejectsCredentials(error)) {
       renewed_->Reject(credentials);
       ASSIGN_OR_RETURN(const S3Credentials fresh, renewed_->Get(context));
       if (fresh != credentials) return UnavailableError(StatusOf(error).message());
     }
     return StatusOf(error);
+  }
+
+  // A 404 without a code comes from a service that omits the code, or from a gateway that has no route to the service.
+  // Only a listing tells them apart.
+  bool IsAbsent(const Context& context, const S3Request& failed) {
+    if (failed.method == "PUT" || !failed.query.empty()) return false;
+    const std::string key = failed.path.substr(path_.size());
+    S3Request request{.method = "GET", .path = path_};
+    request.query = {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", key}};
+    const auto answer = AskOnce(context, request, kTellingBytesMax);
+    if (!answer.ok()) return false;
+    const auto listing = ParseListing(answer->body);
+    if (!listing.ok()) return false;
+    return listing->objects.empty() ? listing->continuation.empty() : listing->objects.front().key != key;
   }
 
   StatusOr<HttpAnswer> Send(const Context& context, const S3Request& request, const S3Credentials& credentials,
