@@ -86,6 +86,27 @@ def old_catalog(run):
         check_dump(cluster, "copy", original)
 
 
+def foreign_types(one, two):
+    """The OID of a type of another database shows nothing of it."""
+    one.query("CREATE TYPE verdict AS ENUM ('guilty')")
+    types = [int(one.value("SELECT 'verdict'::regtype::oid"))]
+    check(one.execute("SELECT enum_range($1)", None, types=types).rows, "no labels in the type's own database")
+    try:
+        outcome = two.execute("SELECT enum_range($1)", None, types=types).rows
+    except ServerError as error:
+        outcome = error.sqlstate
+    check(outcome == "42704", f"a parameter of another database's type: {outcome}")
+    one.query("CREATE TABLE layoffs (v verdict)")
+    row_type = one.value("SELECT pg_typeof(NULL::layoffs)::oid")
+    wall, logical, _ = one.value("SELECT pg_export_snapshot()").split("-")
+    two.query(f"BEGIN AS OF SYSTEM TIME '{int(wall, 16)}.{int(logical, 16):010}'")
+    try:
+        outcome = two.value(f"""SELECT to_json(json_populate_record(NULL::pg_type."{row_type}", '{{}}'))""")
+    except ServerError as error:
+        outcome = str(error)
+    check("layoffs" not in outcome and '"v"' not in outcome, f"the past shows another database's table: {outcome}")
+
+
 def test(run):
     cluster = servers.Cluster(run, 3)
     cluster.up()
@@ -95,6 +116,7 @@ def test(run):
     one = connect(cluster, "one")
     open_migrations(cluster, admin, one, connect(cluster, "two", 2))
     changed_records(one, connect(cluster, "one", 2))
+    foreign_types(one, connect(cluster, "two"))
     cluster.down()
     old_catalog(run)
 

@@ -11,6 +11,7 @@
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/stored_definitions.h"
 #include "orrery/sql/catalog/table_collations.h"
@@ -228,7 +229,19 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
   if (FindType(oid) == nullptr)
     RETURN_IF_ERROR(context_.options().catalog.FindAccess(context_.runtime_context()).status());  // registers the type
   RETURN_IF_ERROR(UseRowType(oid));
-  return FindType(oid) == nullptr ? Oid{oid::kInvalid} : oid;
+  const UserType* const made = FindUserType(oid);
+  if (made == nullptr || context_.options().format.session == nullptr)
+    return FindType(oid) == nullptr ? Oid{oid::kInvalid} : oid;
+  // A client can write this form too, and the registry has the types of all databases.
+  const auto is_its_relation = [&](const TableUse& use) {
+    // A read of the past finds the table of any database by its ID, but no name for its schema.
+    return use.table->id().value() == made->relation && !use.table->schema_name.empty();
+  };
+  if (std::ranges::any_of(context_.uses(), is_its_relation)) return oid;
+  ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
+  const bool is_here =
+      access->FindType(DescriptorId(made->info.oid)) != nullptr || FindRoutine(*access, made->info.oid);
+  return is_here ? oid : Oid{oid::kInvalid};
 }
 
 StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>& names, int position) {

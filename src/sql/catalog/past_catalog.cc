@@ -127,6 +127,8 @@ class PastCatalog final : public CatalogTxn {
     ASSIGN_OR_RETURN(TableDescriptor then, DecodeDescriptor(*bytes));
     if (then.state == DescriptorState::kDropped) return TableUse{};
     ASSIGN_OR_RETURN(const TableUse now, FindPresentTable(context, id));
+    ASSIGN_OR_RETURN(std::string schema, NameOfSchema(context, then.schema));
+    if (schema.empty() && !now.table) then.name = ToString(id);  // for errors: it may belong to another database
     RETURN_IF_ERROR(CheckMayBeRead(then, now.table.get()));
     const bool is_given_up =
         then.kind != RelationKind::kView && (!now.table || now.table->descriptor.storage != then.storage);
@@ -134,7 +136,6 @@ class PastCatalog final : public CatalogTxn {
     if (now.table && now.table->descriptor.schema != then.schema) moved_to_[id] = now.table->descriptor.schema;
     now.table ? AdoptPresent(now.table->descriptor, then) : LeaveToOwner(then);
     if (is_given_up) then.indexes.clear();  // one that was dropped before has been erased by itself
-    ASSIGN_OR_RETURN(std::string schema, NameOfSchema(context, then.schema));
     RETURN_IF_ERROR(LoadTypes(context, then));
     found_.push_back(MakeTable(std::move(then), std::move(schema)));
     return TableUse{.table = found_.back()};

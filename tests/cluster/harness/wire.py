@@ -194,7 +194,7 @@ class Session:
     def value(self, sql):
         return self.query(sql).rows[0][0]
 
-    def execute(self, sql, *parameters):
+    def execute(self, sql, *parameters, types=()):
         """Extended protocol, unnamed statement, text format."""
         bind = b"\0\0" + struct.pack("!hh", 0, len(parameters))
         for parameter in parameters:
@@ -204,7 +204,8 @@ class Session:
                 text = str(parameter).encode()
                 bind += struct.pack("!i", len(text)) + text
         bind += struct.pack("!h", 0)
-        self.send(message("P", b"\0" + sql.encode() + b"\0" + struct.pack("!h", 0)) + message("B", bind)
+        declared = struct.pack(f"!h{len(types)}I", len(types), *types)
+        self.send(message("P", b"\0" + sql.encode() + b"\0" + declared) + message("B", bind)
                   + message("D", b"P\0") + message("E", b"\0" + struct.pack("!i", 0)) + message("S"))
         results = self._finish()
         return results[-1] if results else Result()

@@ -51,6 +51,19 @@ Said SayPart(const DescribedCatalog& catalog, const RelationEntry& relation, int
   return std::nullopt;
 }
 
+// The registries of types and collations have those of all databases.
+bool HasType(const DescribedCatalog& catalog, Oid oid) {
+  const UserType* const type = FindUserType(oid);
+  if (type == nullptr) return FindType(oid) != nullptr;
+  if (type->relation != 0) return catalog.relations.Find(Oid(type->relation)) != nullptr;
+  return catalog.access.FindType(DescriptorId(type->info.oid)) != nullptr;
+}
+
+bool HasCollation(const DescribedCatalog& catalog, Oid oid) {
+  return oid < kFirstUserOid ||
+         std::ranges::count(catalog.access.descriptor().collations, DescriptorId(oid), &CollationDescriptor::id) > 0;
+}
+
 Said SayRelationOrPart(const DescribedCatalog& catalog, const DescribedObject& object) {
   if (const RelationEntry* const found = catalog.relations.Find(object.object))
     return object.part == 0 ? SayRelation(catalog, *found) : SayPart(catalog, *found, object.part);
@@ -172,7 +185,7 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
     return RoutineText(catalog.access, {catalog.path.begin(), catalog.path.end()}).Described(*routine);
   switch (object.class_oid) {
     case kRelationClass: return SayRelationOrPart(catalog, object);
-    case kTypeClass: return FindType(oid) == nullptr ? std::nullopt : Said("type " + SayType(catalog, oid));
+    case kTypeClass: return HasType(catalog, oid) ? Said("type " + SayType(catalog, oid)) : std::nullopt;
     case kFunctions: return SayFunction(catalog, oid);
     case kOperators: return SayOperator(catalog, oid);
     case kConstraintClass: return SayConstraint(catalog, oid);
@@ -197,7 +210,7 @@ std::optional<std::string> DescribeObject(const DescribedCatalog& catalog, const
       return SayNamed("database", database == nullptr ? nullptr : &database->name);
     }
     case kCollations: {
-      const Collation* const collation = FindCollation(oid);
+      const Collation* const collation = HasCollation(catalog, oid) ? FindCollation(oid) : nullptr;
       return collation == nullptr ? std::nullopt : Said("collation " + QuoteIdentifier(collation->name));
     }
     default: return std::nullopt;
