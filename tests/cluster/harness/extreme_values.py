@@ -128,6 +128,9 @@ REPEATING_FORMS = ("(@ BETWEEN 0 AND 5)::int", "(1 BETWEEN SYMMETRIC 0 AND @)::i
 SLOW_STATEMENTS = {
     **{f"nested {form}": self_applied(form) for form in REPEATING_FORMS},
     **{f"stored {form}": "CREATE OR REPLACE TEMP VIEW v AS " + self_applied(form) for form in REPEATING_FORMS},
+    "doubling views": "CREATE TEMP TABLE doubled0 (i int, v int); " + "".join(
+        f"CREATE TEMP VIEW doubled{i + 1} AS SELECT i, v + v AS v FROM doubled{i}; " for i in range(40))
+    + "UPDATE doubled40 SET i = 0 WHERE v = 1",
     "rows": "SELECT sum(length(factorial(32000 + i % 2)::text)) FROM generate_series(1, 1000) i",
     "many CTEs": "WITH " + ", ".join(f"c{i} AS (SELECT 1)" for i in range(30000)) + " SELECT 1",
     "doubling CTEs": "WITH c0 AS (SELECT 1), " + ", ".join(

@@ -51,6 +51,8 @@ bool MayRepeatOperand(const ParsedExpr& written, const Expr& bound) {
     case ParsedExpr::Kind::kSubquery:
     case ParsedExpr::Kind::kBetween:
     case ParsedExpr::Kind::kNullIf: return true;
+    case ParsedExpr::Kind::kColumn:  // that of a changed view stands for its expression
+      return !bound.args.empty() || bound.query != nullptr;
     case ParsedExpr::Kind::kCase: return written.args[0] != nullptr;
     case ParsedExpr::Kind::kIn: return bound.kind != Expr::Kind::kIn && bound.kind != Expr::Kind::kAnyArray;
     case ParsedExpr::Kind::kOperator:
