@@ -189,6 +189,7 @@ Status SequenceDdl::RestartOwned(const Table& table) {
     for (const DescriptorId id : column.sequences) {
       ASSIGN_OR_RETURN(const TablePtr sequence, ddl_.lookup.LoadById(ddl_.context, id));
       if (!sequence) continue;
+      RETURN_IF_ERROR(ddl_.privileges.CheckOwner(ddl_.context, *sequence));  // the privilege TRUNCATE does not cover it
       const SequenceDescriptor& s = sequence->descriptor.sequence;
       RETURN_IF_ERROR(ResetSequence(sequence, s, {.last_value = s.start}));
     }
