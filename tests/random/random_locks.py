@@ -71,6 +71,7 @@ def statement(rng: random.Random, fresh: int) -> str:
         f"SELECT id, email FROM users WHERE {where} FOR {rng.choice(STRENGTHS)}{policy}": 5,
         "COMMIT AND CHAIN": 4,
         "ROLLBACK AND CHAIN": 1,
+        "COMMIT": 3,  # single statements take other paths
     }
     return rng.choices(list(weighted), list(weighted.values()))[0]
 

@@ -335,12 +335,13 @@ StatusOr<std::vector<bool>> FindParents(const runtime::Context& context, ExecEnv
 
 namespace {
 
-// Whether a look for parents by their keys is all that has to be done.
+// Whether a look for parents by their keys is all that has to be done. The lock of an index entry would not suffice,
+// because FOR UPDATE locks only the row.
 bool NeedsParentsAlone(const ForeignKeyWork& work) {
   const auto has_null = [](const ForeignKeyChange& change) {
     return std::any_of(change.key.begin(), change.key.end(), [](const Datum& value) { return value.is_null(); });
   };
-  return work.kind == WorkKind::kChildWritten && ParentsHaveKeys(work.use) &&
+  return work.kind == WorkKind::kChildWritten && ParentsHaveKeys(work.use) && !RefersToIndex(work.use) &&
          std::none_of(work.changes.begin(), work.changes.end(), has_null);
 }
 
@@ -378,9 +379,7 @@ StatusOr<bool> AreParentsThere(const runtime::Context& context, ExecEnv& env, st
 }  // namespace
 
 StatusOr<bool> HaveAllParents(const runtime::Context& context, ExecEnv& env, std::span<const ForeignKeyWork> all) {
-  const auto is_plain = [](const ForeignKeyWork& work) {
-    return NeedsParentsAlone(work) && !work.is_deferrable() && !RefersToIndex(work.use);
-  };
+  const auto is_plain = [](const ForeignKeyWork& work) { return NeedsParentsAlone(work) && !work.is_deferrable(); };
   if (!std::all_of(all.begin(), all.end(), is_plain)) return false;
   return AreParentsThere(context, env, all, Parents::kLookedFor);
 }
