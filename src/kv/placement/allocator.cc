@@ -225,8 +225,9 @@ std::vector<RangeMove> Scatter(const ClusterState& state) {
     const AllocatorRange& range = state.ranges[i];
     Voters to{leaders[(state.ranges[0].range.value() + i) % leaders.size()]};
     while (to.size() < std::min(range.voters.size(), leaders.size())) {
-      to.push_back(ChooseReplacement(allocation, replicas, range, to, to.size()));
-      ++replicas[to.back()];
+      const NodeId next = ChooseReplacement(allocation, replicas, range, to, to.size());
+      if (!next) break;  // the rule allows too few nodes
+      ++replicas[to.emplace_back(next)];
     }
     if (!allocation.MayPlace(range, to)) {  // then at least its lease
       const NodeId leader = to[0];

@@ -155,6 +155,28 @@ TEST(Allocator, MergesOnlySmallDormantRangesWithoutPinnedBoundaries) {
   EXPECT_FALSE(merges([](AllocatorRange& range) { range.temperature = Temperature::kCold; }));
 }
 
+// A rule may allow any number of nodes, and nodes that have replicas may be down or full.
+TEST(Allocator, ProposesOnlyCompletePlacementsUnderAnyRule) {
+  for (uint64_t seed = 0; seed < 500; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    ClusterState state = ModelCluster(3 + random() % 4, 12, 1 + random() % 6);
+    const PlacementRule rule{.regions = {std::to_string(random() % 4)}, .lease_region = std::to_string(random() % 4)};
+    state.rules = RuleMap(std::make_shared<SpanRules>(SpanRules{{{ModelKey(0), ModelKey(8)}, rule}}), 3);
+    for (auto& [id, node] : state.nodes) node.accepts = random() % 4 != 0;
+    state.nodes.erase(NodeId(random() % 12));
+    for (size_t i = 0; i < state.ranges.size(); ++i) {
+      if (random() % 2 == 0) AddClients(state, i, random() % 4, 200);
+    }
+    for (const std::vector<RangeMove>& moves : {Scatter(state), Allocate(state)}) {
+      for (const RangeMove& move : moves) {
+        ASSERT_EQ(std::set(move.to.begin(), move.to.end()).size(), move.from.size());
+        ASSERT_EQ(std::ranges::count(move.to, NodeId()), 0);
+      }
+    }
+  }
+}
+
 // A cluster in three failure domains grows by a tenth. Each node's clients use a group of ten ranges.
 void GrowModel(uint64_t nodes, uint64_t ranges) {
   ClusterState state = ModelCluster(nodes, ranges, 3);
