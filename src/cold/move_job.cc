@@ -83,6 +83,14 @@ Status MoveJob::ReleaseUnused(const runtime::Context& context) {
   if (!checkpoint_.unused) return OkStatus();
   // Another checkpoint proves that this node owns the job, and that no switch to the copy can still commit.
   RETURN_IF_ERROR(Save(context, {checkpoint_.done, checkpoint_.unused, checkpoint_.history_ns + 1}));
+  // After a recovery, the checkpoint and the catalog may disagree on whether the switch has happened.
+  ASSIGN_OR_RETURN(const sql::AccessPtr access, sources_.catalog.FindAccess(context));
+  for (const uint64_t i : {uint64_t{checkpoint_.done} - 1, uint64_t{checkpoint_.done}}) {
+    if (i >= spec_.tables.size()) continue;
+    ASSIGN_OR_RETURN(const sql::TablePtr table,
+                     services::ReadTable(context, sources_.database, *access, spec_.tables[i]));
+    if (table && table->descriptor.storage == checkpoint_.unused) return Save(context, {checkpoint_.done});
+  }
   RETURN_IF_ERROR(sql::KeepStorage(context, sources_.database, checkpoint_.unused, Duration(checkpoint_.history_ns)));
   return Save(context, {checkpoint_.done});
 }
