@@ -4,12 +4,11 @@
 
 #include "cli/commands.h"
 #include "cli/encryption/store_encryption.h"
-#include "orrery/kv/store/recovery.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/store_records.h"
 #include "server/cluster_id.h"
-#include "server/inheritance.h"
+#include "server/survivor.h"
 
 namespace orrery::cli {
 namespace {
@@ -24,8 +23,7 @@ Status Recover(runtime::Runtime& runtime, const std::string& store, const StoreK
   ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store + "/engine", {.keys = encryption.keys()}));
   ASSIGN_OR_RETURN(const auto identity, storage::ReadStoreIdentity(*engine));
   if (!identity) return FailedPreconditionError("the store in " + store + " was never part of a cluster");
-  ASSIGN_OR_RETURN(const auto alone, kv::LeaveOtherStores(*engine, identity->node, identity->store));
-  RETURN_IF_ERROR(server::MarkStoreRecovered(*engine));
+  ASSIGN_OR_RETURN(const uint64_t range_count, server::RewriteOnlySurvivor(*engine, identity->node, identity->store));
   // A new id last: a node of the former cluster that is alive after all stays out from now on, and this one out of
   // that.
   const std::string id = server::NewClusterId(runtime.random(), server::NameOfCluster(identity->cluster_id));
@@ -36,7 +34,7 @@ Status Recover(runtime::Runtime& runtime, const std::string& store, const StoreK
       "The store in %s is now the single-node cluster %s, with %llu ranges.\n"
       "Start the node without --join. Others join it with empty stores: --join its address, --cluster %s.\n"
       "Backups, change feeds and subscriptions are suspended until you decide with dbctl dr inherited.\n",
-      store.c_str(), id.c_str(), static_cast<unsigned long long>(alone.range_count), id.c_str());
+      store.c_str(), id.c_str(), static_cast<unsigned long long>(range_count), id.c_str());
   return OkStatus();
 }
 

@@ -11,6 +11,7 @@
 #include "orrery/replication/subscription_state.h"
 #include "orrery/services/cluster_records.h"
 #include "orrery/storage/store_records.h"
+#include "server/recovery/catalog_repair.h"
 
 namespace orrery::server {
 namespace {
@@ -195,9 +196,13 @@ class InheritanceChange {
 
 }  // namespace
 
-Status MarkStoreRecovered(storage::Engine& engine) {
+Status MarkStoreRecovered(storage::Engine& engine, RecentRows rows) {
+  ASSIGN_OR_RETURN(const auto mark, storage::ReadLocalRecord(engine, kRecoveredMark));
+  RecentRows earlier;  // of a recovery after which the node has not started
+  RETURN_IF_ERROR(wire::Decode(mark.value_or(""), earlier));
+  rows.storages.insert(rows.storages.end(), earlier.storages.begin(), earlier.storages.end());
   storage::WriteBatch batch;
-  storage::PutLocalRecord(batch, kRecoveredMark, "");
+  storage::PutLocalRecord(batch, kRecoveredMark, wire::Encode(rows));
   return engine.Write(batch, storage::SyncMode::kSync);
 }
 
@@ -208,6 +213,9 @@ Status SuspendInheritance(const runtime::Context& context, storage::Engine& engi
   RETURN_IF_ERROR(database.RunTxn(context, "inheritance", [&](kv::Txn& txn) {
     return InheritanceChange(context, txn).Suspend(cluster_id, database.Now());
   }));
+  RecentRows rows;
+  RETURN_IF_ERROR(wire::Decode(*mark, rows));
+  RETURN_IF_ERROR(RepairCatalog(context, database, rows));
   // A suspended archive needs no history. Another survivor may have started earlier, and may already run a new one.
   ASSIGN_OR_RETURN(const backup::ArchiveSettings archive, backup::FindArchive(context, database));
   if (archive.url.empty()) RETURN_IF_ERROR(kv::EndProtection(context, database, backup::kArchiveOwner));

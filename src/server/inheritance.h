@@ -19,6 +19,8 @@ class Engine;
 
 namespace orrery::server {
 
+struct RecentRows;
+
 struct InheritanceRequest {
   enum class Decision : uint8_t { kNone = 0, kTakeOver = 1, kAbandon = 2 };
   Decision decision = Decision::kNone;
@@ -37,9 +39,9 @@ struct InheritanceResponse {
 };
 
 // While no node runs on the store, and before its cluster ID changes. Synced.
-Status MarkStoreRecovered(storage::Engine& engine);
+Status MarkStoreRecovered(storage::Engine& engine, RecentRows rows);
 // Before the node starts jobs, schedules or sessions. The first marked store of a cluster suspends everything in one
-// transaction. Without the mark, it does nothing.
+// transaction, and each repairs the catalog. Without the mark, it does nothing.
 Status SuspendInheritance(const runtime::Context& context, storage::Engine& engine, kv::Database& database,
                           const std::string& cluster_id);
 // Atomic. A repeated decision finds nothing left to decide.

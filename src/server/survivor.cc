@@ -1,12 +1,14 @@
 #include "server/survivor.h"
 
-#include "orrery/backup/archive.h"
 #include "orrery/base/wire.h"
+#include "orrery/kv/store/recovery.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/catalog_set.h"
+#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "server/inheritance.h"
+#include "server/recovery/catalog_repair.h"
 
 namespace orrery::server {
 namespace {
@@ -47,16 +49,32 @@ StatusOr<SurvivorReport> ReportSurvivor(const storage::Engine& engine, const Ide
 Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const RecoveryRequest& request) {
   const auto id = identity.identity();
   if (!id) return NeverInCluster();
-  // The archive may have commits that the survivors lack, so it must begin again with a full backup.
-  const kv::SalvagedRecords records{
-      {{std::string(kv::kNextNodeId), 10}, {std::string(kv::kNextDescriptorId), 10'000}, {"next_job_id", 100}},
-      {std::string(backup::kArchiveStatus)}};
-  RETURN_IF_ERROR(kv::ApplySalvage(engine, id->node, request.ranges, records));
-  RETURN_IF_ERROR(MarkStoreRecovered(engine));
+  RETURN_IF_ERROR(kv::ApplySalvage(engine, id->node, request.ranges, RecordsOfRecovery()));
+  std::vector<kv::SurvivingReplica> replicas;
+  for (const kv::SalvagedRange& range : request.ranges)
+    replicas.push_back({.descriptor = range.descriptor, .newest_write = range.source.newest_write});
+  RecentRows rows;
+  RETURN_IF_ERROR(AddRecentRows(engine, replicas, rows));
+  RETURN_IF_ERROR(MarkStoreRecovered(engine, rows));
   RETURN_IF_ERROR(storage::ChangeClusterId(engine, request.new_cluster_id));
   RETURN_IF_ERROR(identity.Load());
   identity.RememberNodes(request.survivors);
   return OkStatus();
+}
+
+StatusOr<uint64_t> RewriteOnlySurvivor(storage::Engine& engine, NodeId node, StoreId store) {
+  ASSIGN_OR_RETURN(const kv::StoreSurvey survey, kv::SurveyStore(engine, node, store));
+  storage::MemEngine unapplied;  // the node applies the rest of its logs only when it starts
+  for (const kv::SurvivingReplica& replica : survey.replicas) {
+    const Status copied = kv::CopyUnappliedWrites(engine, replica.descriptor.range, unapplied);
+    if (copied.code() != Code::kDataLoss) RETURN_IF_ERROR(copied);  // the node reports a damaged log
+  }
+  RecentRows rows;
+  RETURN_IF_ERROR(AddRecentRows(engine, survey.replicas, rows));
+  RETURN_IF_ERROR(AddRecentRows(unapplied, survey.replicas, rows));
+  ASSIGN_OR_RETURN(const kv::StoreAlone alone, kv::LeaveOtherStores(engine, node, store, RecordsOfRecovery()));
+  RETURN_IF_ERROR(MarkStoreRecovered(engine, rows));
+  return alone.range_count;
 }
 
 }  // namespace orrery::server

@@ -5,11 +5,18 @@
 
 #include "orrery/kv/api/descriptor.h"
 #include "orrery/kv/api/residence.h"
+#include "orrery/kv/store/salvage.h"
 #include "orrery/storage/engine/overlay_batch.h"
 #include "orrery/storage/mvcc.h"
 
 namespace orrery::kv {
 
+// Lost replicas may have used further range IDs.
+inline constexpr uint64_t kSkippedRangeIds = 1000;
+
+StatusOr<uint64_t> ReadStoredCounter(const storage::Reader& reader, std::string_view name);
+Status ChangeRecords(storage::OverlayBatch& batch, const SalvagedRecords& records, Timestamp ts,
+                     storage::MvccStats& stats);
 // Aborts the intents in the span.
 Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStats& stats);
 // Whether it is range 1, or the first range of a residence.

@@ -9,6 +9,7 @@
 #include "kv/store/offline_meta.h"
 #include "kv/store/range_state.h"
 #include "orrery/base/hash.h"
+#include "orrery/kv/api/counter.h"
 #include "orrery/kv/api/residence.h"
 #include "orrery/raft/types.h"
 #include "orrery/storage/mvcc.h"
@@ -76,8 +77,17 @@ Status AcceptRemainingRows(storage::Engine& engine, RangeId range) {
   return engine.Write(batch, storage::SyncMode::kSync);
 }
 
+// The counter may be below the IDs of the ranges that the store has.
+StatusOr<uint64_t> RangeIdsToSkip(const storage::Engine& engine, const std::map<std::string, RangeDescriptor>& ranges) {
+  ASSIGN_OR_RETURN(const uint64_t counter, ReadStoredCounter(engine, kNextRangeId));
+  uint64_t last = counter;
+  for (const auto& [start, range] : ranges) last = std::max(last, range.range.value());
+  return last - counter + kSkippedRangeIds;
+}
+
 Status StageIndexOf(const storage::Engine& engine, const RangeDescriptor& holder,
-                    const std::map<std::string, RangeDescriptor>& ranges, storage::OverlayBatch& batch) {
+                    const std::map<std::string, RangeDescriptor>& ranges, SalvagedRecords records,
+                    storage::OverlayBatch& batch) {
   const std::string key = local_keys::AppliedState(holder.range);
   AppliedStateRecord state;
   ASSIGN_OR_RETURN(const bool found, ReadRecord(engine, ColumnFamily::kState, key, state));
@@ -87,6 +97,10 @@ Status StageIndexOf(const storage::Engine& engine, const RangeDescriptor& holder
   const Timestamp latest = std::max(state.write_ts_max, bound.value_or(Timestamp()));
   state.write_ts_max = {latest.wall_ns + 1, 0};
   RETURN_IF_ERROR(RewriteIndex(batch, ResidenceAround(holder.start), ranges, state.write_ts_max, state.stats));
+  if (holder.start.empty()) {
+    ASSIGN_OR_RETURN(records.skipped_ids[std::string(kNextRangeId)], RangeIdsToSkip(engine, ranges));
+    RETURN_IF_ERROR(ChangeRecords(batch, records, state.write_ts_max, state.stats));
+  }
   batch.Put(ColumnFamily::kState, key, SealRecord(key, wire::Encode(state)));
   return OkStatus();
 }
@@ -107,6 +121,29 @@ Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStat
     update.epoch = lock.txn.epoch;
     update.status = storage::TxnStatus::kAborted;
     RETURN_IF_ERROR(storage::MvccResolveLocks(batch, update, 0, &stats).status());
+  }
+  return OkStatus();
+}
+
+StatusOr<uint64_t> ReadStoredCounter(const storage::Reader& reader, std::string_view name) {
+  storage::MvccReadOptions options;
+  options.lock_policy = storage::LockPolicy::kInconsistent;
+  ASSIGN_OR_RETURN(const auto found, storage::MvccGet(reader, ClusterKey(name), Timestamp::Max(), options));
+  return DecodeCounter(found ? std::optional(found->value) : std::nullopt);
+}
+
+Status ChangeRecords(storage::OverlayBatch& batch, const SalvagedRecords& records, Timestamp ts,
+                     storage::MvccStats& stats) {
+  storage::MvccWriteOptions options;
+  options.stats = &stats;
+  for (const auto& [name, skipped] : records.skipped_ids) {
+    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, stats));
+    ASSIGN_OR_RETURN(const uint64_t last, ReadStoredCounter(batch, name));
+    RETURN_IF_ERROR(storage::MvccPut(batch, ClusterKey(name), ts, EncodeCounter(last + skipped), options).status());
+  }
+  for (const std::string& name : records.deleted) {
+    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, stats));
+    RETURN_IF_ERROR(storage::MvccDelete(batch, ClusterKey(name), ts, options).status());
   }
   return OkStatus();
 }
@@ -132,7 +169,8 @@ Status RewriteIndex(storage::OverlayBatch& batch, ResidenceId locator,
   return OkStatus();
 }
 
-StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store) {
+StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store,
+                                      const SalvagedRecords& records) {
   // The next start would otherwise install the snapshot's descriptor, which names the lost stores.
   RETURN_IF_ERROR(CompleteInstalls(engine, /*load_bytes_min=*/0));
   ASSIGN_OR_RETURN(const auto ranges, ReadRanges(engine, node, store));
@@ -142,7 +180,7 @@ StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, Stor
     return Status(Code::kUnimplemented, "the index of ranges lies in several ranges");
   storage::OverlayBatch overlay(engine);
   for (const auto& [start, range] : ranges) {
-    if (HasMetaRecords(range)) RETURN_IF_ERROR(StageIndexOf(engine, range, ranges, overlay));
+    if (HasMetaRecords(range)) RETURN_IF_ERROR(StageIndexOf(engine, range, ranges, records, overlay));
   }
   storage::WriteBatch batch = overlay.TakeBatch();
   for (const auto& [start, range] : ranges) {

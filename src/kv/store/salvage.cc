@@ -10,7 +10,6 @@
 #include "kv/store/offline_meta.h"
 #include "kv/store/range_state.h"
 #include "orrery/base/ordered_encoding.h"
-#include "orrery/kv/api/counter.h"
 #include "orrery/storage/store_records.h"
 
 namespace orrery::kv {
@@ -59,13 +58,6 @@ StatusOr<SurvivingReplica> SurveyReplica(const storage::Engine& engine, RangeId 
   return replica;
 }
 
-StatusOr<uint64_t> ReadStoredCounter(const storage::Reader& reader, std::string_view name) {
-  storage::MvccReadOptions options;
-  options.lock_policy = storage::LockPolicy::kInconsistent;
-  ASSIGN_OR_RETURN(const auto found, storage::MvccGet(reader, ClusterKey(name), Timestamp::Max(), options));
-  return DecodeCounter(found ? std::optional(found->value) : std::nullopt);
-}
-
 // Commits the whole log, as a new leader would. T31: a joint entry takes effect unless a chosen log lacks its sibling.
 StatusOr<AppliedStateRecord> ReplayLog(storage::Engine& engine, const SurvivingReplica& source,
                                        const std::map<RangeId, CommittedTerms>& logs) {
@@ -111,15 +103,7 @@ Status RewriteRecords(storage::Engine& engine, ResidenceId locator, const std::v
   RETURN_IF_ERROR(RewriteIndex(batch, locator, ranges, ts, unused));
   if (locator) return engine.Write(batch.TakeBatch(), storage::SyncMode::kNoSync);
   records.skipped_ids[std::string(kNextRangeId)] = plan.back().descriptor.range.value();
-  for (const auto& [name, skipped] : records.skipped_ids) {
-    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, unused));
-    ASSIGN_OR_RETURN(const uint64_t last, ReadStoredCounter(batch, name));
-    RETURN_IF_ERROR(storage::MvccPut(batch, ClusterKey(name), ts, EncodeCounter(last + skipped), {}).status());
-  }
-  for (const std::string& name : records.deleted) {
-    RETURN_IF_ERROR(Unlock(batch, {ClusterKey(name), ClusterKey(name) + '\0'}, unused));
-    RETURN_IF_ERROR(storage::MvccDelete(batch, ClusterKey(name), ts, {}).status());
-  }
+  RETURN_IF_ERROR(ChangeRecords(batch, records, ts, unused));
   return engine.Write(batch.TakeBatch(), storage::SyncMode::kNoSync);
 }
 
@@ -151,6 +135,15 @@ StatusOr<StoreSurvey> SurveyStore(const storage::Engine& engine, NodeId node, St
   }
   RETURN_IF_ERROR(it->status());
   return survey;
+}
+
+Status CopyUnappliedWrites(const storage::Engine& engine, RangeId range, storage::Engine& copy) {
+  ReplicaApplier applier(range);
+  RETURN_IF_ERROR(applier.Load(engine).status());
+  return VisitLogTail(engine, range, applier.state().index, [&](const raft::Entry&, Command& command) -> Status {
+    ASSIGN_OR_RETURN(const storage::WriteBatch effects, TakeEffects(command));
+    return effects.empty() ? OkStatus() : copy.Write(effects, storage::SyncMode::kNoSync);
+  });
 }
 
 Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<SalvagedRange>& plan,

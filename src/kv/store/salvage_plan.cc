@@ -1,12 +1,11 @@
 #include <algorithm>
 
+#include "kv/store/offline_meta.h"
 #include "orrery/kv/api/residence.h"
 #include "orrery/kv/store/salvage.h"
 
 namespace orrery::kv {
 namespace {
-
-constexpr uint64_t kSkippedRangeIds = 1000;
 
 struct SalvageSource {
   const StoreSurvey* store;

@@ -1,4 +1,4 @@
-#include "sql/catalog/clearing.h"
+#include "orrery/sql/catalog/clearing.h"
 
 #include <utility>
 

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "orrery/base/hash.h"
+#include "orrery/base/wire.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/citext.h"
 #include "orrery/sql/types/collation.h"
@@ -684,6 +685,22 @@ StatusOr<std::string> EditTuple(std::string_view tuple, const TupleEditor& edito
     if (wire == kWireBytes && !editor.bytes(id, std::span(out).last(bytes.size()))) return BadTuple();
   }
   return out;
+}
+
+uint64_t LastColumnOfRow(std::string_view row) {
+  constexpr uint64_t kSystemColumnsStart = 250'000;
+  MarkedRow marked;
+  if (!row.empty() && uint8_t(row.front()) == kValuesApartMark && wire::Decode(row.substr(1), marked).ok())
+    row = marked.tuple;
+  if (row.empty() || uint8_t(row.front()) != kTupleVersion) return 0;
+  row.remove_prefix(1);
+  uint64_t last = 0;
+  for (uint64_t id = 0; !row.empty();) {
+    uint8_t type = 0;
+    if (!TakeTag(row, id, type) || !SkipWire(row, type)) return 0;
+    if (id < kSystemColumnsStart) last = id;
+  }
+  return last;
 }
 
 StatusOr<std::string> DescribeTuple(std::string_view tuple) {

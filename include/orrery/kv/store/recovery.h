@@ -5,6 +5,7 @@
 
 #include "orrery/base/ids.h"
 #include "orrery/base/status_or.h"
+#include "orrery/kv/store/salvage.h"
 #include "orrery/storage/engine/engine.h"
 
 namespace orrery::kv {
@@ -15,7 +16,9 @@ struct StoreAlone {
 
 // Makes the store, which no node runs on, the only voter of all its ranges, in their descriptors and in the index of
 // ranges. What the others acknowledged without it is lost; what its log has and was never acknowledged may come true.
+// Range 1 may lag behind the others, so it skips range IDs, and gets the changes of `records`.
 // FailedPrecondition, and nothing is changed, unless its ranges cover all keys. Synced.
-StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store);
+StatusOr<StoreAlone> LeaveOtherStores(storage::Engine& engine, NodeId node, StoreId store,
+                                      const SalvagedRecords& records = {});
 
 }  // namespace orrery::kv

@@ -62,6 +62,9 @@ struct SalvagedRange {
 // Only reads. The result is exact if no node runs on the store.
 StatusOr<StoreSurvey> SurveyStore(const storage::Engine& engine, NodeId node, StoreId store);
 
+// Writes the effects of the range's unapplied log entries to `copy`, whether or not they will take effect.
+Status CopyUnappliedWrites(const storage::Engine& engine, RangeId range, storage::Engine& copy);
+
 // Ranges in key order that cover all keys. Pure. Precondition: there is a survivor.
 std::vector<SalvagedRange> PlanSalvage(const std::vector<StoreSurvey>& survivors);
 // FailedPrecondition if range 1 or a part of the catalog is lost.

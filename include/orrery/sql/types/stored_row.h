@@ -50,4 +50,7 @@ struct TupleEditor {
 // Passes the integers and byte strings of a tuple through the editor. DataLoss if it is malformed.
 StatusOr<std::string> EditTuple(std::string_view tuple, const TupleEditor& editor);
 
+// The highest ID of a table's column that the stored row has, also as NULL. Zero if the row is malformed.
+uint64_t LastColumnOfRow(std::string_view row);
+
 }  // namespace orrery::sql
