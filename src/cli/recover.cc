@@ -3,7 +3,10 @@
 #include <cstdio>
 
 #include "cli/commands.h"
+#include "cli/dr/recovery_mode.h"
 #include "cli/encryption/store_encryption.h"
+#include "orrery/kv/api/cluster_version.h"
+#include "orrery/kv/cluster/version_keeper.h"
 #include "orrery/runtime/threads_runtime.h"
 #include "orrery/storage/engine/rocksdb_engine.h"
 #include "orrery/storage/store_records.h"
@@ -18,9 +21,13 @@ Status Recover(runtime::Runtime& runtime, const std::string& store, const StoreK
   ASSIGN_OR_RETURN(const bool exists, files.Exists(store + "/engine"));
   if (!exists) return FailedPreconditionError("there is no store in " + store);
   ASSIGN_OR_RETURN(const auto lock, files.Lock(store + "/lock"));
+  RETURN_IF_ERROR(CheckNoUnfinishedRecovery(files, store));
   StoreEncryption encryption(store, key);
   RETURN_IF_ERROR(encryption.Unlock());
   ASSIGN_OR_RETURN(const auto engine, storage::OpenStore(store + "/engine", {.keys = encryption.keys()}));
+  // Its records would be rewritten without the fields that this release does not know.
+  ASSIGN_OR_RETURN(const uint32_t version, storage::ReadClusterVersion(*engine));
+  if (version > kv::kNewestClusterVersion) return kv::TooOldFor(version, kv::kNewestClusterVersion);
   ASSIGN_OR_RETURN(const auto identity, storage::ReadStoreIdentity(*engine));
   if (!identity) return FailedPreconditionError("the store in " + store + " was never part of a cluster");
   ASSIGN_OR_RETURN(const uint64_t range_count, server::RewriteOnlySurvivor(*engine, identity->node, identity->store));

@@ -122,10 +122,7 @@ Status PrepareFolder(runtime::FileSystem& files, const std::string& folder) {
   if (!exists) return files.CreateFolder(folder);
   auto names = files.List(folder);
   if (!names.ok()) return names.status().Annotate("opening the store " + folder);
-  if (std::ranges::count(*names, kUnfinishedRecovery) > 0) {
-    return FailedPreconditionError("the recovery of the store in " + folder + " is unfinished")
-        .WithHint("Start the node with --recovery, and repeat dbctl dr run.");
-  }
+  RETURN_IF_ERROR(CheckNoUnfinishedRecovery(files, folder));
   for (const auto& name : *names) {
     if (name == "engine" || name == "lock") return OkStatus();
   }

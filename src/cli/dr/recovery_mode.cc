@@ -18,6 +18,7 @@ namespace fs = std::filesystem;
 using server::RecoveryRequest;
 
 constexpr const char* kStoreParts[] = {"engine", "witness", "known_nodes"};
+constexpr const char* kUnfinishedRecovery = "recovery_unfinished";  // exists while the store is half rewritten
 
 void SyncFileSystemOf(const fs::path& path) {
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -145,6 +146,13 @@ class RecoveryServer {
 };
 
 }  // namespace
+
+Status CheckNoUnfinishedRecovery(runtime::FileSystem& files, const std::string& store) {
+  ASSIGN_OR_RETURN(const bool is_unfinished, files.Exists(store + "/" + kUnfinishedRecovery));
+  if (!is_unfinished) return OkStatus();
+  return FailedPreconditionError("the recovery of the store in " + store + " is unfinished")
+      .WithHint("Start the node with --recovery, and repeat dbctl dr run.");
+}
 
 StatusOr<bool> ServeRecovery(runtime::Runtime& runtime, const StartSettings& settings, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const bool exists, runtime.file_system().Exists(settings.store + "/lock"));

@@ -8,8 +8,8 @@
 
 namespace orrery::cli {
 
-// While this file exists in a store, the store is half rewritten, and starts only in recovery mode.
-inline constexpr std::string_view kUnfinishedRecovery = "recovery_unfinished";
+// FailedPrecondition if the store is half rewritten. Only recovery mode may open it then.
+Status CheckNoUnfinishedRecovery(runtime::FileSystem& files, const std::string& store);
 
 // True when dbctl asks for a normal start, false after a signal to stop. `signals` are blocked and include SIGUSR2.
 StatusOr<bool> ServeRecovery(runtime::Runtime& runtime, const StartSettings& settings, const sigset_t& signals);
