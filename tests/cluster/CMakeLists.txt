@@ -190,6 +190,7 @@ if(TARGET dbserver AND TARGET dbctl)
   set_tests_properties(cluster_residency PROPERTIES FIXTURES_REQUIRED all_programs)
   cluster_test(zone_faults 300 fault_suite --nodes 6 --faults kill-zone,isolate-zone --workloads orders,stale,global)
   cluster_test(disaster_recovery 240 disaster_recovery)
+  cluster_test(uneven_survivors 300 uneven_survivors)
   cluster_test(drill 240 disaster_recovery --drill)
   set_tests_properties(cluster_zones cluster_zone_faults cluster_drill
     PROPERTIES LABELS "cluster;full")
