@@ -240,7 +240,6 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   compiled->controls = state_.settings.hot().planner;
   BinderOptions options = OptionsFor(BindAs::kUserWithStatistics);
   options.resolved = resolved;
-  options.names_tables_by_id = state_.frames.top().is_server();
   options.variables = state_.frames.top().variables();
   options.routine_uses = &compiled->routines;
   compiled->routines.routines = options.functions.additions().routines;
@@ -519,7 +518,8 @@ BinderOptions StatementCompiler::OptionsFor(BindAs as) {
                             : nullptr,
           .eval = &state_.eval,
           .has_row_versions = state_.IsActive(kv::Feature::kRowVersions),
-          .is_replica = state_.settings.hot().is_replica};
+          .is_replica = state_.settings.hot().is_replica,
+          .names_tables_by_id = as == BindAs::kUserWithStatistics && state_.frames.top().is_server()};
 }
 
 Binder StatementCompiler::NewBinder(BindAs as) { return Binder(OptionsFor(as)); }
