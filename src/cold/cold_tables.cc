@@ -240,6 +240,10 @@ Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
     const ColdFolder& folder = folders[i];
     const auto job = std::ranges::find(jobs, folder.job, &jobs::Record::id);
     if (std::get<kv::GetResponse>(anchors.responses[i]).value || (job != jobs.end() && IsRunningMove(*job))) continue;
+    // A recovery may have lost the anchor's range. The objects are then the only copy of the table's rows.
+    ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, folder.table));
+    const bool exists = table && table->descriptor.state != sql::DescriptorState::kDropped;
+    if (exists && table->descriptor.storage == folder.storage) continue;
     ASSIGN_OR_RETURN(const services::Ownership ownership, sources_.ownership(context, folder.name()));
     if (ownership == services::Ownership::kUndecided) continue;
     // A deletion that fails is tried again the next time.
