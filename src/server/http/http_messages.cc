@@ -2,6 +2,7 @@
 
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <stdexcept>
 
 #include "absl/strings/ascii.h"
 
@@ -9,6 +10,22 @@ namespace orrery::server {
 namespace {
 
 constexpr std::string_view kHeadersTooLarge = "the request's headers are too large";
+
+using RequestParser = boost::beast::http::request_parser<boost::beast::http::string_body>;
+
+// Returns the number of bytes consumed. Beast throws if a field has 64 KiB, and its limit on headers omits trailers.
+size_t FeedRequestParser(RequestParser& parser, std::string_view bytes, boost::beast::error_code& error) {
+  // Beast asserts that it gets at least these bytes when it continues with the last chunk.
+  constexpr std::string_view kLastChunk = "0\r\n\r\n";
+  if (error == boost::beast::http::error::need_more && parser.is_header_done() && bytes.size() < kLastChunk.size())
+    return 0;
+  try {
+    return parser.put(boost::asio::const_buffer(bytes.data(), bytes.size()), error);
+  } catch (const std::length_error&) {
+    error = boost::beast::http::error::header_limit;
+    return 0;
+  }
+}
 
 }  // namespace
 
@@ -20,7 +37,7 @@ std::string HeaderOf(const HttpRequest& request, const std::string& name) {
 StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>()>& read) {
   namespace http = boost::beast::http;
   constexpr uint32_t kHeadBytesMax = 16 << 10, kBodyBytesMax = 1 << 20;
-  http::request_parser<http::string_body> parser;
+  RequestParser parser;
   parser.header_limit(kHeadBytesMax);
   parser.body_limit(kBodyBytesMax);
   std::string pending;
@@ -32,7 +49,7 @@ StatusOr<HttpRequest> ParseHttpRequest(const std::function<StatusOr<std::string>
       pending += bytes;
       received += bytes.size();
     }
-    pending.erase(0, parser.put(boost::asio::buffer(pending), error));
+    pending.erase(0, FeedRequestParser(parser, pending, error));
     // Beast's own limits do not cover chunk extensions, or headers that arrive piecemeal.
     if (error == http::error::body_limit || received > size_t{2} * kBodyBytesMax)
       return Status(Code::kResourceExhausted, "the request is too large");

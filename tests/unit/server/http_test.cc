@@ -27,6 +27,32 @@ TEST(Http, ReadsBodiesHoweverTheyArrive) {
   }
 }
 
+TEST(Http, ReadsAnEmptyChunkedBodyHoweverItArrives) {
+  for (size_t piece = 1; piece < 60; ++piece)
+    EXPECT_TRUE(ParseInPieces("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", piece).ok()) << piece;
+}
+
+// Beast throws exceptions and has assertions of its own, and either would end the node.
+TEST(Http, SurvivesAnyInsertionIntoARequest) {
+  const std::string large(66'000, 'x');
+  const std::string insertions[] = {"\r\n",  "\r\n\r\n", "0\r\n",
+                                    "\r\n ", "\r",       "\n",
+                                    ":",     ";a=\"\\",  "ffffffffffffffff",
+                                    {'\0'},  large,      "\r\n " + large.substr(0, 5000)};
+  for (const std::string_view rest :
+       {"Content-Length: 2\r\n\r\nab", "Transfer-Encoding: chunked\r\n\r\n2;x=y\r\nab\r\n0\r\nT: v\r\n\r\n"}) {
+    const std::string valid = std::string("POST / HTTP/1.1\r\nA: b\r\n").append(rest);
+    for (size_t at = 0; at < valid.size(); ++at) {
+      for (const std::string& insertion : insertions) {
+        for (const size_t piece : {insertion.size() / 16 + 1, insertion.size() + 1, size_t{4096}}) {
+          const Code code = ParseInPieces(std::string(valid).insert(at, insertion), piece).status().code();
+          EXPECT_TRUE(code == Code::kOk || code == Code::kInvalidArgument || code == Code::kResourceExhausted);
+        }
+      }
+    }
+  }
+}
+
 TEST(Http, RefusesLargeRequests) {
   const std::string start = "POST / HTTP/1.1\r\n", filler(3 << 20, 'x');
   const auto status = [&](const std::string& rest) {
@@ -35,6 +61,9 @@ TEST(Http, RefusesLargeRequests) {
   EXPECT_EQ(status("A: " + filler), 431);
   EXPECT_EQ(status("Content-Length: 2000000\r\n\r\n"), 413);
   EXPECT_EQ(status("Transfer-Encoding: chunked\r\n\r\n1;" + filler), 413);
+  const std::string last_chunk = "Transfer-Encoding: chunked\r\n\r\n0\r\n", field(70'000, 'x');
+  EXPECT_EQ(status(last_chunk + "A: " + field + "\r\n\r\n"), 431);
+  EXPECT_EQ(status(last_chunk + field + ": b\r\n\r\n"), 431);
   EXPECT_EQ(status("Content-Length: x\r\n\r\n"), 400);
 }
 
