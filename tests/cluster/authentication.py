@@ -4,6 +4,8 @@ PostgreSQL 15, which must answer the same; rules that are set, refused and shown
 that nobody sees; the audit; logins over TLS."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
 import signal
@@ -123,6 +125,23 @@ def passwords_are_unseen(run, cluster, node):
     run.say("no password is seen in pg_stat_activity, log and audit")
 
 
+def extreme_verifiers(run, node):
+    """A role chooses the iteration count of its verifier, and the node computes it for a login to the console."""
+    key = "A" * 43 + "="
+    login = json.dumps({"user": "eve", "password": "x"}).encode()
+    with Session(node.port) as session:
+        session.query("CREATE ROLE eve LOGIN")
+        session.query("SELECT set_authentication_rules('host all all all scram-sha-256')")
+        for count in (2**32 - 1, 2**31, 2**31 - 1):
+            session.query(f"ALTER ROLE eve PASSWORD 'SCRAM-SHA-256${count}:c2FsdA==${key}:{key}'")
+            with contextlib.closing(http.client.HTTPConnection(node.http.removeprefix("http://"), timeout=30)) as web:
+                web.request("POST", "/api/console/login", login, {"Content-Type": "application/json"})
+                check(b"28P01" in web.getresponse().read(), f"a verifier with {count} iterations")
+        session.query("DROP ROLE eve")
+        session.query(f"SELECT set_authentication_rules($${RULES}$$)")
+    run.say("verifiers with billions of iterations are refused")
+
+
 def a_lost_password_comes_back(run, cluster, node):
     with Session(node.port) as session:
         session.query("SELECT set_authentication_rules('host all all all scram-sha-256')")
@@ -222,6 +241,7 @@ def test(run):
     rules(run, node)
     passwords_are_unseen(run, cluster, node)
     audit(run, cluster, node)
+    extreme_verifiers(run, node)
     a_lost_password_comes_back(run, cluster, node)
     over_tls(run, cluster, node)
     cluster.down()

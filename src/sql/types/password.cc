@@ -70,6 +70,10 @@ std::optional<std::string> FromBase64(std::string_view text) {
 }
 
 ScramVerifier MakeScramVerifier(std::string_view password, std::string_view salt, uint32_t iterations) {
+  // Any role can store a verifier with any count. OpenSSL takes an int, and cannot be interrupted.
+  constexpr uint32_t kComputedIterationsMax = 10'000'000;
+  if (iterations > kComputedIterationsMax)
+    return {.iterations = iterations, .salt = std::string(salt), .stored_key = {}, .server_key = {}};
   const std::string prepared = SaslPrepare(password);
   std::string salted(kKeyBytes, '\0');
   const int done =

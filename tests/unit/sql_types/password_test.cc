@@ -114,6 +114,16 @@ TEST(PasswordTest, TellsVerifiersFromPasswords) {
   EXPECT_FALSE(ParseScramVerifier("SCRAM-SHA-256$0" + std::string(verifier.substr(18))));
 }
 
+TEST(PasswordTest, NoPasswordMatchesAVerifierWithTooManyIterations) {
+  for (const char* const count : {"4294967295", "2147483648", "2147483647", "10000001"}) {
+    const auto stored = ParseScramVerifier(std::string("SCRAM-SHA-256$").append(count).append(kKept[0].verifier, 18));
+    ASSERT_TRUE(stored) << count;
+    const ScramVerifier given = MakeScramVerifier(kKept[0].password, stored->salt, stored->iterations);
+    EXPECT_EQ(given.stored_key, "");
+    EXPECT_FALSE(IsSameSecret(given.stored_key, stored->stored_key));
+  }
+}
+
 TEST(PasswordTest, Base64IsStrict) {
   EXPECT_EQ(FromBase64("c2FsdA=="), "salt");
   EXPECT_EQ(ToBase64("salt"), "c2FsdA==");

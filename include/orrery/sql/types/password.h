@@ -20,7 +20,7 @@ struct ScramVerifier {
   std::string server_key;  // 32 bytes
 };
 
-// `password` as the user typed it: it is prepared here as clients do (SaslPrepare). `salt`: random bytes.
+// Applies SaslPrepare to `password`. Above 10 million iterations the keys are empty, so that they match no verifier.
 ScramVerifier MakeScramVerifier(std::string_view password, std::string_view salt,
                                 uint32_t iterations = kScramIterations);
 std::string FormatScramVerifier(const ScramVerifier& verifier);
