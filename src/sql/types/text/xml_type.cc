@@ -16,7 +16,7 @@ namespace {
 // Expat stops cleanly when an allocation fails. The interrupted call's result is discarded.
 void* ReallocateForExpat(void* block, size_t bytes) { return MustStop(bytes) ? nullptr : std::realloc(block, bytes); }
 
-// Declarations of entities are refused, so that nothing is ever expanded or fetched.
+// Declarations of entities are refused, unless expat ignores them (xpath.cc), so it expands and fetches nothing.
 bool IsXmlDocument(std::initializer_list<std::string_view> parts) {
   const XML_Memory_Handling_Suite memory{[](size_t bytes) { return ReallocateForExpat(nullptr, bytes); },
                                          &ReallocateForExpat, &std::free};

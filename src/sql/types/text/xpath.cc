@@ -1,6 +1,7 @@
-// XPath 1.0, by libxml2. The type xml admits no entity declarations, and the parser loads no external DTD, so nothing
-// is expanded or fetched.
+// XPath 1.0, by libxml2. The parser loads no external DTD or entity. The type xml admits entity declarations only after
+// a reference to a parameter entity, where expat ignores them; their expansion counts as the statement's memory.
 #include <libxml/parser.h>
+#include <libxml/xmlerror.h>
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
 
@@ -53,6 +54,12 @@ void IgnoreXmlError(void*, const char*, ...) {}
 
 Status XpathLimit(const std::string& what) {
   return {Code::kResourceExhausted, "54000", what + " is too large for XPath"};
+}
+
+// libxml2 reports some of its limits, such as 10 MB for a text node, as a lack of memory, and returns a partial result.
+Status CheckXmlLibraryLimits(const std::string& what) {
+  const xmlError* const error = xmlGetLastError();
+  return error != nullptr && error->code == XML_ERR_NO_MEMORY ? XpathLimit(what) : OkStatus();
 }
 
 std::string MarkupOfNode(xmlNode* node) {
@@ -160,6 +167,7 @@ class XpathQuery {
     constexpr int kOptions = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
     document_.reset(
         xmlReadMemory(text.data(), int(text.size()), nullptr, "UTF-8", options | kOptions | XML_PARSE_IGNORE_ENC));
+    if (document_) RETURN_IF_ERROR(CheckXmlLibraryLimits("the document"));
     if (document_ && (document_->properties & XML_DOC_NSVALID) != 0)
       context_.reset(xmlXPathNewContext(document_.get()));
     if (!context_) return {Code::kInvalidArgument, "2200M", "could not parse XML document"};
@@ -180,6 +188,7 @@ class XpathQuery {
     context_->opLimit = kXpathStepsMax;
     result_.reset(xmlXPathCompiledEval(path.get(), context_.get()));
     if (context_->opCount >= kXpathStepsMax) return XpathLimit("the number of steps");
+    RETURN_IF_ERROR(CheckXmlLibraryLimits("the result"));
     return result_ ? OkStatus() : Status(Code::kInvalidArgument, "22000", "invalid XPath expression");
   }
 
