@@ -5,6 +5,7 @@ bounded memory, cancelled calls, conversations, who may call and what he may, TL
 import concurrent.futures
 import json
 import signal
+import socket
 import subprocess
 import threading
 
@@ -120,6 +121,46 @@ def large(run, cluster, client):
     grown = (highest - before) >> 20
     run.say(f"a million rows of 100 bytes: the node grew by {grown} MiB")
     check(grown < 64, f"the node grew by {grown} MiB")
+
+
+def peak_bytes(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as file:
+        return next(int(line.split()[1]) << 10 for line in file if line.startswith("VmHWM:"))
+
+
+def compressed(cluster, channel, client):
+    """A compressed request works, but is not expanded if it exceeds the limit on messages."""
+    query = channel.unary_stream("/orrery.v1.Sql/Query")
+    text = "x" * MILLION
+    for algorithm in (grpc.Compression.Gzip, grpc.Compression.Deflate):
+        options = {"metadata": client.metadata, "timeout": WAIT, "compression": algorithm}
+        answers = client.stub.Query(client.request("SELECT length($1)", text), **options)
+        lengths = [row.values[0].integer for answer in answers for row in answer.rows]
+        check(lengths == [MILLION], f"{algorithm}: {lengths}")
+        before = peak_bytes(cluster.nodes[1].pid)
+        call = query(bytes(400 << 20), **options)
+        check(call.exception() is not None, f"{algorithm}: a message of 400 MiB was accepted")
+        grown = (peak_bytes(cluster.nodes[1].pid) - before) >> 20
+        check(grown < 100, f"{algorithm}: the node grew by {grown} MiB for a message that it refused")
+
+
+def endless_header(cluster):
+    """The node closes a connection whose header claims to have 1 GiB, and does not wait for the rest."""
+    def frame(kind, stream, body):
+        return len(body).to_bytes(3, "big") + bytes([kind, 0]) + stream.to_bytes(4, "big") + body
+
+    settings, headers, continuation = 4, 1, 9
+    start = frame(settings, 0, b"") + frame(headers, 1, b"\0\1a\x7f\x80\x80\x80\x80\x04")
+    host, port = cluster.rpc_address(1).rsplit(":", 1)
+    with socket.create_connection((host, int(port)), timeout=WAIT) as connection:
+        try:
+            connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + start + frame(continuation, 1, bytes(16384)) * 8)
+            while connection.recv(4096):
+                pass
+        except ConnectionError:
+            pass
+        except TimeoutError:
+            check(False, "the node still buffers the header")
 
 
 def running(cluster, marker):
@@ -307,6 +348,8 @@ def without_tls(run, cluster):
         from_the_shell(run, cluster)
         cancelled(run, cluster, client)
         large(run, cluster, client)
+        endless_header(cluster)
+        compressed(cluster, channel, client)
         code, error = Client(run, channel).failure("SELECT 1")
         check((code, error.sqlstate) == (grpc.StatusCode.UNAUTHENTICATED, "28000"), f"nobody calls: {code}, {error}")
         other = Client(run, channel, api.basic("postgres"), ("database", "missing"))
