@@ -103,6 +103,12 @@ def errors(client):
                                 ("SELECT $1::int", "08P01")):
         code, error = client.failure(statement)
         check(error.sqlstate == sqlstate, f"{statement}: {code}, {error}")
+    for text in ("x" * 3000, "€" * 1000, "x€" * 100_000):  # too much for a client's limit on trailers
+        code, error = client.failure("SELECT $1::text::int", text)
+        check(error.sqlstate == "22P02" and text[:100] in error.message, f"a long message: {code}, {error}")
+    code, error = client.failure("DO $$ DECLARE t text := repeat('€', 9000); BEGIN RAISE USING message = t, detail = t,"
+                                 " hint = t, schema = t, table = t, column = t, datatype = t, constraint = t; END $$")
+    check(error.sqlstate == "P0001" and error.constraint.endswith("€..."), f"long fields: {code}, {error}")
     check(client.failure("SELECT missing")[1].position == 8, "the position of an error")
     check(client.failure("SELECT pg_sleep(9)", statement_timeout="100ms")[1].sqlstate == "57014", "statement_timeout")
 

@@ -22,15 +22,40 @@ StatusOr<std::optional<Message>> ReadMessage(const runtime::Context& context, ru
   return message;
 }
 
+void ShortenErrorTexts(v1::Error& error, size_t bytes_max) {
+  for (std::string* const text : {error.mutable_message(), error.mutable_detail(), error.mutable_hint(),
+                                  error.mutable_where(), error.mutable_schema(), error.mutable_table(),
+                                  error.mutable_column(), error.mutable_data_type(), error.mutable_constraint()}) {
+    if (text->size() <= bytes_max) continue;
+    size_t end = bytes_max;
+    while (end > 0 && (uint8_t((*text)[end]) & 0xC0) == 0x80) --end;  // not inside a character
+    text->erase(end).append("...");
+  }
+}
+
+// gRPC sends the message percent-encoded, and the details in base64.
+size_t EncodedTrailerBytes(const runtime::RpcEnd& end) {
+  size_t bytes = end.details.size() * 4 / 3;
+  for (const char c : end.status.message()) bytes += c < ' ' || c > '~' || c == '%' ? 3 : 1;
+  return bytes;
+}
+
+// By default, a client discards trailers of more than 8 KiB, and may close the connection with all its other calls.
 runtime::RpcEnd EndWith(const Status& status) {
+  constexpr size_t kTrailerBytesMax = 7680;  // the rest is for the other headers
   if (status.ok()) return {.status = status};
-  v1::ErrorStatus told;
-  told.set_code(runtime::RpcCodeOf(status));
-  told.set_message(std::string(status.message()));
-  told.add_details()->PackFrom(MakeError(status));
-  return {.status = status,
-          .details = told.SerializeAsString(),
-          .trailers = {{"sqlstate", std::string(status.sqlstate())}}};
+  v1::Error error = MakeError(status);
+  for (size_t text_bytes_max = kTrailerBytesMax;; text_bytes_max /= 2) {
+    ShortenErrorTexts(error, text_bytes_max);
+    v1::ErrorStatus told;
+    told.set_code(runtime::RpcCodeOf(status));
+    told.set_message(error.message());
+    told.add_details()->PackFrom(error);
+    runtime::RpcEnd end{.status = Status(status.code(), status.sqlstate(), error.message()),
+                        .details = told.SerializeAsString(),
+                        .trailers = {{"sqlstate", std::string(status.sqlstate())}}};
+    if (EncodedTrailerBytes(end) <= kTrailerBytesMax) return end;
+  }
 }
 
 // Wakes a task that waits for its client when its session has something to say. Outlives the session.
