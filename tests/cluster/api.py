@@ -320,6 +320,7 @@ def from_the_shell(run, cluster):
         got = dbctl("sql", statement, "2", *options)
         check(got == wanted, f"dbctl sql {options}:\n{got}")
     check(dbctl("sql", "SELECT * FROM missing") == 'dbctl: relation "missing" does not exist\n', "dbctl sql fails")
+    check("printable ASCII" in dbctl("sql", "SELECT 1", "--database", "é"), "a database that no header can name")
     check("was created" in dbctl("user", "create", "carl", "--password", given="secret\r\n"), "user create")
     check("carl" in dbctl("user", "list"), "user list")
     check("member" in dbctl("user", "grant", "pg_monitor", "carl"), "user grant")

@@ -63,7 +63,12 @@ class Client final : public RpcClient {
 
   RpcEnd Call(std::string_view method, std::string_view request, const Take& take) override {
     grpc::ClientContext context;
-    for (const auto& [name, value] : options_.headers) context.AddMetadata(name, value);
+    for (const auto& [name, value] : options_.headers) {
+      // gRPC would abort the process.
+      if (std::ranges::any_of(value, [](char c) { return c < ' ' || c > '~'; }))
+        return {.status = UnsupportedError("a character other than printable ASCII in the gRPC header " + name)};
+      context.AddMetadata(name, value);
+    }
     if (timeout_ > Duration::zero()) context.set_deadline(std::chrono::system_clock::now() + timeout_);
     const auto call = stub_.PrepareCall(&context, std::string(method), &queue_);
     call->StartCall(this);
