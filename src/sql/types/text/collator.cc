@@ -88,6 +88,8 @@ std::string MapByIcu(const std::string& locale, Letters to, std::string_view tex
                              ? u_strToLower(out.data(), room, in.data(), length, name, &status)
                              : u_strToTitle(out.data(), room, in.data(), length, nullptr, name, &status);
     const bool fits = status != U_BUFFER_OVERFLOW_ERROR;
+    // ICU opens a collator for some very long names for which it finds no rules on words.
+    if (fits && U_FAILURE(status) && !locale.empty()) return MapByIcu("", to, text);
     out.resize(size_t(size));
     if (fits) return ToUtf8(out);
   }
