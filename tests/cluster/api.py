@@ -6,6 +6,7 @@ import concurrent.futures
 import json
 import signal
 import socket
+import ssl
 import subprocess
 import threading
 
@@ -378,6 +379,19 @@ def turn_to_tls(run, cluster, folder):
     cluster.start(1, "--certs", str(folder / "node"))
 
 
+def malformed_certificates(run, folder):
+    """The files of keys and self-signed certificates, with an address of three bytes and a name that is not text."""
+    for number, (names, common_name) in enumerate((("DER:30:05:87:03:01:02:03", b"\x0c\x08postgres"),
+                                                   ("DNS:a", b"\x03\x08\x00ostgres"))):
+        key, certificate = folder / f"malformed{number}.key", folder / f"malformed{number}.crt"
+        run.command(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                     "-subj", "/CN=postgres", "-addext", f"subjectAltName={names}", "-keyout", key, "-out",
+                     certificate])
+        encoded = ssl.PEM_cert_to_DER_cert(certificate.read_text()).replace(b"\x0c\x08postgres", common_name)
+        certificate.write_text(ssl.DER_cert_to_PEM_cert(encoded))
+        yield key, certificate
+
+
 def with_tls(run, cluster):
     folder = run.folder / "certificates"
     turn_to_tls(run, cluster, folder)
@@ -407,6 +421,9 @@ def with_tls(run, cluster):
             (ann, (), grpc.StatusCode.UNAVAILABLE)):
         got = attempt(metadata, *words)
         check(got == wanted, f"{metadata} with {words}: {got}, not {wanted}")
+    for malformed in malformed_certificates(run, folder):
+        got = attempt((), authority, malformed)
+        check(got == "28000", f"{malformed[1].name}: {got}, not 28000")
     check("is not trusted" in cluster.log(1) and "does not speak TLS" in cluster.log(1), "the log says who was refused")
     with api.channel(address, authority, own) as channel:
         client = Client(run, channel)
