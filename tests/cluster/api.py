@@ -5,6 +5,8 @@ bounded memory, cancelled calls, conversations, who may call and what he may, TL
 import concurrent.futures
 import json
 import signal
+import socket
+import ssl
 import subprocess
 import threading
 
@@ -102,6 +104,12 @@ def errors(client):
                                 ("SELECT $1::int", "08P01")):
         code, error = client.failure(statement)
         check(error.sqlstate == sqlstate, f"{statement}: {code}, {error}")
+    for text in ("x" * 3000, "€" * 1000, "x€" * 100_000):  # too much for a client's limit on trailers
+        code, error = client.failure("SELECT $1::text::int", text)
+        check(error.sqlstate == "22P02" and text[:100] in error.message, f"a long message: {code}, {error}")
+    code, error = client.failure("DO $$ DECLARE t text := repeat('€', 9000); BEGIN RAISE USING message = t, detail = t,"
+                                 " hint = t, schema = t, table = t, column = t, datatype = t, constraint = t; END $$")
+    check(error.sqlstate == "P0001" and error.constraint.endswith("€..."), f"long fields: {code}, {error}")
     check(client.failure("SELECT missing")[1].position == 8, "the position of an error")
     check(client.failure("SELECT pg_sleep(9)", statement_timeout="100ms")[1].sqlstate == "57014", "statement_timeout")
 
@@ -120,6 +128,46 @@ def large(run, cluster, client):
     grown = (highest - before) >> 20
     run.say(f"a million rows of 100 bytes: the node grew by {grown} MiB")
     check(grown < 64, f"the node grew by {grown} MiB")
+
+
+def peak_bytes(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as file:
+        return next(int(line.split()[1]) << 10 for line in file if line.startswith("VmHWM:"))
+
+
+def compressed(cluster, channel, client):
+    """A compressed request works, but is not expanded if it exceeds the limit on messages."""
+    query = channel.unary_stream("/orrery.v1.Sql/Query")
+    text = "x" * MILLION
+    for algorithm in (grpc.Compression.Gzip, grpc.Compression.Deflate):
+        options = {"metadata": client.metadata, "timeout": WAIT, "compression": algorithm}
+        answers = client.stub.Query(client.request("SELECT length($1)", text), **options)
+        lengths = [row.values[0].integer for answer in answers for row in answer.rows]
+        check(lengths == [MILLION], f"{algorithm}: {lengths}")
+        before = peak_bytes(cluster.nodes[1].pid)
+        call = query(bytes(400 << 20), **options)
+        check(call.exception() is not None, f"{algorithm}: a message of 400 MiB was accepted")
+        grown = (peak_bytes(cluster.nodes[1].pid) - before) >> 20
+        check(grown < 100, f"{algorithm}: the node grew by {grown} MiB for a message that it refused")
+
+
+def endless_header(cluster):
+    """The node closes a connection whose header claims to have 1 GiB, and does not wait for the rest."""
+    def frame(kind, stream, body):
+        return len(body).to_bytes(3, "big") + bytes([kind, 0]) + stream.to_bytes(4, "big") + body
+
+    settings, headers, continuation = 4, 1, 9
+    start = frame(settings, 0, b"") + frame(headers, 1, b"\0\1a\x7f\x80\x80\x80\x80\x04")
+    host, port = cluster.rpc_address(1).rsplit(":", 1)
+    with socket.create_connection((host, int(port)), timeout=WAIT) as connection:
+        try:
+            connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + start + frame(continuation, 1, bytes(16384)) * 8)
+            while connection.recv(4096):
+                pass
+        except ConnectionError:
+            pass
+        except TimeoutError:
+            check(False, "the node still buffers the header")
 
 
 def running(cluster, marker):
@@ -273,6 +321,7 @@ def from_the_shell(run, cluster):
         got = dbctl("sql", statement, "2", *options)
         check(got == wanted, f"dbctl sql {options}:\n{got}")
     check(dbctl("sql", "SELECT * FROM missing") == 'dbctl: relation "missing" does not exist\n', "dbctl sql fails")
+    check("printable ASCII" in dbctl("sql", "SELECT 1", "--database", "é"), "a database that no header can name")
     check("was created" in dbctl("user", "create", "carl", "--password", given="secret\r\n"), "user create")
     check("carl" in dbctl("user", "list"), "user list")
     check("member" in dbctl("user", "grant", "pg_monitor", "carl"), "user grant")
@@ -307,6 +356,8 @@ def without_tls(run, cluster):
         from_the_shell(run, cluster)
         cancelled(run, cluster, client)
         large(run, cluster, client)
+        endless_header(cluster)
+        compressed(cluster, channel, client)
         code, error = Client(run, channel).failure("SELECT 1")
         check((code, error.sqlstate) == (grpc.StatusCode.UNAUTHENTICATED, "28000"), f"nobody calls: {code}, {error}")
         other = Client(run, channel, api.basic("postgres"), ("database", "missing"))
@@ -326,6 +377,19 @@ def turn_to_tls(run, cluster, folder):
     cluster.signal(1, signal.SIGTERM)
     run.wait_until(lambda: not cluster.alive(1), 60, "the node stops")
     cluster.start(1, "--certs", str(folder / "node"))
+
+
+def malformed_certificates(run, folder):
+    """The files of keys and self-signed certificates, with an address of three bytes and a name that is not text."""
+    for number, (names, common_name) in enumerate((("DER:30:05:87:03:01:02:03", b"\x0c\x08postgres"),
+                                                   ("DNS:a", b"\x03\x08\x00ostgres"))):
+        key, certificate = folder / f"malformed{number}.key", folder / f"malformed{number}.crt"
+        run.command(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                     "-subj", "/CN=postgres", "-addext", f"subjectAltName={names}", "-keyout", key, "-out",
+                     certificate])
+        encoded = ssl.PEM_cert_to_DER_cert(certificate.read_text()).replace(b"\x0c\x08postgres", common_name)
+        certificate.write_text(ssl.DER_cert_to_PEM_cert(encoded))
+        yield key, certificate
 
 
 def with_tls(run, cluster):
@@ -357,6 +421,9 @@ def with_tls(run, cluster):
             (ann, (), grpc.StatusCode.UNAVAILABLE)):
         got = attempt(metadata, *words)
         check(got == wanted, f"{metadata} with {words}: {got}, not {wanted}")
+    for malformed in malformed_certificates(run, folder):
+        got = attempt((), authority, malformed)
+        check(got == "28000", f"{malformed[1].name}: {got}, not 28000")
     check("is not trusted" in cluster.log(1) and "does not speak TLS" in cluster.log(1), "the log says who was refused")
     with api.channel(address, authority, own) as channel:
         client = Client(run, channel)
