@@ -28,7 +28,6 @@
 #include "orrery/sql/types/acl_item.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/text_io.h"
-#include "orrery/sql/types/user_types.h"
 #include "sql/session/held_tables.h"
 #include "sql/session/online/change_job.h"
 #include "sql/session/other_sessions.h"
@@ -409,14 +408,7 @@ Status Session::Parse(const runtime::Context&, std::string_view name, std::strin
     std::string standard;
     RETURN_IF_ERROR(StandardizeStrings(text, standard, sink));
     RETURN_IF_ERROR(CheckText(text));
-    for (const Oid type : parameter_types) {
-      // The type of another database would show its labels or fields.
-      if (FindUserType(type) == nullptr || transaction_.state() == SessionTransaction::State::kFailed) continue;
-      RETURN_IF_ERROR(names_.Refresh());
-      catalog_.Get();
-      if (info_.RegName(oid::kRegtype, type)) continue;
-      return {Code::kNotFound, "42704", "type with OID " + std::to_string(type) + " does not exist"};
-    }
+    RETURN_IF_ERROR(info_.CheckTypesAreOfDatabase(parameter_types));
     const HeapGrowth growth;
     ASSIGN_OR_RETURN(CompiledStatementPtr compiled, compiler_.CompileText(text, parameter_types));
     if (!name.empty() && portal_set_.statements().contains(name)) {

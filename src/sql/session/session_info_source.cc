@@ -97,6 +97,18 @@ std::optional<std::string> SessionInfoSource::Setting(std::string_view name) con
   return *value;
 }
 
+Status SessionInfoSource::CheckTypesAreOfDatabase(std::span<const Oid> types) const {
+  if (transaction_.state() == SessionTransaction::State::kFailed) return OkStatus();  // the statement is refused
+  for (const Oid type : types) {
+    if (FindUserType(type) == nullptr) continue;
+    RETURN_IF_ERROR(names_.Refresh());
+    catalog_.Get();
+    if (RegName(oid::kRegtype, type)) continue;
+    return {Code::kNotFound, "42704", "type with OID " + std::to_string(type) + " does not exist"};
+  }
+  return OkStatus();
+}
+
 std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) const {
   const NoUnwinding in_session;
   if (reg_type == oid::kRegtype && value >= kFirstUserOid && FindType(value) == nullptr && transaction_.catalog) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,6 +50,8 @@ class SessionInfoSource final : public SessionInfo {
   std::shared_ptr<const UserType> TypeAsChanged(Oid type) const override;
   // A setting's value as SHOW prints it; 42704 if there is no such setting.
   StatusOr<std::string> ShowValue(std::string_view name) const;
+  // For OIDs that a client has sent. 42704 for a type of another database, which would show its labels or fields.
+  Status CheckTypesAreOfDatabase(std::span<const Oid> types) const;
 
  private:
   ObjectNames Names() const;
