@@ -204,14 +204,13 @@ class ProcessesTest(unittest.TestCase):
         folder = pathlib.Path(tempfile.mkdtemp(prefix="orrery-guardian-"))
         writer = processes.start_guardian(str(folder))
         (folder / "x").touch()
-        orphan = subprocess.Popen(["/bin/sh", "-c", f"exec tail -f {folder}/x"], stdout=subprocess.DEVNULL)
+        orphan = subprocess.Popen(["tail", "-f", folder / "x"], stdout=subprocess.DEVNULL)
         reaper = threading.Thread(target=orphan.wait)
         reaper.start()
-        self.assertTrue(processes.of_folder(folder))
         with subprocess.Popen(["/bin/sh", "-c", "read _", folder], stdin=subprocess.PIPE) as whose_last_word_it_is:
             # Popen returns when the new program has begun; its command line can be read a moment later.
             until = time.monotonic() + 10
-            while whose_last_word_it_is.pid not in processes.of_folder(folder):
+            while not {orphan.pid, whose_last_word_it_is.pid} <= set(processes.of_folder(folder)):
                 self.assertLess(time.monotonic(), until)
         os.close(writer)  # what the kernel does when we are killed
         self.assertTrue(processes.wait_gone([orphan.pid], 10))
