@@ -1,11 +1,10 @@
 #include "server/survivor.h"
 
 #include "orrery/base/wire.h"
-#include "orrery/kv/store/recovery.h"
+#include "orrery/kv/store/salvage.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/catalog_keys.h"
 #include "orrery/sql/catalog/catalog_set.h"
-#include "orrery/storage/engine/mem_engine.h"
 #include "orrery/storage/mvcc.h"
 #include "server/inheritance.h"
 #include "server/recovery/catalog_repair.h"
@@ -35,6 +34,16 @@ StatusOr<std::vector<StoredTable>> ReadStoredTables(const storage::Engine& engin
 
 Status NeverInCluster() { return FailedPreconditionError("the store was never part of a cluster"); }
 
+Status SalvageStore(storage::Engine& engine, NodeId node, const std::vector<kv::SalvagedRange>& plan) {
+  RETURN_IF_ERROR(kv::ApplySalvage(engine, node, plan, RecordsOfRecovery()));
+  std::vector<kv::SurvivingReplica> replicas;
+  for (const kv::SalvagedRange& range : plan)
+    replicas.push_back({.descriptor = range.descriptor, .newest_write = range.source.newest_write});
+  RecentRows rows;
+  RETURN_IF_ERROR(AddRecentRows(engine, replicas, rows));
+  return MarkStoreRecovered(engine, rows);
+}
+
 }  // namespace
 
 StatusOr<SurvivorReport> ReportSurvivor(const storage::Engine& engine, const IdentityKeeper& identity) {
@@ -49,13 +58,7 @@ StatusOr<SurvivorReport> ReportSurvivor(const storage::Engine& engine, const Ide
 Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const RecoveryRequest& request) {
   const auto id = identity.identity();
   if (!id) return NeverInCluster();
-  RETURN_IF_ERROR(kv::ApplySalvage(engine, id->node, request.ranges, RecordsOfRecovery()));
-  std::vector<kv::SurvivingReplica> replicas;
-  for (const kv::SalvagedRange& range : request.ranges)
-    replicas.push_back({.descriptor = range.descriptor, .newest_write = range.source.newest_write});
-  RecentRows rows;
-  RETURN_IF_ERROR(AddRecentRows(engine, replicas, rows));
-  RETURN_IF_ERROR(MarkStoreRecovered(engine, rows));
+  RETURN_IF_ERROR(SalvageStore(engine, id->node, request.ranges));
   RETURN_IF_ERROR(storage::ChangeClusterId(engine, request.new_cluster_id));
   RETURN_IF_ERROR(identity.Load());
   identity.RememberNodes(request.survivors);
@@ -63,18 +66,9 @@ Status RewriteSurvivor(storage::Engine& engine, IdentityKeeper& identity, const 
 }
 
 StatusOr<uint64_t> RewriteOnlySurvivor(storage::Engine& engine, NodeId node, StoreId store) {
-  ASSIGN_OR_RETURN(const kv::StoreSurvey survey, kv::SurveyStore(engine, node, store));
-  storage::MemEngine unapplied;  // the node applies the rest of its logs only when it starts
-  for (const kv::SurvivingReplica& replica : survey.replicas) {
-    const Status copied = kv::CopyUnappliedWrites(engine, replica.descriptor.range, unapplied);
-    if (copied.code() != Code::kDataLoss) RETURN_IF_ERROR(copied);  // the node reports a damaged log
-  }
-  RecentRows rows;
-  RETURN_IF_ERROR(AddRecentRows(engine, survey.replicas, rows));
-  RETURN_IF_ERROR(AddRecentRows(unapplied, survey.replicas, rows));
-  ASSIGN_OR_RETURN(const kv::StoreAlone alone, kv::LeaveOtherStores(engine, node, store, RecordsOfRecovery()));
-  RETURN_IF_ERROR(MarkStoreRecovered(engine, rows));
-  return alone.range_count;
+  ASSIGN_OR_RETURN(const std::vector<kv::SalvagedRange> plan, kv::PlanSalvageOfStore(engine, node, store));
+  RETURN_IF_ERROR(SalvageStore(engine, node, plan));
+  return plan.size();
 }
 
 }  // namespace orrery::server

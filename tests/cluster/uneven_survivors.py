@@ -4,6 +4,8 @@ neither shows old rows nor destroys any."""
 
 # mypy: allow-untyped-calls
 
+import signal
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from harness import run as run_module, suite
@@ -137,7 +139,32 @@ def only_survivor(run: Any) -> None:
     fails(attempt([run.bin / "dbserver", "recover", "--store", node.store]), "unfinished")
 
 
-PARTS = {part.__name__: part for part in (only_survivor, old_catalog, old_counter, old_move)}
+def killed_in_splits(run: Any) -> None:
+    """Node 3 completes every majority, so it has all acknowledged rows. Its logs often end in an unapplied split."""
+    for round_number in range(8 if run_module.LONG else 1):
+        cluster = ZonedCluster(run, f"splits{round_number}")
+        for _ in range(3):
+            cluster.add()
+        session = cluster.session(2)
+        session.query("CREATE TABLE t (n int PRIMARY KEY)")
+        cluster.await_placement(session)
+        cluster.stop(1, by=signal.SIGTERM)
+        session.query("INSERT INTO t SELECT generate_series(1, 1000)")
+        with ThreadPoolExecutor(10) as pool:
+            for first in range(0, 1000, 100):  # the statements fail when their node is killed
+                points = ", ".join(f"({number})" for number in range(first, first + 100))
+                pool.submit(cluster.session(2).query, f"ALTER TABLE t SPLIT AT VALUES {points}")
+            run.wait_until(lambda: cluster.metric(3, "orrery_kv_ranges") > 50, 60, "the splits have begun")
+            cluster.stop(3, 2)
+        node = LoneNode(run, f"recovered{round_number}")
+        node.store = cluster.nodes[3].store
+        run.command([run.bin / "dbserver", "recover", "--store", node.store])
+        node.start("--max-memory=512", "--disk-reserve=64")
+        succeeds(node.psql("SET statement_timeout = '40s'; UPDATE t SET n = -n"), "UPDATE 1000")
+        node.stop()
+
+
+PARTS = {part.__name__: part for part in (only_survivor, killed_in_splits, old_catalog, old_counter, old_move)}
 
 
 def test(run: Any) -> None:

@@ -1,4 +1,4 @@
-// Changes to the ranges with meta records while no node runs on the store (recovery.cc).
+// Changes to the ranges with meta records while no node runs on the store.
 #pragma once
 
 #include <map>
@@ -17,8 +17,6 @@ inline constexpr uint64_t kSkippedRangeIds = 1000;
 StatusOr<uint64_t> ReadStoredCounter(const storage::Reader& reader, std::string_view name);
 Status ChangeRecords(storage::OverlayBatch& batch, const SalvagedRecords& records, Timestamp ts,
                      storage::MvccStats& stats);
-// Aborts the intents in the span.
-Status Unlock(storage::OverlayBatch& batch, const Span& index, storage::MvccStats& stats);
 // Whether it is range 1, or the first range of a residence.
 bool HasMetaRecords(const RangeDescriptor& range);
 // Replaces the meta records in `locator` with those of `ranges`, which are keyed by their start.

@@ -62,13 +62,14 @@ struct SalvagedRange {
 // Only reads. The result is exact if no node runs on the store.
 StatusOr<StoreSurvey> SurveyStore(const storage::Engine& engine, NodeId node, StoreId store);
 
-// Writes the effects of the range's unapplied log entries to `copy`, whether or not they will take effect.
-Status CopyUnappliedWrites(const storage::Engine& engine, RangeId range, storage::Engine& copy);
-
 // Ranges in key order that cover all keys. Pure. Precondition: there is a survivor.
 std::vector<SalvagedRange> PlanSalvage(const std::vector<StoreSurvey>& survivors);
 // FailedPrecondition if range 1 or a part of the catalog is lost.
 Status CheckSalvageable(const std::vector<SalvagedRange>& plan);
+
+// The plan for a store that is the only survivor, on which no node runs. It completes interrupted snapshots first.
+// FailedPrecondition unless the store has a replica for every key.
+StatusOr<std::vector<SalvagedRange>> PlanSalvageOfStore(storage::Engine& engine, NodeId node, StoreId store);
 
 // Changes to the records of range 1, by name.
 struct SalvagedRecords {
@@ -76,7 +77,7 @@ struct SalvagedRecords {
   std::vector<std::string> deleted;
 };
 
-// Does one store's part, while no node runs on it. Not atomic: after a failure, begin again from a copy of the store.
+// Does one store's part, while no node runs on it. Atomic and synced.
 Status ApplySalvage(storage::Engine& engine, NodeId node, const std::vector<SalvagedRange>& plan,
                     const SalvagedRecords& records);
 
