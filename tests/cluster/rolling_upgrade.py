@@ -35,6 +35,8 @@ OF_VERSION_19 = ["CREATE VIEW stems AS SELECT to_tsvector('a')::text", "CREATE D
                  "CREATE EXTENSION ltree", "CREATE TYPE hours AS RANGE (subtype = time)", "SELECT lo_create(0)",
                  "CREATE COLLATION loose (provider = icu, locale = 'und', deterministic = false)"]
 OF_VERSION_24 = ["CREATE TABLE moments (at pg_snapshot)", "CREATE RULE keep AS ON DELETE TO lease0 DO INSTEAD NOTHING"]
+# Version 25 accepted and ignored the clause, which is now an error in a new statement.
+SAMPLED = "CREATE VIEW one AS SELECT 1; CREATE VIEW sampled AS SELECT * FROM one TABLESAMPLE BERNOULLI (0)"
 BULK = """
     CREATE TABLE crates{n} (id int PRIMARY KEY, weight int);
     CREATE INDEX ON crates{n} (weight);
@@ -134,6 +136,8 @@ def test(run):
     cluster.dbctl("range", "split", "\\x09")
     cluster.wait_whole(60)
     run_each(cluster, 1, "CREATE TABLE tickets (id serial PRIMARY KEY, xid bigint UNIQUE)", 0)
+    if old_version == 25:
+        run_each(cluster, 1, SAMPLED, 0)
     committed = schemas = 0
     for node in sorted(cluster.nodes):
         check(cluster_version(cluster, 1) == old_version, f"the cluster version rose before node {node} was upgraded")
@@ -176,6 +180,7 @@ def test(run):
     check(rows == committed, f"pgbench committed {committed} transactions, pgbench_history has {rows} rows")
     with cluster.session(1, 120) as session:
         check_ordered_tickets(cluster, session, old_version)
+        check(old_version != 25 or session.value("TABLE sampled") == "1", "a stored view has changed its meaning")
     change_many_rows(cluster, 1, 0)
     read_everywhere(cluster, schemas)
     pgbench.invariants(cluster)

@@ -109,6 +109,8 @@ class BindContext {
   void NoteSchema(int position, const std::string& schema) const;
   BindNesting& nesting() { return nesting_; }
   const BindNesting& nesting() const { return nesting_; }
+  // Whether the text comes from the catalog: a view, rule, routine body or policy.
+  bool is_in_stored_query() const { return !nesting_.views.empty() || !policies_.guarded.empty(); }
 
  private:
   static constexpr ColumnId kColumnsMax = 1 << 20;

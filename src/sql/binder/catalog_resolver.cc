@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "orrery/sql/binder/routine_binding.h"
+#include "orrery/sql/catalog/database_types.h"
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/query_text.h"
@@ -48,7 +49,7 @@ std::string FullName(const ParsedTableName& name) {
 StatusOr<TablePtr> CatalogResolver::FindTable(const ParsedTableName& name, TableLockMode mode) {
   RETURN_IF_ERROR(CheckDatabase(name));
   const bool is_in_policy = !context_.policies().guarded.empty();
-  const bool has_ids = context_.options().names_tables_by_id || !context_.nesting().views.empty() || is_in_policy;
+  const bool has_ids = context_.options().names_tables_by_id || context_.is_in_stored_query();
   if (name.schema == kRelationsById && has_ids) {
     uint64_t id = 0;
     std::from_chars(name.name.data(), name.name.data() + name.name.size(), id);
@@ -215,8 +216,7 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
     ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
     // Schema changes are bound for no role, but the names in them are the current user's. Those in stored queries
     // were checked when they were written.
-    const bool is_stored = !context_.nesting().views.empty() || !context_.policies().guarded.empty();
-    const SessionInfo* const session = is_stored ? nullptr : context_.options().format.session;
+    const SessionInfo* const session = context_.is_in_stored_query() ? nullptr : context_.options().format.session;
     const RoleDescriptor* const user = session != nullptr ? access->Find(session->current_user()) : nullptr;
     auto found = FindTypeNamed(context_.runtime_context(), context_.options().catalog,
                                user != nullptr ? user->id : kRoleOid, schema, last);
@@ -233,15 +233,14 @@ StatusOr<Oid> CatalogResolver::MadeType(const ParsedTypeName& name) {
   if (made == nullptr || context_.options().format.session == nullptr)
     return FindType(oid) == nullptr ? Oid{oid::kInvalid} : oid;
   // A client can write this form too, and the registry has the types of all databases.
-  const auto is_its_relation = [&](const TableUse& use) {
+  const auto is_used = [&](Oid relation) {
     // A read of the past finds the table of any database by its ID, but no name for its schema.
-    return use.table->id().value() == made->relation && !use.table->schema_name.empty();
+    return std::ranges::any_of(context_.uses(), [&](const TableUse& use) {
+      return use.table->id().value() == relation && !use.table->schema_name.empty();
+    });
   };
-  if (std::ranges::any_of(context_.uses(), is_its_relation)) return oid;
   ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
-  const bool is_here =
-      access->FindType(DescriptorId(made->info.oid)) != nullptr || FindRoutine(*access, made->info.oid);
-  return is_here ? oid : Oid{oid::kInvalid};
+  return IsTypeOfDatabase(*access, *made, is_used) ? oid : Oid{oid::kInvalid};
 }
 
 StatusOr<Oid> CatalogResolver::FindCollationNamed(const std::vector<std::string>& names, int position) {

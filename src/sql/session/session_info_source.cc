@@ -14,6 +14,7 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "orrery/sql/catalog/catalog_functions.h"
+#include "orrery/sql/catalog/database_types.h"
 #include "orrery/sql/catalog/object_names.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/row_types.h"
@@ -62,14 +63,17 @@ Status LoadRowTypes(const runtime::Context& context, CatalogReader& catalog) {
   return OkStatus();
 }
 
-// The registry of types is shared by all databases, whose names must not show in each other.
-StatusOr<bool> IsTypeOfDatabase(const runtime::Context& context, CatalogReader& catalog, CatalogInfo& info,
-                                const UserType& type) {
+StatusOr<bool> IsTypeOfSession(const runtime::Context& context, CatalogReader& catalog, CatalogInfo& info,
+                               const UserType& type) {
   ASSIGN_OR_RETURN(const AccessPtr access, catalog.FindAccess(context));
-  if (type.relation == 0) return access->FindType(DescriptorId(type.info.oid)) != nullptr;
-  if (FindRoutine(*access, type.info.oid)) return true;
-  ASSIGN_OR_RETURN(const auto name, info.RelationName(Oid(RelationOfRowType(type.info.oid).value())));
-  return name.has_value();
+  Status failure;
+  const bool is_here = IsTypeOfDatabase(*access, type, [&](Oid relation) {
+    const auto name = info.RelationName(relation);
+    failure = name.status();
+    return name.ok() && name->has_value();
+  });
+  RETURN_IF_ERROR(failure);
+  return is_here;
 }
 
 }  // namespace
@@ -116,7 +120,7 @@ std::optional<std::string> SessionInfoSource::RegName(Oid reg_type, Oid value) c
       state_.output_failure = ToSqlError(status);
   }
   if (const UserType* const type = reg_type == oid::kRegtype && transaction_.catalog ? FindUserType(value) : nullptr) {
-    const StatusOr<bool> is_here = IsTypeOfDatabase(state_.context, *transaction_.catalog, *catalog_info(), *type);
+    const StatusOr<bool> is_here = IsTypeOfSession(state_.context, *transaction_.catalog, *catalog_info(), *type);
     if (!is_here.ok()) state_.output_failure = ToSqlError(is_here.status());
     if (!is_here.ok() || !*is_here) return std::nullopt;
   }

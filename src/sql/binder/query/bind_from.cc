@@ -116,7 +116,8 @@ StatusOr<RelationPtr> QueryBinder::FromTable(const ParsedFrom& item, Scope& scop
                    item.table.only ? catalog_.WithSystemColumns(named) : catalog_.WithDescendants(named, mode));
   const std::string alias = item.alias.name.empty() ? table->name() : item.alias.name;
   if (context_.mode().notes) context_.mode().notes->FromTable(item, *table, alias);
-  if (table->is_view() || table->is_sequence()) RETURN_IF_ERROR(refuse_sample());
+  // Earlier releases accepted and ignored the clause, and their stored queries must still run.
+  if ((table->is_view() || table->is_sequence()) && !context_.is_in_stored_query()) RETURN_IF_ERROR(refuse_sample());
   if (table->is_view()) return FromView(item, table, scope);
   RETURN_IF_ERROR(CheckPopulated(*table));
   RETURN_IF_ERROR(AddTable(scope, {alias, table->schema_name, table->name(), table}));

@@ -144,7 +144,7 @@ std::string CallText(std::span<const std::string> name, const CallShape& call) {
 
 bool RoutineResolver::IsStored() const {
   const BindNesting& nesting = context_.nesting();
-  const bool is_in_query = !nesting.views.empty() || !context_.policies().guarded.empty();
+  const bool is_in_query = context_.is_in_stored_query();
   return nesting.expr != nullptr ? nesting.expr->is_stored || (is_in_query && !nesting.expr->in_routine) : is_in_query;
 }
 

@@ -267,7 +267,7 @@ std::optional<Output> InlineQuery(BindContext& context, const RoutineCall& call,
                                   const BindQuery& bind) {
   const RoutineDescriptor& routine = *call.routine;
   // In a view or policy, the query would be checked against the wrong role.
-  const bool is_in_stored = !context.nesting().views.empty() || !context.policies().guarded.empty();
+  const bool is_in_stored = context.is_in_stored_query();
   if (!routine.returns_set || routine.strict || routine.volatility == Volatility::kVolatile || is_in_stored)
     return std::nullopt;
   const auto is_fixed = [](const ExprPtr& arg) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "orrery/sql/catalog/database_types.h"
 #include "orrery/sql/catalog/routine_text.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/collation.h"
@@ -55,8 +56,7 @@ Said SayPart(const DescribedCatalog& catalog, const RelationEntry& relation, int
 bool HasType(const DescribedCatalog& catalog, Oid oid) {
   const UserType* const type = FindUserType(oid);
   if (type == nullptr) return FindType(oid) != nullptr;
-  if (type->relation != 0) return catalog.relations.Find(Oid(type->relation)) != nullptr;
-  return catalog.access.FindType(DescriptorId(type->info.oid)) != nullptr;
+  return IsTypeOfDatabase(catalog.access, *type, [&](Oid id) { return catalog.relations.Find(id) != nullptr; });
 }
 
 bool HasCollation(const DescribedCatalog& catalog, Oid oid) {
