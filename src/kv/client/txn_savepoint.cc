@@ -11,7 +11,7 @@
 namespace orrery::kv {
 namespace {
 
-// As in PostgreSQL, a cursor does not lock and return a row that its own transaction has changed since it was opened.
+// As in PostgreSQL, a locking cursor omits a row that its own transaction has changed since the cursor was opened.
 // Such a row has no newer committed version, and yet differs from the one in the cursor's view.
 Status OmitRewrittenRows(const runtime::Context& context, Txn& in_view, Batch& locks) {
   Batch earlier;
