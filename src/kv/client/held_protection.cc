@@ -48,7 +48,8 @@ HeldProtection::~HeldProtection() {
 
 Status HeldProtection::Check(const Context& context) {
   const Timestamp now = database_.Now();
-  ASSIGN_OR_RETURN(const bool has_held, Protect(context, database_, owner_, since_, length_));
+  // It must not begin again: a node that takes the work over would believe that it had held throughout.
+  ASSIGN_OR_RETURN(const bool has_held, RenewProtection(context, database_, owner_, since_, length_));
   if (!has_held) has_lapsed_ = true;
   if (!has_lapsed_) renewed_wall_ns_ = now.wall_ns;
   if (has_lapsed_) return AbortedError("the data to be read may have been garbage-collected");

@@ -1,6 +1,7 @@
 // Backups of a cluster whose catalog is the real one.
 #include "cluster_fixture.h"
 #include "orrery/kv/api/counter.h"
+#include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
 namespace {
@@ -271,6 +272,40 @@ TEST_F(CreateTest, AnUnansweredManifestMayArriveLate) {
       for (const Manifest& backup : backups) RETURN_IF_ERROR(repository->Delete(context, backup.id));
       EXPECT_EQ(objects_.Names(), std::vector<std::string>());
     }
+    return OkStatus();
+  });
+}
+
+// W6. The node is cut off until its protection has lapsed, returns, and is then lost.
+TEST_F(CreateTest, IsNotResumedOnceItsProtectionHasLapsed) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    Timestamp truncated;
+    database_->before_export = [&](const kv::Span& span) -> Status {
+      if (!span.Contains(prefix)) return OkStatus();
+      if (!truncated.IsZero()) return CancelledError("the node is lost");
+      truncated = database_->Now();
+      sql::TruncateTablesCommand truncate;
+      truncate.tables = {{.name = "t"}};
+      RETURN_IF_ERROR(RunDdl(context, truncate));
+      Sleep(context, 1s);
+      database_->is_lost = true;
+      Sleep(context, 6min);
+      EXPECT_EQ(kv::ProtectedSince(context, *database_).value(), Timestamp::Max());
+      RETURN_IF_ERROR(database_->ClearSpan(context, {prefix, ordered::PrefixEnd(prefix)}));
+      database_->is_lost = false;
+      Sleep(context, 1min);
+      database_->is_lost = true;
+      return CancelledError("the node is lost");
+    };
+    EXPECT_FALSE(Create(context, {}).ok());
+    database_->before_export = nullptr;
+    database_->is_lost = false;
+    Sleep(context, 1min);
+    ASSIGN_OR_RETURN(const Manifest next, Create(context, {.resume = true}));
+    EXPECT_EQ(CountsOf(next)["postgres.public.t"], next.to < truncated ? 1U : 0U);
     return OkStatus();
   });
 }
