@@ -297,6 +297,7 @@ StatusOr<std::optional<UnfinishedBackup>> FindBegun(const Context& context, cons
                                                     Repository& repository, const std::string& owner) {
   ASSIGN_OR_RETURN(const uint64_t timeline, ReadTimeline(context, deps.database));
   ASSIGN_OR_RETURN(const std::vector<UnfinishedBackup> all, ListUnfinished<UnfinishedBackup>(context, deps.database));
+  ASSIGN_OR_RETURN(const std::vector<std::string> recorded, ReadRecordedBackups(context, deps.database));
   for (const UnfinishedBackup& backup : all) {
     const Manifest& begun = backup.manifest;
     const bool is_same = backup.url == options.place.address.url && begun.timeline == timeline &&
@@ -304,8 +305,9 @@ StatusOr<std::optional<UnfinishedBackup>> FindBegun(const Context& context, cons
                          begun.schema == options.schema && begun.table == options.table &&
                          begun.parent == (parent ? parent->id : "") && begun.schedule == options.schedule &&
                          begun.starts_archive == options.starts_archive;
-    // Its node may have been lost just after the end: others may rest on it, as it is.
-    if (!is_same || repository.FindBackup(context, begun.id).ok()) continue;
+    // Its node may have been lost at the very end. Its manifest is then stored, or may still arrive.
+    if (!is_same || std::ranges::count(recorded, begun.id) > 0 || repository.FindBackup(context, begun.id).ok())
+      continue;
     ASSIGN_OR_RETURN(const std::vector<FinishedPortion> portions, ReadPortions(context, deps.database, begun.id));
     const auto some = std::ranges::find_if(portions, [](const auto& portion) { return !portion.objects.empty(); });
     // Also tells whether the passphrase is the same.

@@ -1,6 +1,7 @@
 #include "backup/lineage.h"
 
 #include <algorithm>
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -42,6 +43,11 @@ Status RecordExport(const Context& context, kv::Database& database, const Manife
     });
   }
   return ChangeRecord<ExportedBackups>(context, database, kExportedBackups, [&](ExportedBackups& record) {
+    // W4. Both owners of a resumed backup may get here, and their manifests differ.
+    if (std::ranges::count(record.ids, manifest.id) > 0) {
+      return AbortedError("another node may have written the manifest of backup " + manifest.id)
+          .WithPayload(std::make_shared<UnansweredManifest>());
+    }
     if (record.ids.size() >= kRecordedBackupsMax) record.ids.erase(record.ids.begin());
     record.ids.push_back(manifest.id);
     return OkStatus();

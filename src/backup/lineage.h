@@ -15,7 +15,8 @@
 
 namespace orrery::backup {
 
-// Records the backup or segment, and then publishes it.
+// Records the backup or segment, and then publishes it. Aborted, with UnansweredManifest, if the backup was already
+// recorded: an earlier request for its manifest may still take effect, and must not replace a later one.
 Status RecordAndPublish(const runtime::Context& context, kv::Database& database, Repository& repository,
                         Manifest& manifest);
 

@@ -7,6 +7,7 @@
 #include "orrery/backup/service.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/ordered_encoding.h"
+#include "orrery/base/wire.h"
 #include "orrery/observability/log.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "simulator/store_outages.h"
@@ -82,7 +83,7 @@ class BackupWorkload final : public Workload {
   Duration lag_max_{0};
   uint64_t under_way_ = 0;
   std::vector<Element> elements_;
-  std::vector<std::string> made_;  // ids
+  std::map<std::string, std::string> made_;  // encoded manifests by ID
 };
 
 // Mostly without a read, and slowly at times: such a transaction would commit where it began, long ago.
@@ -148,7 +149,7 @@ void BackupWorkload::CopyOnce(ClientEnv& env) {
   --under_way_;
   if (env.life->fenced) return;
   if (!manifest.ok()) return report_.Count("backups that failed");
-  made_.push_back(manifest->id);
+  made_[manifest->id] = wire::Encode(*manifest);
   report_.Count(manifest->kind == backup::Kind::kFull ? "full backups" : "incremental backups");
 }
 
@@ -205,13 +206,14 @@ Status BackupWorkload::CheckAll(ClientEnv& env, const VersionModel& model) {
   StatusOr<backup::Manifest> last = UnavailableError("not made yet");
   for (int attempt = 0; !last.ok() && attempt < kLastAttemptsMax; ++attempt) last = Copy(env, context, true);
   if (!last.ok()) return last.status();
-  made_.push_back(last->id);
+  made_[last->id] = wire::Encode(*last);
   RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, lag_max_));  // until listings show all
   ASSIGN_OR_RETURN(const auto repository, backup::Repository::Open(context, place_));
   ASSIGN_OR_RETURN(const std::vector<backup::Manifest> backups, repository->ListBackups(context));
-  for (const std::string& id : made_) {
-    const bool is_there = std::ranges::any_of(backups, [&](const backup::Manifest& b) { return b.id == id; });
-    if (!is_there) report_.Violate(kThereRule, "nothing of " + id + " is listed");
+  for (const auto& [id, reported] : made_) {
+    const auto listed = std::ranges::find(backups, id, &backup::Manifest::id);
+    if (listed == backups.end()) report_.Violate(kThereRule, "nothing of " + id + " is listed");
+    else if (wire::Encode(*listed) != reported) report_.Violate(kThereRule, "the manifest of " + id + " was replaced");
   }
   for (const backup::Manifest& manifest : backups) RETURN_IF_ERROR(CheckOne(context, *repository, manifest, model));
   return OkStatus();

@@ -276,6 +276,24 @@ TEST_F(CreateTest, AnUnansweredManifestMayArriveLate) {
   });
 }
 
+// W4. An incremental backup has the hash of its parent's manifest.
+TEST_F(CreateTest, ALateManifestReplacesNoneOfAResumedBackup) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    Rows held;
+    HoldManifest("backups/", held);
+    EXPECT_FALSE(Create(context, {}).ok());
+    Sleep(context, 1min);
+    RETURN_IF_ERROR(Create(context, {.resume = true}).status());
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    ASSIGN_OR_RETURN(const Manifest dependent, Create(context, {.incremental = true}));
+    EXPECT_EQ(dependent.kind, Kind::kIncremental);
+    objects_.Write(held.begin()->first, held.begin()->second);
+    RETURN_IF_ERROR(CheckTotals(context, dependent));
+    return VerifyBackup(context, *Repository::Open(context, {}).value(), "", nullptr);
+  });
+}
+
 // W6. The node is cut off until its protection has lapsed, returns, and is then lost.
 TEST_F(CreateTest, IsNotResumedOnceItsProtectionHasLapsed) {
   RunWithCatalog([&](const Context& context) -> Status {
