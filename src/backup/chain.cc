@@ -38,26 +38,27 @@ bool IsSameExtent(const Manifest& a, const Manifest& b) {
          a.table == b.table;
 }
 
+Status CheckIsParent(const StoredManifest& parent, const Manifest& child) {
+  if (child.parent_hash.empty() || child.parent_hash == parent.hash) return OkStatus();
+  return DataLossError("backup " + child.parent + " is not the one that " + child.id + " is based on");
+}
+
 StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std::string_view id) {
   std::vector<Manifest> chain;
   std::string wanted(id);
-  std::string hash;
   while (chain.size() <= backups.size()) {
     const StoredManifest* const found = Find(backups, wanted);
     if (found == nullptr) {
       const std::string needed_by = chain.empty() ? "" : ", which " + chain.back().id + " depends on";
       return NotFoundError("there is no backup " + wanted + needed_by);
     }
-    if (!hash.empty() && hash != found->hash) {
-      return DataLossError("backup " + wanted + " is not the one that " + chain.back().id + " is based on");
-    }
+    if (!chain.empty()) RETURN_IF_ERROR(CheckIsParent(*found, chain.back()));
     chain.push_back(found->manifest);
     if (found->manifest.kind == Kind::kFull) {
       std::ranges::reverse(chain);
       return chain;
     }
     wanted = found->manifest.parent;
-    hash = found->manifest.parent_hash;
   }
   return DataLossError("backup " + std::string(id) + " depends on itself");
 }

@@ -23,6 +23,9 @@ using StoredManifests = std::vector<StoredManifest>;
 // Whether both are of one history, and of the same things: one can follow the other.
 bool IsSameExtent(const Manifest& a, const Manifest& b);
 
+// DataLoss if the manifest under the ID of the child's parent is not the one that the child was made after.
+Status CheckIsParent(const StoredManifest& parent, const Manifest& child);
+
 // The backup and what it rests on, the full one first. NotFound if one of these is missing, DataLoss if it is not the
 // one that the next was made after.
 StatusOr<std::vector<Manifest>> WithParents(const StoredManifests& backups, std::string_view id);

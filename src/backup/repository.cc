@@ -62,11 +62,7 @@ class ObjectRepository final : public Repository {
     return segments;
   }
 
-  StatusOr<Manifest> FindBackup(const Context& context, std::string_view id) override {
-    ASSIGN_OR_RETURN(StoredManifest found, ReadManifest(context, Kind::kFull, id));
-    return std::move(found.manifest);
-  }
-
+  StatusOr<Manifest> FindBackup(const Context& context, std::string_view id) override;
   StatusOr<std::vector<Manifest>> FindChain(const Context& context, Timestamp to) override;
   Status CheckPassphrase(const Context& context) override;
 
@@ -326,6 +322,17 @@ StatusOr<std::vector<Manifest>> ObjectRepository::ReadSegments(const Context& co
   std::vector<Manifest> out = ManifestsOf(stored);
   std::erase_if(out, [&](const Manifest& segment) { return segment.to <= after; });
   return out;
+}
+
+StatusOr<Manifest> ObjectRepository::FindBackup(const Context& context, std::string_view id) {
+  ASSIGN_OR_RETURN(StoredManifest found, ReadManifest(context, Kind::kFull, id));
+  if (found.manifest.kind != Kind::kIncremental) return std::move(found.manifest);
+  // An unusable parent is reported when it is itself requested. A replaced one can only be noticed here.
+  const StatusOr<StoredManifest> parent = ReadManifest(context, Kind::kFull, found.manifest.parent);
+  const Status& read = parent.status();
+  if (read.code() != Code::kNotFound && !IsCorruptObject(read) && !IsPassphraseMismatch(read)) RETURN_IF_ERROR(read);
+  if (parent.ok()) RETURN_IF_ERROR(CheckIsParent(*parent, found.manifest));
+  return std::move(found.manifest);
 }
 
 StatusOr<std::vector<Manifest>> ObjectRepository::FindChain(const Context& context, Timestamp to) {

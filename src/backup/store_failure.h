@@ -15,6 +15,9 @@ inline Status MarkStoreFailure(const Status& status) {
   return is_mistakable ? status.WithSqlState("58030") : status;
 }
 inline bool IsStoreFailure(const Status& status) { return status.sqlstate() == "58030"; }
+inline bool IsCorruptObject(const Status& status) {
+  return status.code() == Code::kDataLoss && !IsStoreFailure(status);
+}
 
 // W4. The request that writes a manifest got no answer, so the store may still carry it out, even after later requests.
 // The manifest's objects must stay for now.

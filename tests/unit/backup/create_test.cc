@@ -294,6 +294,21 @@ TEST_F(CreateTest, ALateManifestReplacesNoneOfAResumedBackup) {
   });
 }
 
+// An earlier release could write a manifest twice.
+TEST_F(CreateTest, VerificationFindsAReplacedParent) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    ASSIGN_OR_RETURN(Manifest parent, Create(context, {}));
+    ASSIGN_OR_RETURN(const Manifest dependent, Create(context, {.incremental = true}));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    ++parent.finished_wall_ns;
+    RETURN_IF_ERROR(repository->Publish(context, parent));
+    EXPECT_EQ(repository->FindChain(context, dependent.to).status().code(), Code::kOutOfRange);
+    EXPECT_EQ(VerifyBackup(context, *repository, "", nullptr).code(), Code::kDataLoss);
+    EXPECT_EQ(VerifyBackup(context, *repository, dependent.id, nullptr).code(), Code::kDataLoss);
+    return VerifyBackup(context, *repository, parent.id, nullptr);
+  });
+}
+
 // W6. The node is cut off until its protection has lapsed, returns, and is then lost.
 TEST_F(CreateTest, IsNotResumedOnceItsProtectionHasLapsed) {
   RunWithCatalog([&](const Context& context) -> Status {
