@@ -489,14 +489,14 @@ StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, co
   if (manifest.kind != Kind::kSegment || parent.status().code() != Code::kNotFound) return parent;
   parent = ReadManifest(context, Kind::kFull, manifest.parent);
   if (parent.status().code() != Code::kNotFound) return parent;
-  // Old backups are deleted with all segments up to the oldest one that stays, so this segment continues from there.
+  // Retention deletes segments up to a backup that stays, so this segment continues from that backup.
   Status damage;
   ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
-  const auto oldest =
-      std::ranges::find_if(backups, [&](const StoredManifest& one) { return IsSameExtent(one.manifest, manifest); });
-  if (oldest == backups.end() || oldest->manifest.to < manifest.from || oldest->manifest.to >= manifest.to)
-    return parent;
-  return *oldest;
+  const auto base = std::ranges::find_if(backups, [&](const StoredManifest& one) {
+    return IsSameExtent(one.manifest, manifest) && manifest.from <= one.manifest.to && one.manifest.to < manifest.to;
+  });
+  if (base == backups.end()) return parent;
+  return *base;
 }
 
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {

@@ -389,6 +389,32 @@ TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsDeletedWithAnOldBackup) {
   });
 }
 
+// A schedule trims the archive although an older backup stays: a manual one, or the parent of its own.
+TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsTrimmed) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const bool incremental : {false, true}) {
+      RETURN_IF_ERROR(CatchUp(context));
+      Sleep(context, 20min);
+      ASSIGN_OR_RETURN(const Manifest start, Create(context, {.incremental = incremental}));
+      RETURN_IF_ERROR(repository->TrimArchive(context, start.cluster_id, start.to));
+      EXPECT_TRUE(repository->ListSegments(context, {})->empty());
+      RETURN_IF_ERROR(Write(context, "t", {{"a", start.id}}));
+      const Timestamp written = database_->Now();
+      RETURN_IF_ERROR(CatchUp(context));
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+      EXPECT_EQ(rows, Rows({{prefix + "a", start.id}}));
+      RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    }
+    EXPECT_TRUE(ReadArchiveStatus(context, *database_)->gaps.empty());
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, BeginsAnewWhenItsBackupIsDeleted) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
