@@ -502,10 +502,13 @@ StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, co
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   manifest.parent_hash.clear();
   if (!manifest.parent.empty()) {
-    ASSIGN_OR_RETURN(StoredManifest parent, ReadParent(context, manifest));
-    manifest.parent = parent.manifest.id;
-    manifest.parent_hash = parent.hash;
-    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, std::move(parent)));
+    StatusOr<StoredManifest> parent = ReadParent(context, manifest);
+    // No later attempt could follow it either, so the caller must start again with a full backup.
+    if (IsCorruptObject(parent.status())) return FailedPreconditionError(parent.status().message());
+    RETURN_IF_ERROR(parent.status());
+    manifest.parent = parent->manifest.id;
+    manifest.parent_hash = parent->hash;
+    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, *std::move(parent)));
   }
   // A segment has the passphrase of its parent, which has just been opened.
   bool is_first = false;

@@ -415,6 +415,28 @@ TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsTrimmed) {
   });
 }
 
+TEST_F(ArchiveTest, RestartsIfItsLastManifestIsLostOrCorrupt) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    size_t gaps = 0;
+    for (const bool is_lost : {true, false}) {
+      RETURN_IF_ERROR(Write(context, "t", {{"a", "archived"}}));
+      Sleep(context, 20min);
+      const std::string last = "archive/" + ReadArchiveStatus(context, *database_)->last;
+      is_lost ? objects_.Remove(last) : objects_.Write(last, objects_.Read(last).substr(1));
+      RETURN_IF_ERROR(Write(context, "t", {{"a", last}}));
+      RETURN_IF_ERROR(CatchUp(context));
+      EXPECT_EQ(ReadArchiveStatus(context, *database_)->gaps.size(), ++gaps);
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, {}));
+      EXPECT_EQ(rows, Rows({{prefix + "a", last}}));
+    }
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, BeginsAnewWhenItsBackupIsDeleted) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
