@@ -19,7 +19,8 @@ struct SegmentWork {
   Timestamp from;
   Timestamp quiet_until;  // nothing was written from `from` to here; below `from`: that is not known
   Timestamp to;
-  bool is_due = true;  // also when nothing was written
+  bool is_due = true;                   // also when nothing was written
+  Duration protected_for = kOutageMax;  // what follows `from`, counted from now
 };
 // One segment, published: all versions of everything in (from, to]. None: nothing was written, and it is not due.
 // FailedPrecondition: some are gone.

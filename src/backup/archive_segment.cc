@@ -37,7 +37,8 @@ StatusOr<std::optional<Manifest>> ArchiveSegment(const Context& context, const S
     // What others may remove from now on was read.
     bool has_all = true;
     if (deps.planted != PlantedBug::kForgetsProtection) {
-      ASSIGN_OR_RETURN(has_all, kv::RenewProtection(context, deps.database, kArchiveOwner, work.from, kOutageMax));
+      ASSIGN_OR_RETURN(has_all,
+                       kv::RenewProtection(context, deps.database, kArchiveOwner, work.from, work.protected_for));
     }
     if (!has_all)
       return FailedPreconditionError("later changes may have been garbage-collected before they were archived");

@@ -232,11 +232,14 @@ Status ArchiverTask::GoOn(const Context& context) {
   const Timestamp from = status_.watermark;
   if (deps_.planted == PlantedBug::kReachesUnstored)
     RETURN_IF_ERROR(Change(context, [&](ArchiveStatus& status) { status.watermark = to; }));
+  // W3. An attempt renews the protection before it writes the manifest, which must not prolong an outage's limit.
+  const Duration outage(status_.error.empty() ? 0 : deps_.runtime.clock().WallNowNs() - status_.failing_since_ns);
   const SegmentWork work{.parent = status_.last,
                          .from = from,
                          .quiet_until = status_.quiet_until,
                          .to = to,
-                         .is_due = since_last >= quiet_pause_};
+                         .is_due = since_last >= quiet_pause_,
+                         .protected_for = kOutageMax - outage};
   auto archived = ArchiveSegment(context, deps_, *repository_, work);
   if (const Duration half((to.wall_ns - status_.SafeUntil().wall_ns) / 2);
       !archived.ok() && kv::NeedsShorterInterval(archived.status()) && half > Duration(0)) {

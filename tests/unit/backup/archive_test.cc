@@ -437,6 +437,32 @@ TEST_F(ArchiveTest, RestartsIfItsLastManifestIsLostOrCorrupt) {
   });
 }
 
+// W3. Such attempts get as far as the manifest, as do those of an empty segment in any outage.
+TEST_F(ArchiveTest, FailedAttemptsDoNotExtendItsProtection) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    objects_.SetFault([](runtime::MemoryObjects::Call call, std::string_view name) {
+      const bool fails = call == runtime::MemoryObjects::Call::kPut && !name.starts_with("data/");
+      return fails ? UnavailableError("the network is down") : OkStatus();
+    });
+    const auto is_protected = [&] {
+      const std::vector<kv::Protection> all = kv::ListProtections(context, *database_).value();
+      return std::ranges::count(all, kArchiveOwner, &kv::Protection::owner) > 0;
+    };
+    Sleep(context, kOutageMax - 5min);
+    EXPECT_TRUE(is_protected());
+    Sleep(context, 10min);
+    EXPECT_FALSE(is_protected());
+    objects_.SetFault(nullptr);
+    RETURN_IF_ERROR(CatchUp(context));
+    EXPECT_EQ(ReadArchiveStatus(context, *database_)->gaps.size(), 1U);
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, BeginsAnewWhenItsBackupIsDeleted) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
