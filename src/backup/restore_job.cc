@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "backup/last_presence.h"
+#include "backup/store_failure.h"
 #include "orrery/backup/archive.h"
 #include "orrery/backup/corrected_entries.h"
 #include "orrery/backup/objects.h"
@@ -73,19 +74,26 @@ Status CheckHasColdRows(const runtime::Context& context, Repository& repository,
 
 // ---- what there is to read
 
-StatusOr<bool> RestoreJob::IsQuietUntil(Timestamp to, Timestamp& end) const {
-  if (!options_.place.cluster.empty() && options_.place.cluster != deps_.cluster_id) return false;
+StatusOr<Timestamp> RestoreJob::EndOfChain() const {
+  const Timestamp to = options_.to;
+  if (to.IsZero() || (!options_.place.cluster.empty() && options_.place.cluster != deps_.cluster_id)) return to;
   ASSIGN_OR_RETURN(const ArchiveStatus archive, ReadArchiveStatus(context_, deps_.database));
-  end = archive.watermark;
-  return archive.url == options_.place.address.url && archive.watermark < to && to <= archive.quiet_until;
+  if (archive.url != options_.place.address.url || to <= archive.watermark || archive.quiet_until < to) return to;
+  // A backup from the idle period comes first: it may be the one that is to be tested, or the only one left.
+  const StatusOr<std::vector<Manifest>> backups = repository_.ListBackups(context_);
+  // FindChain can do without a manifest that is corrupt or of a later format.
+  if (IsCorruptObject(backups.status()) || backups.status().code() == Code::kUnimplemented) return archive.watermark;
+  RETURN_IF_ERROR(backups.status());
+  Timestamp end = archive.watermark;
+  for (const Manifest& backup : *backups) {
+    if (backup.cluster_id == deps_.cluster_id && IsOfWholeCluster(backup) && backup.to <= to)
+      end = std::max(end, backup.to);
+  }
+  return end;
 }
 
 Status RestoreJob::FindChain() {
-  Timestamp end = options_.to;
-  if (!options_.to.IsZero()) {
-    ASSIGN_OR_RETURN(const bool is_quiet, IsQuietUntil(options_.to, end));
-    if (!is_quiet) end = options_.to;
-  }
+  ASSIGN_OR_RETURN(const Timestamp end, EndOfChain());
   StatusOr<std::vector<Manifest>> found = repository_.FindChain(context_, end);
   // After a switchover, the other cluster continues in the same location.
   const auto all = options_.place.cluster.empty() ? repository_.ListBackups(context_) : std::vector<Manifest>();

@@ -32,9 +32,9 @@ class RestoreJob {
   std::string Describe(Timestamp to) const;
   // Without a requested time, an interrupted restore keeps its own, although the archive has advanced since.
   Status UseInterruptedTime();
-  // Whether this cluster's archive knows that nothing was written from its `end` to that moment, and has not told the
-  // store yet.
-  StatusOr<bool> IsQuietUntil(Timestamp to, Timestamp& end) const;
+  // The time that the chain must reach. It precedes the requested one if this cluster's archive knows that nothing was
+  // written in between, and has not stored a segment for that yet.
+  StatusOr<Timestamp> EndOfChain() const;
   // DataLoss unless the chain has all of the span, from some backup of it on.
   Status CheckCovered(const kv::Span& span) const;
   Status ReadCatalog();

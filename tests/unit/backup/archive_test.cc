@@ -415,6 +415,31 @@ TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsTrimmed) {
   });
 }
 
+// A rehearsal asks for the time of the newest backup, and must then read that backup.
+TEST_F(ArchiveTest, AnIdleMomentIsRestoredFromTheLastBackupBeforeIt) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    Sleep(context, 20min);
+    ASSIGN_OR_RETURN(const Manifest newest, Create(context, {}));
+    const Timestamp later = database_->Now();
+    Sleep(context, 10s);
+    EXPECT_LT(ReadArchiveStatus(context, *database_)->watermark, newest.to);
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const bool keeps_first : {true, false}) {
+      if (!keeps_first) RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+      for (const Timestamp to : {newest.to, later}) {
+        RestoreOptions options{.to = to, .table = "t", .to_name = "u", .dry_run = true};
+        options.place.address.url = "memory:";
+        ASSIGN_OR_RETURN(const RestoreReport report, Restore(context, Deps(context), options, nullptr));
+        EXPECT_EQ(report.manifests, std::vector{newest.id});
+      }
+    }
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, RestartsIfItsLastManifestIsLostOrCorrupt) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(MakeTable(context, "t"));
