@@ -50,15 +50,16 @@ void NoteRun(BackupSchedule& schedule, const ScheduledRun& run, int64_t now_wall
     schedule.restored_wall_ns = run.rehearsed->restored.to.wall_ns;
   }
   schedule.last_error = run.error.empty() ? run.notice : run.error;
-  if (run.error.empty() || run.was_cancelled) {
-    schedule.failed_in_a_row = 0;
+  const bool has_failed = !run.error.empty() && !run.was_cancelled;
+  if (has_failed) ++schedule.failed_runs;
+  schedule.failed_in_a_row = has_failed ? schedule.failed_in_a_row + 1 : 0;
+  // If only the removal of old backups has failed, each retry would add another.
+  if (!has_failed || run.made != nullptr) {
     // Counted from the creation, because a retry has moved next_wall_ns.
     const int64_t age_ns = std::max(now_wall_ns, schedule.next_wall_ns) - schedule.created_wall_ns;
     schedule.next_wall_ns = schedule.created_wall_ns + (age_ns / schedule.every_ns + 1) * schedule.every_ns;
     return;
   }
-  ++schedule.failed_runs;
-  ++schedule.failed_in_a_row;
   // A rehearsal that fails at its end has written a whole database: trying again must not be all that the cluster does.
   const int64_t pause_ns = schedule.IsRehearsal() ? std::clamp(10 * run.duration_ns, kRetryNs, kRetryNsMax) : kRetryNs;
   schedule.next_wall_ns = now_wall_ns + std::min(schedule.every_ns, pause_ns);

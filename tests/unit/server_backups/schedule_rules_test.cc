@@ -65,6 +65,15 @@ TEST(ScheduleRules, TryAgainSoonAfterAFailure) {
             "the backup schedule hourly is behind: the newest backup is from 5 hours ago");
 }
 
+TEST(ScheduleRules, DoNotRepeatABackupBecauseOldOnesRemain) {
+  BackupSchedule schedule = Hourly();
+  const backup::Manifest full = Backup("a", 1000);
+  NoteRun(schedule, {.made = &full, .error = "old ones could not be removed"}, kStart + 1);
+  EXPECT_EQ(schedule.next_wall_ns, kStart + kHour);
+  EXPECT_EQ(schedule.failed_runs, 1u);
+  EXPECT_NE(WhatIsWrong(schedule, kStart + 2), std::nullopt);
+}
+
 TEST(ScheduleRules, KeepWhatAMomentInTheWindowNeeds) {
   const std::vector<backup::Manifest> all = {Backup("a", 1),      Backup("b", 2, "a"), Backup("c", 3),
                                              Backup("d", 4, "c"), Backup("e", 5, "d"), Backup("f", 6)};
