@@ -83,6 +83,16 @@ std::string_view HowToGoOn(backup_jobs::JobKind kind) {
   return "The view orrery.jobs shows the running jobs.";
 }
 
+// A cancellation cannot recall a request that the object store or a range has already received.
+Status Cancellation(backup_jobs::JobKind kind, const backup_jobs::JobError& error) {
+  if (kind == backup_jobs::JobKind::kCreate)
+    return CancelledError("cancelled").WithHint("A backup that was nearly complete may appear in dbctl backup list.");
+  if (kind == backup_jobs::JobKind::kDelete)
+    return CancelledError("cancelled: the backup may be partly deleted").WithHint("Run the command again to finish.");
+  if (error.code == Code::kAmbiguous) return backup_jobs::StatusOf(error).Annotate("cancelled during a commit");
+  return CancelledError("cancelled: nothing was changed");
+}
+
 bool MayPass(const Status& status) {
   return status.code() == Code::kUnavailable || status.code() == Code::kDeadlineExceeded;
 }
@@ -129,7 +139,7 @@ StatusOr<JobReport> RunJob(const Settings& settings, const backup_jobs::StartJob
       continue;
     }
     line.Clear();
-    if (report.state == JobState::kCancelled) return CancelledError("cancelled: nothing was changed");
+    if (report.state == JobState::kCancelled) return Cancellation(request.kind, report.error);
     RETURN_IF_ERROR(backup_jobs::StatusOf(report.error));
     return report;
   }
