@@ -5,6 +5,7 @@
 #include "cold/move_job.h"
 #include "orrery/kv/api/cold_keys.h"
 #include "orrery/services/cluster_records.h"
+#include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/version_19.h"
 
@@ -242,8 +243,7 @@ Status ColdTables::DeleteUnusedObjects(const runtime::Context& context) {
     if (std::get<kv::GetResponse>(anchors.responses[i]).value || (job != jobs.end() && IsRunningMove(*job))) continue;
     // A recovery may have lost the anchor's range. The objects are then the only copy of the table's rows.
     ASSIGN_OR_RETURN(const sql::TablePtr table, Find(context, folder.table));
-    const bool exists = table && table->descriptor.state != sql::DescriptorState::kDropped;
-    if (exists && table->descriptor.storage == folder.storage) continue;
+    if (table && sql::UsesStorage(table->descriptor, folder.storage)) continue;
     ASSIGN_OR_RETURN(const services::Ownership ownership, sources_.ownership(context, folder.name()));
     if (ownership == services::Ownership::kUndecided) continue;
     // A deletion that fails is tried again the next time.

@@ -89,7 +89,7 @@ Status MoveJob::ReleaseUnused(const runtime::Context& context) {
     if (i >= spec_.tables.size()) continue;
     ASSIGN_OR_RETURN(const sql::TablePtr table,
                      services::ReadTable(context, sources_.database, *access, spec_.tables[i]));
-    if (table && table->descriptor.storage == checkpoint_.unused) return Save(context, {checkpoint_.done});
+    if (table && sql::UsesStorage(table->descriptor, checkpoint_.unused)) return Save(context, {checkpoint_.done});
   }
   RETURN_IF_ERROR(sql::KeepStorage(context, sources_.database, checkpoint_.unused, Duration(checkpoint_.history_ns)));
   return Save(context, {checkpoint_.done});

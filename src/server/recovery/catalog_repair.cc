@@ -20,7 +20,6 @@
 #include "orrery/sql/catalog/clearing.h"
 #include "orrery/sql/catalog/kept_storage.h"
 #include "orrery/sql/catalog/placement_options.h"
-#include "orrery/sql/catalog/regional_tables.h"
 #include "orrery/sql/types/stored_row.h"
 #include "orrery/storage/engine/suffix_walks.h"
 #include "orrery/storage/mvcc/keys.h"
@@ -136,16 +135,6 @@ StatusOr<TablesById> ReadTablesInUse(const runtime::Context& context, kv::Databa
   return tables;
 }
 
-// Its own, and those of the copy that a schema change is filling.
-std::vector<DescriptorId> StoragesInUse(const sql::TableDescriptor& table) {
-  std::vector<DescriptorId> storages;
-  sql::TableDescriptor target;
-  if (table.change && !table.change->target.empty() && wire::Decode(table.change->target, target).ok())
-    storages = sql::StoragesOfCopy(target);
-  storages.push_back(table.storage);
-  return storages;
-}
-
 // The catalog may lack the DROP, TRUNCATE or rewrite that range 1 has the record of, or range 1 the end of a restore.
 Status SpareSpansInUse(const runtime::Context& context, kv::Database& database, const TablesById& tables,
                        const DoomedSpans& doomed) {
@@ -156,7 +145,7 @@ Status SpareSpansInUse(const runtime::Context& context, kv::Database& database, 
     in_use.insert(std::move(prefix));
   };
   for (const auto& [id, table] : tables) {
-    for (const DescriptorId storage : StoragesInUse(table)) add(storage, table.primary_index);
+    for (const DescriptorId storage : sql::StoragesInUse(table)) add(storage, table.primary_index);
     for (const sql::IndexDescriptor& index : table.indexes) add(table.storage, index.number);
   }
   const auto is_in_use = [&](const kv::Span& span) {
@@ -183,7 +172,7 @@ Status SkipIdsInUse(const runtime::Context& context, kv::Database& database, con
   for (const RecentRows::Storage& storage : rows.storages) note(storage.id);
   for (const auto& [id, table] : tables) {
     note(id);
-    std::ranges::for_each(StoragesInUse(table), note);
+    std::ranges::for_each(sql::StoragesInUse(table), note);
     for (const sql::IndexDescriptor& index : table.indexes) note(index.id);
   }
   kv::Batch read;

@@ -1,5 +1,6 @@
 #include "orrery/sql/catalog/kept_storage.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "orrery/kv/client/protection.h"
 #include "orrery/runtime/runtime.h"
 #include "orrery/sql/catalog/history.h"
+#include "orrery/sql/catalog/regional_tables.h"
 
 namespace orrery::sql {
 namespace {
@@ -58,6 +60,20 @@ Status Erase(const Context& context, kv::Database& database, KeptStorage kept) {
 }
 
 }  // namespace
+
+std::vector<DescriptorId> StoragesInUse(const TableDescriptor& table) {
+  std::vector<DescriptorId> storages;
+  if (table.state == DescriptorState::kDropped) return storages;
+  TableDescriptor target;
+  if (table.change && !table.change->target.empty() && wire::Decode(table.change->target, target).ok())
+    storages = StoragesOfCopy(target);
+  storages.push_back(table.storage);
+  return storages;
+}
+
+bool UsesStorage(const TableDescriptor& table, DescriptorId storage) {
+  return std::ranges::count(StoragesInUse(table), storage) > 0;
+}
 
 Status KeepStorage(const Context& context, kv::Database& database, DescriptorId storage, Duration history) {
   const Timestamp now = database.Now();

@@ -27,6 +27,12 @@ struct KeptStorage {
   }
 };
 
+struct TableDescriptor;
+// The storage IDs that must not be erased on behalf of any other record: the table's own, and those of the copy that a
+// schema change is filling. None if it is dropped. After a recovery, range 1 may contradict the catalog on this.
+std::vector<DescriptorId> StoragesInUse(const TableDescriptor& table);
+bool UsesStorage(const TableDescriptor& table, DescriptorId storage);
+
 Status KeepStorage(const runtime::Context& context, kv::Database& database, DescriptorId storage, Duration history);
 StatusOr<std::vector<KeptStorage>> ListKeptStorages(const runtime::Context& context, kv::Database& database);
 
