@@ -270,7 +270,7 @@ void Discard(const Context& context, const ServiceDeps& deps, Repository& reposi
   if (is_gone) IgnoreError(Forget<UnfinishedBackup>(cleaning, deps.database, id), "the next backup removes the record");
 }
 
-// What lost nodes have left at the place that nobody can go on with.
+// Deletes what lost nodes have left in the location and no other node can resume.
 Status DiscardAbandoned(const Context& context, const ServiceDeps& deps, Repository& repository,
                         const std::string& url) {
   ASSIGN_OR_RETURN(const std::vector<UnfinishedBackup> all, ListUnfinished<UnfinishedBackup>(context, deps.database));
@@ -360,7 +360,7 @@ StatusOr<Manifest> CreateBackup(const Context& context, const ServiceDeps& deps,
       return creation.manifest();
     }
     if (status.payload<UnansweredManifest>() != nullptr) {
-      protection->Leave();  // as if this node were lost: nobody deletes the objects until the protection expires
+      protection->Leave();  // as if this node were lost: later backups leave the objects until the protection expires
       return status;
     }
     Discard(context, deps, *repository, creation.manifest().id, owner);

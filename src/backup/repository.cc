@@ -279,7 +279,7 @@ StatusOr<StoredManifests> ObjectRepository::ReadManifests(const Context& context
 }
 
 // A listing may lag behind, a name does not: what a manifest says it follows is there. Only where it begins after
-// `after`: nobody asks for what was before.
+// `after`: the caller needs nothing earlier.
 Status ObjectRepository::AddUnlistedParents(const Context& context, Kind kind, Timestamp after,
                                             StoredManifests& manifests, Status& damage) {
   std::set<std::string, std::less<>> known;
@@ -483,7 +483,7 @@ Status ObjectRepository::CheckParents(const Context& context, const Manifest& ba
   return present.code() == Code::kDataLoss ? FailedPreconditionError(present.message()) : present;
 }
 
-// It is read each time: somebody may have deleted it, and then this one would lead nowhere.
+// The parent is read each time: a schedule or an operator may have deleted it, and nothing would lead to this manifest.
 StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, const Manifest& manifest) {
   auto parent = ReadManifest(context, manifest.kind, manifest.parent);
   if (manifest.kind != Kind::kSegment || parent.status().code() != Code::kNotFound) return parent;
