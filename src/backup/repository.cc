@@ -14,6 +14,7 @@
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/for_each.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/runtime/unanswered_attempt.h"
 #include "orrery/runtime/versioned_objects.h"
 
 namespace orrery::backup {
@@ -166,7 +167,12 @@ class ObjectRepository final : public Repository {
 
 // A store that keeps objects may refuse one that is there already: an answer was lost, or another node has written it.
 Status ObjectRepository::Put(const Context& context, std::string_view name, std::string_view bytes) {
-  const Status status = Retry(context, [&] { return store_->Put(context, name, bytes); });
+  int attempts = 0;
+  Status status = Retry(context, [&] {
+    ++attempts;
+    return store_->Put(context, name, bytes);
+  });
+  if (!status.ok() && attempts > 1) status = status.WithPayload(std::make_shared<runtime::UnansweredAttempt>());
   if (status.code() != Code::kPermissionDenied) return Named(name, status);
   const StatusOr<std::string> present = Get(context, name);
   return present.ok() && *present == bytes ? OkStatus() : Named(name, status);
@@ -410,7 +416,8 @@ Status ObjectRepository::CheckPassphrase(const Context& context) {
 Status ObjectRepository::PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes) {
   const Status status = Put(context, ManifestName(manifest.kind, manifest.id), bytes);
   const Code code = status.code();
-  if (code != Code::kUnavailable && code != Code::kCancelled && code != Code::kDeadlineExceeded) return status;
+  const bool is_unanswered = code == Code::kUnavailable || code == Code::kCancelled || code == Code::kDeadlineExceeded;
+  if (!is_unanswered && status.payload<runtime::UnansweredAttempt>() == nullptr) return status;
   const runtime::MutexLock lock(mutex_);
   if (manifest.kind == Kind::kSegment) unanswered_[manifest.id] = context.runtime().clock().MonoNow();
   return status.WithPayload(std::make_shared<UnansweredManifest>());

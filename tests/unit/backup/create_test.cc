@@ -276,6 +276,27 @@ TEST_F(CreateTest, AnUnansweredManifestMayArriveLate) {
   });
 }
 
+TEST_F(CreateTest, AManifestMayArriveAfterItsRetryWasRejected) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    int puts = 0;
+    objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view name) {
+      if (call != runtime::MemoryObjects::Call::kPut || !name.starts_with("backups/")) return OkStatus();
+      ++puts;
+      return puts == 1   ? UnavailableError("no answer")
+             : puts == 2 ? Status(Code::kPermissionDenied, "the token has expired")
+                         : OkStatus();
+    });
+    EXPECT_EQ(Create(context, {}).status().code(), Code::kPermissionDenied);
+    EXPECT_FALSE(objects_.Names().empty()) << "the first request may still take effect";
+    Sleep(context, 10min);
+    ASSIGN_OR_RETURN(const Manifest next, Create(context, {}));
+    RETURN_IF_ERROR(Repository::Open(context, {}).value()->Delete(context, next.id));
+    EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    objects_.SetFault(nullptr);
+    return OkStatus();
+  });
+}
+
 // W4. An incremental backup has the hash of its parent's manifest.
 TEST_F(CreateTest, ALateManifestReplacesNoneOfAResumedBackup) {
   RunWithCatalog([&](const Context& context) -> Status {

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "orrery/runtime/threads_runtime.h"
+#include "orrery/runtime/unanswered_attempt.h"
 #include "unit/runtime/object_behaviours.h"
 
 namespace orrery::runtime {
@@ -99,6 +100,16 @@ TEST_F(S3StoreTest, WhatMayPassIsTriedAgain) {
   server.Stop();
   EXPECT_EQ(server.requests(), std::vector<std::string>(5, "PUT /bucket/prefix/a%20b HTTP/1.1"));
   EXPECT_EQ(server.connection_count(), 2) << "a connection is used again, also after an error";
+}
+
+TEST_F(S3StoreTest, ARejectionDoesNotHideAnUnansweredAttempt) {
+  ScriptedServer server(context_, {"", Answer("403 Forbidden"), Answer("403 Forbidden")});
+  const auto store = Open(server.url());
+  for (const bool was_unanswered : {true, false}) {
+    const Status status = store->Put(context_.WithTimeout(60s), "a", "THE END");
+    EXPECT_EQ(status.code(), Code::kPermissionDenied);
+    EXPECT_EQ(status.payload<UnansweredAttempt>() != nullptr, was_unanswered);
+  }
 }
 
 TEST_F(S3StoreTest, AnErrorInASuccessfulAnswerIsAnError) {

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/runtime/runtime.h"
+#include "orrery/runtime/unanswered_attempt.h"
 #include "orrery/runtime/versioned_objects.h"
 #include "runtime/threads/objects/s3_answers.h"
 #include "runtime/threads/objects/xml_document.h"
@@ -99,7 +101,9 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     Duration pause = kFirstPause;
     for (int attempt = 1;; ++attempt) {
       auto answer = AskOnce(context, request, answer_bytes_max);
-      if (answer.ok() || answer.status().code() != Code::kUnavailable || attempt == kAttemptsMax) return answer;
+      if (answer.ok()) return answer;
+      if (answer.status().code() != Code::kUnavailable || attempt == kAttemptsMax)
+        return attempt == 1 ? answer.status() : answer.status().WithPayload(std::make_shared<UnansweredAttempt>());
       // Not all at the same moment again.
       const Duration wait = pause / 2 + Duration(context.runtime().random().Below(uint64_t(pause.count())));
       if (const Status slept = context.runtime().scheduler().SleepFor(context, wait); !slept.ok()) {
