@@ -103,9 +103,11 @@ TEST_F(S3StoreTest, WhatMayPassIsTriedAgain) {
 }
 
 TEST_F(S3StoreTest, ARejectionDoesNotHideAnUnansweredAttempt) {
-  ScriptedServer server(context_, {"", Answer("403 Forbidden"), Answer("403 Forbidden")});
+  const std::string denied = Answer("403 Forbidden");
+  // The store repeats the first request. libcurl repeats the last, which is sent over a reused connection.
+  ScriptedServer server(context_, {"", denied, denied, "", denied});
   const auto store = Open(server.url());
-  for (const bool was_unanswered : {true, false}) {
+  for (const bool was_unanswered : {true, false, true}) {
     const Status status = store->Put(context_.WithTimeout(60s), "a", "THE END");
     EXPECT_EQ(status.code(), Code::kPermissionDenied);
     EXPECT_EQ(status.payload<UnansweredAttempt>() != nullptr, was_unanswered);

@@ -34,7 +34,13 @@ struct AnswerBuffer {
   std::string bytes;
   size_t bytes_max = 0;
   bool is_too_long = false;
+  int sends = 0;  // of the request
 };
+
+int CountSend(void* buffer, char* /*peer*/, char* /*local*/, int /*peer_port*/, int /*local_port*/) {
+  ++static_cast<AnswerBuffer*>(buffer)->sends;
+  return CURL_PREREQFUNC_OK;
+}
 
 size_t TakeAnswer(const char* data, size_t /*one*/, size_t count, void* buffer) {
   auto& answer = *static_cast<AnswerBuffer*>(buffer);
@@ -103,6 +109,7 @@ class HttpClient::Connection {
     whole.is_hidden = curl_easy_header(transfer_, "x-amz-delete-marker", 0, CURLH_HEADER, -1, &marker) == CURLHE_OK &&
                       std::string_view(marker->value) == "true";
     curl_easy_getinfo(transfer_, CURLINFO_RETRY_AFTER, &whole.retry_after_s);
+    whole.was_resent = answer.sends > 1;
     return whole;
   }
 
@@ -136,6 +143,8 @@ class HttpClient::Connection {
     set(CURLOPT_ERRORBUFFER, details);
     set(CURLOPT_WRITEFUNCTION, &TakeAnswer);
     set(CURLOPT_WRITEDATA, &answer);
+    set(CURLOPT_PREREQFUNCTION, &CountSend);
+    set(CURLOPT_PREREQDATA, &answer);
     return code;
   }
 

@@ -37,6 +37,7 @@ struct HttpAnswer {
   std::string body;
   bool is_hidden = false;     // the header x-amz-delete-marker: the object is gone, and its versions are not
   int64_t retry_after_s = 0;  // the header Retry-After
+  bool was_resent = false;    // libcurl repeats a request if a reused connection closes without a response
 };
 
 class HttpClient {

@@ -136,7 +136,7 @@ class S3Store final : public ObjectStore, public VersionedObjects {
       ASSIGN_OR_RETURN(const S3Credentials fresh, renewed_->Get(context));
       if (fresh != credentials) return UnavailableError(StatusOf(error).message());
     }
-    return StatusOf(error);
+    return answer.was_resent ? StatusOf(error).WithPayload(std::make_shared<UnansweredAttempt>()) : StatusOf(error);
   }
 
   // A 404 without a code comes from a service that omits the code, or from a gateway that has no route to the service.
