@@ -14,6 +14,7 @@
 #include "orrery/runtime/backoff.h"
 #include "orrery/runtime/for_each.h"
 #include "orrery/runtime/sync.h"
+#include "orrery/runtime/unanswered_attempt.h"
 #include "orrery/runtime/versioned_objects.h"
 
 namespace orrery::backup {
@@ -62,11 +63,7 @@ class ObjectRepository final : public Repository {
     return segments;
   }
 
-  StatusOr<Manifest> FindBackup(const Context& context, std::string_view id) override {
-    ASSIGN_OR_RETURN(StoredManifest found, ReadManifest(context, Kind::kFull, id));
-    return std::move(found.manifest);
-  }
-
+  StatusOr<Manifest> FindBackup(const Context& context, std::string_view id) override;
   StatusOr<std::vector<Manifest>> FindChain(const Context& context, Timestamp to) override;
   Status CheckPassphrase(const Context& context) override;
 
@@ -170,7 +167,12 @@ class ObjectRepository final : public Repository {
 
 // A store that keeps objects may refuse one that is there already: an answer was lost, or another node has written it.
 Status ObjectRepository::Put(const Context& context, std::string_view name, std::string_view bytes) {
-  const Status status = Retry(context, [&] { return store_->Put(context, name, bytes); });
+  int attempts = 0;
+  Status status = Retry(context, [&] {
+    ++attempts;
+    return store_->Put(context, name, bytes);
+  });
+  if (!status.ok() && attempts > 1) status = status.WithPayload(std::make_shared<runtime::UnansweredAttempt>());
   if (status.code() != Code::kPermissionDenied) return Named(name, status);
   const StatusOr<std::string> present = Get(context, name);
   return present.ok() && *present == bytes ? OkStatus() : Named(name, status);
@@ -283,7 +285,7 @@ StatusOr<StoredManifests> ObjectRepository::ReadManifests(const Context& context
 }
 
 // A listing may lag behind, a name does not: what a manifest says it follows is there. Only where it begins after
-// `after`: nobody asks for what was before.
+// `after`: the caller needs nothing earlier.
 Status ObjectRepository::AddUnlistedParents(const Context& context, Kind kind, Timestamp after,
                                             StoredManifests& manifests, Status& damage) {
   std::set<std::string, std::less<>> known;
@@ -326,6 +328,17 @@ StatusOr<std::vector<Manifest>> ObjectRepository::ReadSegments(const Context& co
   std::vector<Manifest> out = ManifestsOf(stored);
   std::erase_if(out, [&](const Manifest& segment) { return segment.to <= after; });
   return out;
+}
+
+StatusOr<Manifest> ObjectRepository::FindBackup(const Context& context, std::string_view id) {
+  ASSIGN_OR_RETURN(StoredManifest found, ReadManifest(context, Kind::kFull, id));
+  if (found.manifest.kind != Kind::kIncremental) return std::move(found.manifest);
+  // An unusable parent is reported when it is itself requested. A replaced one can only be noticed here.
+  const StatusOr<StoredManifest> parent = ReadManifest(context, Kind::kFull, found.manifest.parent);
+  const Status& read = parent.status();
+  if (read.code() != Code::kNotFound && !IsCorruptObject(read) && !IsPassphraseMismatch(read)) RETURN_IF_ERROR(read);
+  if (parent.ok()) RETURN_IF_ERROR(CheckIsParent(*parent, found.manifest));
+  return std::move(found.manifest);
 }
 
 StatusOr<std::vector<Manifest>> ObjectRepository::FindChain(const Context& context, Timestamp to) {
@@ -403,7 +416,8 @@ Status ObjectRepository::CheckPassphrase(const Context& context) {
 Status ObjectRepository::PutManifest(const Context& context, const Manifest& manifest, std::string_view bytes) {
   const Status status = Put(context, ManifestName(manifest.kind, manifest.id), bytes);
   const Code code = status.code();
-  if (code != Code::kUnavailable && code != Code::kCancelled && code != Code::kDeadlineExceeded) return status;
+  const bool is_unanswered = code == Code::kUnavailable || code == Code::kCancelled || code == Code::kDeadlineExceeded;
+  if (!is_unanswered && status.payload<runtime::UnansweredAttempt>() == nullptr) return status;
   const runtime::MutexLock lock(mutex_);
   if (manifest.kind == Kind::kSegment) unanswered_[manifest.id] = context.runtime().clock().MonoNow();
   return status.WithPayload(std::make_shared<UnansweredManifest>());
@@ -476,29 +490,32 @@ Status ObjectRepository::CheckParents(const Context& context, const Manifest& ba
   return present.code() == Code::kDataLoss ? FailedPreconditionError(present.message()) : present;
 }
 
-// It is read each time: somebody may have deleted it, and then this one would lead nowhere.
+// The parent is read each time: a schedule or an operator may have deleted it, and nothing would lead to this manifest.
 StatusOr<StoredManifest> ObjectRepository::ReadParent(const Context& context, const Manifest& manifest) {
   auto parent = ReadManifest(context, manifest.kind, manifest.parent);
   if (manifest.kind != Kind::kSegment || parent.status().code() != Code::kNotFound) return parent;
   parent = ReadManifest(context, Kind::kFull, manifest.parent);
   if (parent.status().code() != Code::kNotFound) return parent;
-  // Old backups are deleted with all segments up to the oldest one that stays, so this segment continues from there.
+  // Retention deletes segments up to a backup that stays, so this segment continues from that backup.
   Status damage;
   ASSIGN_OR_RETURN(const StoredManifests backups, ReadBackups(context, damage));
-  const auto oldest =
-      std::ranges::find_if(backups, [&](const StoredManifest& one) { return IsSameExtent(one.manifest, manifest); });
-  if (oldest == backups.end() || oldest->manifest.to < manifest.from || oldest->manifest.to >= manifest.to)
-    return parent;
-  return *oldest;
+  const auto base = std::ranges::find_if(backups, [&](const StoredManifest& one) {
+    return IsSameExtent(one.manifest, manifest) && manifest.from <= one.manifest.to && one.manifest.to < manifest.to;
+  });
+  if (base == backups.end()) return parent;
+  return *base;
 }
 
 Status ObjectRepository::Publish(const Context& context, Manifest& manifest) {
   manifest.parent_hash.clear();
   if (!manifest.parent.empty()) {
-    ASSIGN_OR_RETURN(StoredManifest parent, ReadParent(context, manifest));
-    manifest.parent = parent.manifest.id;
-    manifest.parent_hash = parent.hash;
-    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, std::move(parent)));
+    StatusOr<StoredManifest> parent = ReadParent(context, manifest);
+    // No later attempt could follow it either, so the caller must start again with a full backup.
+    if (IsCorruptObject(parent.status())) return FailedPreconditionError(parent.status().message());
+    RETURN_IF_ERROR(parent.status());
+    manifest.parent = parent->manifest.id;
+    manifest.parent_hash = parent->hash;
+    if (manifest.kind == Kind::kIncremental) RETURN_IF_ERROR(CheckParents(context, manifest, *std::move(parent)));
   }
   // A segment has the passphrase of its parent, which has just been opened.
   bool is_first = false;

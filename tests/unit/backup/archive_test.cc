@@ -389,6 +389,105 @@ TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsDeletedWithAnOldBackup) {
   });
 }
 
+// A schedule trims the archive although an older backup stays: a manual one, or the parent of its own.
+TEST_F(ArchiveTest, ContinuesWhenItsLastSegmentIsTrimmed) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const bool incremental : {false, true}) {
+      RETURN_IF_ERROR(CatchUp(context));
+      Sleep(context, 20min);
+      ASSIGN_OR_RETURN(const Manifest start, Create(context, {.incremental = incremental}));
+      RETURN_IF_ERROR(repository->TrimArchive(context, start.cluster_id, start.to));
+      EXPECT_TRUE(repository->ListSegments(context, {})->empty());
+      RETURN_IF_ERROR(Write(context, "t", {{"a", start.id}}));
+      const Timestamp written = database_->Now();
+      RETURN_IF_ERROR(CatchUp(context));
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, written));
+      EXPECT_EQ(rows, Rows({{prefix + "a", start.id}}));
+      RETURN_IF_ERROR(VerifyBackup(context, *repository, "", nullptr));
+    }
+    EXPECT_TRUE(ReadArchiveStatus(context, *database_)->gaps.empty());
+    return OkStatus();
+  });
+}
+
+// A rehearsal asks for the time of the newest backup, and must then read that backup.
+TEST_F(ArchiveTest, AnIdleMomentIsRestoredFromTheLastBackupBeforeIt) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    Sleep(context, 20min);
+    ASSIGN_OR_RETURN(const Manifest newest, Create(context, {}));
+    const Timestamp later = database_->Now();
+    Sleep(context, 10s);
+    EXPECT_LT(ReadArchiveStatus(context, *database_)->watermark, newest.to);
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    for (const bool keeps_first : {true, false}) {
+      if (!keeps_first) RETURN_IF_ERROR(repository->Delete(context, repository->ListBackups(context)->front().id));
+      for (const Timestamp to : {newest.to, later}) {
+        RestoreOptions options{.to = to, .table = "t", .to_name = "u", .dry_run = true};
+        options.place.address.url = "memory:";
+        ASSIGN_OR_RETURN(const RestoreReport report, Restore(context, Deps(context), options, nullptr));
+        EXPECT_EQ(report.manifests, std::vector{newest.id});
+      }
+    }
+    return OkStatus();
+  });
+}
+
+TEST_F(ArchiveTest, RestartsIfItsLastManifestIsLostOrCorrupt) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    size_t gaps = 0;
+    for (const bool is_lost : {true, false}) {
+      RETURN_IF_ERROR(Write(context, "t", {{"a", "archived"}}));
+      Sleep(context, 20min);
+      const std::string last = "archive/" + ReadArchiveStatus(context, *database_)->last;
+      is_lost ? objects_.Remove(last) : objects_.Write(last, objects_.Read(last).substr(1));
+      RETURN_IF_ERROR(Write(context, "t", {{"a", last}}));
+      RETURN_IF_ERROR(CatchUp(context));
+      EXPECT_EQ(ReadArchiveStatus(context, *database_)->gaps.size(), ++gaps);
+      ASSIGN_OR_RETURN(const Rows rows, RowsAt(context, prefix, {}));
+      EXPECT_EQ(rows, Rows({{prefix + "a", last}}));
+    }
+    return OkStatus();
+  });
+}
+
+// W3. Such attempts get as far as the manifest, as do those of an empty segment in any outage.
+TEST_F(ArchiveTest, FailedAttemptsDoNotExtendItsProtection) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));
+    const auto archiver = Archiver::Start(context, Deps(context));
+    RETURN_IF_ERROR(CatchUp(context));
+    objects_.SetFault([](runtime::MemoryObjects::Call call, std::string_view name) {
+      const bool fails = call == runtime::MemoryObjects::Call::kPut && !name.starts_with("data/");
+      return fails ? UnavailableError("the network is down") : OkStatus();
+    });
+    const auto is_protected = [&] {
+      const std::vector<kv::Protection> all = kv::ListProtections(context, *database_).value();
+      return std::ranges::count(all, kArchiveOwner, &kv::Protection::owner) > 0;
+    };
+    Sleep(context, kOutageMax - 5min);
+    EXPECT_TRUE(is_protected());
+    Sleep(context, 10min);
+    EXPECT_FALSE(is_protected());
+    objects_.SetFault(nullptr);
+    RETURN_IF_ERROR(CatchUp(context));
+    EXPECT_EQ(ReadArchiveStatus(context, *database_)->gaps.size(), 1U);
+    return OkStatus();
+  });
+}
+
 TEST_F(ArchiveTest, BeginsAnewWhenItsBackupIsDeleted) {
   RunWithCatalog([&](const Context& context) -> Status {
     RETURN_IF_ERROR(StartArchive(context, *database_, {.url = "memory:"}));

@@ -1,6 +1,7 @@
 // Backups of a cluster whose catalog is the real one.
 #include "cluster_fixture.h"
 #include "orrery/kv/api/counter.h"
+#include "orrery/kv/client/protection.h"
 
 namespace orrery::backup {
 namespace {
@@ -271,6 +272,94 @@ TEST_F(CreateTest, AnUnansweredManifestMayArriveLate) {
       for (const Manifest& backup : backups) RETURN_IF_ERROR(repository->Delete(context, backup.id));
       EXPECT_EQ(objects_.Names(), std::vector<std::string>());
     }
+    return OkStatus();
+  });
+}
+
+TEST_F(CreateTest, AManifestMayArriveAfterItsRetryWasRejected) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    int puts = 0;
+    objects_.SetFault([&](runtime::MemoryObjects::Call call, std::string_view name) {
+      if (call != runtime::MemoryObjects::Call::kPut || !name.starts_with("backups/")) return OkStatus();
+      ++puts;
+      return puts == 1   ? UnavailableError("no answer")
+             : puts == 2 ? Status(Code::kPermissionDenied, "the token has expired")
+                         : OkStatus();
+    });
+    EXPECT_EQ(Create(context, {}).status().code(), Code::kPermissionDenied);
+    EXPECT_FALSE(objects_.Names().empty()) << "the first request may still take effect";
+    Sleep(context, 10min);
+    ASSIGN_OR_RETURN(const Manifest next, Create(context, {}));
+    RETURN_IF_ERROR(Repository::Open(context, {}).value()->Delete(context, next.id));
+    EXPECT_EQ(objects_.Names(), std::vector<std::string>());
+    objects_.SetFault(nullptr);
+    return OkStatus();
+  });
+}
+
+// W4. An incremental backup has the hash of its parent's manifest.
+TEST_F(CreateTest, ALateManifestReplacesNoneOfAResumedBackup) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    Rows held;
+    HoldManifest("backups/", held);
+    EXPECT_FALSE(Create(context, {}).ok());
+    Sleep(context, 1min);
+    RETURN_IF_ERROR(Create(context, {.resume = true}).status());
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    ASSIGN_OR_RETURN(const Manifest dependent, Create(context, {.incremental = true}));
+    EXPECT_EQ(dependent.kind, Kind::kIncremental);
+    objects_.Write(held.begin()->first, held.begin()->second);
+    RETURN_IF_ERROR(CheckTotals(context, dependent));
+    return VerifyBackup(context, *Repository::Open(context, {}).value(), "", nullptr);
+  });
+}
+
+// An earlier release could write a manifest twice.
+TEST_F(CreateTest, VerificationFindsAReplacedParent) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    ASSIGN_OR_RETURN(Manifest parent, Create(context, {}));
+    ASSIGN_OR_RETURN(const Manifest dependent, Create(context, {.incremental = true}));
+    ASSIGN_OR_RETURN(const auto repository, Repository::Open(context, {}));
+    ++parent.finished_wall_ns;
+    RETURN_IF_ERROR(repository->Publish(context, parent));
+    EXPECT_EQ(repository->FindChain(context, dependent.to).status().code(), Code::kOutOfRange);
+    EXPECT_EQ(VerifyBackup(context, *repository, "", nullptr).code(), Code::kDataLoss);
+    EXPECT_EQ(VerifyBackup(context, *repository, dependent.id, nullptr).code(), Code::kDataLoss);
+    return VerifyBackup(context, *repository, parent.id, nullptr);
+  });
+}
+
+// W6. The node is cut off until its protection has lapsed, returns, and is then lost.
+TEST_F(CreateTest, IsNotResumedOnceItsProtectionHasLapsed) {
+  RunWithCatalog([&](const Context& context) -> Status {
+    RETURN_IF_ERROR(MakeTable(context, "t"));
+    RETURN_IF_ERROR(Write(context, "t", {{"a", "1"}}));
+    ASSIGN_OR_RETURN(const std::string prefix, PrefixOf(context, "t"));
+    Timestamp truncated;
+    database_->before_export = [&](const kv::Span& span) -> Status {
+      if (!span.Contains(prefix)) return OkStatus();
+      if (!truncated.IsZero()) return CancelledError("the node is lost");
+      truncated = database_->Now();
+      sql::TruncateTablesCommand truncate;
+      truncate.tables = {{.name = "t"}};
+      RETURN_IF_ERROR(RunDdl(context, truncate));
+      Sleep(context, 1s);
+      database_->is_lost = true;
+      Sleep(context, 6min);
+      EXPECT_EQ(kv::ProtectedSince(context, *database_).value(), Timestamp::Max());
+      RETURN_IF_ERROR(database_->ClearSpan(context, {prefix, ordered::PrefixEnd(prefix)}));
+      database_->is_lost = false;
+      Sleep(context, 1min);
+      database_->is_lost = true;
+      return CancelledError("the node is lost");
+    };
+    EXPECT_FALSE(Create(context, {}).ok());
+    database_->before_export = nullptr;
+    database_->is_lost = false;
+    Sleep(context, 1min);
+    ASSIGN_OR_RETURN(const Manifest next, Create(context, {.resume = true}));
+    EXPECT_EQ(CountsOf(next)["postgres.public.t"], next.to < truncated ? 1U : 0U);
     return OkStatus();
   });
 }
