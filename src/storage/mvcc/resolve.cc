@@ -17,6 +17,9 @@ using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
+// A command has a limit on its size. Keys may be long, and an intent that moves is written again with its value.
+constexpr size_t kResolvedBytesMax = size_t{16} << 20;
+
 struct HeldLock {
   std::string user_key;
   std::string lock_key;
@@ -59,14 +62,14 @@ class Resolver {
   void ReadInOrder(const std::vector<HeldLock>& locks) {
     versions_ = &sorted_.emplace(batch_, locks.front().user_key, locks.back().user_key);
   }
-  // Precondition: all of them will be removed, and no other lock lies between them.
-  void RemoveTogether(const std::vector<HeldLock>& locks) {
-    batch_.DeleteRange(ColumnFamily::kLock, locks.front().lock_key, locks.back().lock_key + '\0');
-    removed_together_ = true;
-  }
+  // The caller removes the resolved locks with one range deletion.
+  void RemoveTogether() { removed_together_ = true; }
+  // Whether the last lock was left unchanged, because it does not fit into the batch.
+  bool is_full() const { return is_full_; }
 
   // Sets `changed` if the lock was touched at all.
   Status Resolve(const HeldLock& lock, bool& changed) {
+    if (!Fits(lock.lock_key.size())) return OkStatus();
     if (update_.status == TxnStatus::kPending && update_.ts.IsZero()) return GiveBack(lock, changed);
     changed = true;
     const bool final = update_.status != TxnStatus::kPending;
@@ -137,6 +140,7 @@ class Resolver {
       departures = internal::EncodeDepartures(std::move(remaining));
       version.departures = departures;
     }
+    if (!Fits(version.payload.size())) return OkStatus();
     ReplaceProvisional(lock, version);
     RemoveLock(lock);
     return OkStatus();
@@ -159,6 +163,7 @@ class Resolver {
 
   Status Push(const HeldLock& lock) {
     RETURN_IF_ERROR(LoadProvisional(lock));
+    if (!Fits(provisional_bytes_.size() + lock.bytes)) return OkStatus();
     ReplaceProvisional(lock, provisional_);
     LockRecord record = *lock.record;
     record.txn.write_ts = update_.ts;
@@ -203,6 +208,12 @@ class Resolver {
     return OkStatus();
   }
 
+  // An empty batch takes any lock, so that a resolution always advances.
+  bool Fits(size_t bytes) {
+    is_full_ = !batch_.batch().empty() && batch_.batch().expanded_bytes() + bytes > kResolvedBytesMax;
+    return !is_full_;
+  }
+
   // Puts `version` at the update's timestamp in place of the loaded provisional one.
   void ReplaceProvisional(const HeldLock& lock, VersionValue version) {
     // B35: our clock may not have come to the new timestamp by the time the transaction is acknowledged.
@@ -231,6 +242,7 @@ class Resolver {
   const Reader* versions_ = &batch_;
   std::optional<SortedReader> sorted_;
   bool removed_together_ = false;
+  bool is_full_ = false;
   const LockUpdate& update_;
   StatsDelta stats_;
   std::string version_key_;
@@ -345,19 +357,29 @@ StatusOr<MvccResolveResult> MvccResolveLocks(OverlayBatch& batch, const LockUpda
     RETURN_IF_ERROR(CollectLocks(batch, update, locks_max, locks, result.resume));
   }
   Resolver resolver(batch, update, stats);
+  bool removes_together = false;
   // The lookup of one key does not see the shared locks of other transactions, which may lie between our own.
   if (!update.end.empty() && locks.size() >= Knob("mvcc.resolved_together_min")) {
     resolver.ReadInOrder(locks);
     const auto goes = [&](const HeldLock& lock) {
       return !lock.follows_other && lock.record->txn.epoch <= update.epoch;
     };
-    if (update.status != TxnStatus::kPending && std::ranges::all_of(locks, goes)) resolver.RemoveTogether(locks);
+    removes_together = update.status != TxnStatus::kPending && std::ranges::all_of(locks, goes);
+    if (removes_together) resolver.RemoveTogether();
   }
+  const HeldLock* last = nullptr;
   for (const HeldLock& lock : locks) {
     bool changed = false;
     RETURN_IF_ERROR(resolver.Resolve(lock, changed));
+    if (resolver.is_full()) {
+      result.resume.emplace(lock.user_key, update.end);
+      break;
+    }
     if (changed) ++result.resolved_count;
+    last = &lock;
   }
+  if (removes_together && last != nullptr)
+    batch.DeleteRange(ColumnFamily::kLock, locks.front().lock_key, last->lock_key + '\0');
   return result;
 }
 

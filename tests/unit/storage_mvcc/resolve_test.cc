@@ -16,13 +16,13 @@ std::string LockedKey(int i) { return "k" + std::to_string(10'000 + i); }
 
 class Resolve : public ::testing::Test {
  protected:
-  void Write(const TxnMeta& txn, int first, int end, int step = 1) {
+  void Write(const TxnMeta& txn, int first, int end, int step = 1, const std::string& value = "new") {
     OverlayBatch batch(engine_);
     for (int i = first; i < end; i += step) {
       MvccWriteOptions options;
       options.txn = &txn;
       options.stats = &stats_;
-      ASSERT_TRUE(MvccPut(batch, LockedKey(i), txn.write_ts, "new", options).ok());
+      ASSERT_TRUE(MvccPut(batch, LockedKey(i), txn.write_ts, value, options).ok());
     }
     ASSERT_TRUE(engine_.Write(batch.TakeBatch(), SyncMode::kNoSync).ok());
   }
@@ -60,6 +60,47 @@ TEST_F(Resolve, AtOnceOnlyAsFarAsAsked) {
   Write(txn, 0, kLockedKeys);
   EXPECT_EQ(Commit(txn, 10, 1500), 1u);
   EXPECT_EQ(stats_.lock_count, kLockedKeys - 1500);
+}
+
+TEST_F(Resolve, MovesOnlyAsManyBytesAsFitIntoACommand) {
+  const TxnMeta txn = SomeTxn('t', 10);
+  const std::string value(10'000, 'v');
+  Write(txn, 0, kLockedKeys, 1, value);
+  Commit(txn, 20);
+  ASSERT_LT(resolved_count_ * value.size(), 16U << 20);
+  EXPECT_EQ(resume_, LockedKey(int(resolved_count_)));
+  EXPECT_EQ(stats_.lock_count, kLockedKeys - int64_t(resolved_count_));
+  Commit(txn, 20);
+  EXPECT_EQ(stats_.lock_count, 0);
+  EXPECT_EQ(MvccGet(engine_, LockedKey(kLockedKeys - 1), {20, 0}).value()->value, value);
+}
+
+TEST_F(Resolve, MovesOneValueOfAnySizeInEachBatch) {
+  const TxnMeta txn = SomeTxn('t', 10);
+  Write(txn, 0, 2, 1, std::string(17 << 20, 'v'));
+  for (const TxnStatus status : {TxnStatus::kPending, TxnStatus::kCommitted}) {
+    OverlayBatch batch(engine_);
+    for (const int key : {0, 1}) {
+      const LockUpdate update{LockedKey(key), "", txn.id, txn.epoch, status, {20, 0}, {}};
+      const MvccResolveResult result = MvccResolveLocks(batch, update, 0, nullptr).value();
+      EXPECT_EQ(result.resolved_count, key == 0 ? 1U : 0U);
+      EXPECT_EQ(result.resume.has_value(), key == 1);
+    }
+  }
+}
+
+TEST_F(Resolve, RemovesOnlyAsManyLongKeysAsFitIntoACommand) {
+  const TxnMeta txn = SomeTxn('t', 10);
+  OverlayBatch written(engine_);
+  MvccWriteOptions options;
+  options.txn = &txn;
+  for (int i = 0; i < 12; ++i)
+    ASSERT_TRUE(MvccPut(written, LockedKey(i) + std::string(1 << 20, 'k'), txn.write_ts, "", options).ok());
+  ASSERT_TRUE(engine_.Write(written.TakeBatch(), SyncMode::kNoSync).ok());
+  OverlayBatch batch(engine_);
+  const LockUpdate update{"k", "l", txn.id, txn.epoch, TxnStatus::kAborted, {}, {}};
+  EXPECT_TRUE(MvccResolveLocks(batch, update, 0, nullptr).value().resume.has_value());
+  EXPECT_LT(batch.batch().bytes().size(), 18U << 20);
 }
 
 TEST_F(Resolve, OthersLocksBetweenThemStay) {

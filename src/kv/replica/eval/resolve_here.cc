@@ -19,6 +19,7 @@ StatusOr<LocksLeft> ResolveHere(Evaluation& e, const TxnMeta& txn, TxnStatus sta
     Span done = *here;
     if (result.resume) {
       left = true;
+      if (result.resume->first == here->start) continue;
       done.end = result.resume->first;
     }
     e.local.resolved.push_back({txn, status, std::move(done), ignored});

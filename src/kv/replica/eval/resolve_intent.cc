@@ -41,6 +41,7 @@ StatusOr<Response> Evaluate(Evaluation& e, const ResolveIntentRequest& request) 
   Span done = request.span;
   if (result.resume) {
     response.resume = Span{result.resume->first, result.resume->second};
+    if (result.resume->first == request.span.start) return Response(std::move(response));
     done.end = result.resume->first;
   }
   ResolvedSpan& resolved =
