@@ -47,7 +47,7 @@ struct StoreIdentity {
 StatusOr<std::optional<StoreIdentity>> ReadStoreIdentity(const Reader& reader);
 // FailedPrecondition if the store has an identity already, or holds anything else (it is not new).
 Status InitializeStoreIdentity(Engine& engine, const StoreIdentity& identity);
-// For a store that leaves its cluster behind (kv/store/recovery.h): another id, synced. Precondition: it has an identity.
+// For a store that leaves its cluster behind (kv/store/salvage.h): another id, synced. Precondition: it has an identity.
 Status ChangeClusterId(Engine& engine, std::string_view cluster_id);
 
 // The cluster's version as of when the store last learnt of it (kv/api/cluster_version.h); 0: never.
