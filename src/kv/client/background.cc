@@ -11,6 +11,27 @@ namespace {
 
 constexpr int kBorrowers = 2;  // tasks: one leaseholder that does not answer holds up one of them
 
+// T21. Reads wait for a SERIALIZABLE writer, which may in turn wait for their sessions in ways that no range can see:
+// for an advisory lock, a table lock or its client. So the writer moves its own timestamp above them. Errors are left
+// to the next heartbeat.
+void LetReadsPass(const runtime::Context& context, DistSender& sender, const TxnMeta& txn) {
+  BatchRequest request;
+  request.requests.emplace_back(PushTxnRequest{.pushee = txn, .type = PushType::kQuery});
+  const BatchResponse seen = sender.Route(context, request, DistSender::Pieces::kOne);
+  const auto* const record =
+      seen.error || seen.responses.empty() ? nullptr : std::get_if<PushTxnResponse>(&seen.responses[0]);
+  const auto is_held_up = [&](const WaitEdge& edge) {
+    return edge.is_read && edge.waits_for == txn.id && edge.waiter.priority >= 0;
+  };
+  if (record == nullptr || std::ranges::none_of(record->waiters, is_held_up)) return;
+  ORRERY_PROBE(context.runtime(), "client: a serializable writer lets reads pass");
+  TxnMeta pusher;
+  pusher.priority = txn.priority + 1;
+  request.requests[0] =
+      PushTxnRequest{.pushee = txn, .pusher = std::move(pusher), .type = PushType::kTimestamp, .push_to = seen.now};
+  sender.Route(context, request, DistSender::Pieces::kOne);
+}
+
 }  // namespace
 
 Background::Background(const KvClientOptions& options, DistSender& sender, runtime::Runtime& runtime,
@@ -149,11 +170,16 @@ void Background::Beat(const runtime::Context& context, Heartbeat& heartbeat) {
   const Timestamp sent = clock_.Peek();
   const BatchResponse response = sender_.Route(context, request, DistSender::Pieces::kOne);
   const auto* retry = response.error ? std::get_if<TxnRetryError>(&response.error->detail) : nullptr;
-  runtime::MutexLock lock(heartbeat.mutex);
-  heartbeat.is_in_flight = false;
-  if (!response.error) heartbeat.confirmed_at = sent;
-  if (!retry || !retry->aborted()) return;
-  if (heartbeat.txn.meta.id == request.header.txn->meta.id) heartbeat.aborted = true;
+  const TxnMeta& txn = request.header.txn->meta;
+  {
+    runtime::MutexLock lock(heartbeat.mutex);
+    heartbeat.is_in_flight = false;
+    if (retry && retry->aborted() && heartbeat.txn.meta.id == txn.id) heartbeat.aborted = true;
+    if (response.error) return;
+    heartbeat.confirmed_at = sent;
+    if (heartbeat.is_ending) return;
+  }
+  if (IsolationLevel(txn.isolation) == IsolationLevel::kSerializable) LetReadsPass(context, sender_, txn);
 }
 
 bool Background::TryEnqueue(CleanUp& work) {

@@ -26,6 +26,8 @@ struct Heartbeat {
   bool is_in_flight ABSL_GUARDED_BY(mutex) = false;
   LockLedger ledger ABSL_GUARDED_BY(mutex);
   Timestamp commit_from ABSL_GUARDED_BY(mutex);  // as in TxnClaims
+  // While it commits or prepares, it lets no reads pass: they could outrun each of its refreshes.
+  bool is_ending ABSL_GUARDED_BY(mutex) = false;
   size_t slot = 0;  // in Background's list, guarded by its mutex
 };
 

@@ -246,6 +246,7 @@ void TxnCoordinator::BeginCommit() {
   if (!heartbeat_) return;
   runtime::MutexLock lock(heartbeat_->mutex);
   heartbeat_->commit_from = txn().meta.write_ts;
+  heartbeat_->is_ending = true;
 }
 
 // T41. Returns true if the commits sent so far will never take effect, and the transaction is open with its locks.

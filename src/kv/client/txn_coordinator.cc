@@ -621,6 +621,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   if (heartbeat_) {
     runtime::MutexLock lock(heartbeat_->mutex);
     heartbeat_->txn.meta.epoch = txn().meta.epoch;
+    heartbeat_->is_ending = false;
   }
   return OkStatus();
 }

@@ -60,6 +60,10 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   if (!left_locks_) return FailedPreconditionError("a transaction without locks cannot be prepared");
   if (env_.clock.Now() >= deadline_)  // what the commit relied on is held by locks now, but may have changed before
     return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
+  if (heartbeat_) {
+    const runtime::MutexLock lock(heartbeat_->mutex);
+    heartbeat_->is_ending = true;
+  }
   for (int attempt = 0;; ++attempt) {
     RETURN_IF_ERROR(ReadWhereWritten(context));
     PreparedState state{.txn = txn(), .locks = locks_.Normalised()};

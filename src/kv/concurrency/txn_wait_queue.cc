@@ -70,8 +70,10 @@ std::vector<WaitEdge> TxnWaitQueue::Edges(std::string_view txn_id) const {
     if (out.size() < kEdgesMax && seen.emplace(edge.waiter.id, edge.waits_for).second) out.push_back(edge);
   };
   for (const PushWaiter* waiter : it->second) {
-    if (!waiter->pusher_) continue;
-    add({*waiter->pusher_, std::string(txn_id), waiter->type_ == PushType::kTimestamp});
+    // A read outside a transaction is in no cycle, but the pushee's coordinator must learn of it.
+    const bool is_read = waiter->type_ == PushType::kTimestamp;
+    if (!waiter->pusher_ && !is_read) continue;
+    add({waiter->pusher_.value_or(TxnMeta()), std::string(txn_id), is_read});
     for (const WaitEdge& edge : waiter->known_) add(edge);
   }
   return out;
