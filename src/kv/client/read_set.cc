@@ -28,6 +28,7 @@ bool ReadSet::Note(const BatchHeader& header, IsolationLevel isolation, std::spa
     const bool is_skipped = found != nullptr && !found->value && header.wait == WaitPolicy::kSkip;
     if (isolation != IsolationLevel::kReadCommitted && !is_kept_by_lock && !is_skipped)
       to_refresh_.Add(keys->start, keys->end);
+    if (isolation == IsolationLevel::kSerializable && is_kept_by_lock) kept_.Add(keys->start, keys->end);
   }
   return has_read;
 }

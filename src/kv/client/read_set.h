@@ -18,7 +18,7 @@ namespace orrery::kv {
 
 class ReadSet {
  public:
-  explicit ReadSet(size_t bytes_max) : to_refresh_(bytes_max), plain_(bytes_max) {}
+  explicit ReadSet(size_t bytes_max) : to_refresh_(bytes_max), kept_(bytes_max), plain_(bytes_max) {}
 
   // Returns whether any of the requests reads. Those without a response count as read in full. `header` has the
   // transaction as it is after them.
@@ -30,13 +30,22 @@ class ReadSet {
   bool WasReadBefore(const Transaction& txn, std::span<const Request> requests);
   // What a refresh must check.
   const std::vector<Span>& spans() { return to_refresh_.Normalised(); }
+  // No rollback to a savepoint can release the locks taken so far.
+  void NoteLocksFinal() { kept_.Clear(); }
+  // T30: the later locks may be gone, so what they have protected must be refreshed.
+  void NoteLocksReleased() {
+    for (const Span& span : kept_.Normalised()) to_refresh_.Add(span.start, span.end);
+    kept_.Clear();
+  }
   void Clear() {
     to_refresh_.Clear();
+    kept_.Clear();
     plain_.Clear();
   }
 
  private:
   SpanSet to_refresh_;
+  SpanSet kept_;   // read under SERIALIZABLE, and protected by a lock instead of a refresh
   SpanSet plain_;  // read without locks at plain_ts_; not under SERIALIZABLE
   Timestamp plain_ts_;
 };

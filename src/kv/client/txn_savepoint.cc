@@ -50,6 +50,7 @@ Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchR
 }
 
 uint32_t TxnCoordinator::CreateSavepoint(SavepointUse use) {
+  if (use == SavepointUse::kClient && !savepoints_.has_client()) reads_.NoteLocksFinal();
   savepoints_.Create(last_sequence_, use);
   return last_sequence_;
 }
@@ -97,6 +98,7 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   while (!write_sequences_.empty() && write_sequences_.back() > savepoint) write_sequences_.pop_back();
   if (!is_client || Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
   buffer_.ForgetHeldSince(savepoint);
+  reads_.NoteLocksReleased();
   if (heartbeat_) {
     runtime::MutexLock lock(heartbeat_->mutex);
     heartbeat_->ledger.RollBackTo(savepoint);

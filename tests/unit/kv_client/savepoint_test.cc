@@ -43,6 +43,22 @@ TEST_F(SavepointTest, T30RollbackGivesBackWhatWasLockedSince) {
   EXPECT_EQ(Committed("a") + Committed("b") + Committed("z"), "1otherother");
 }
 
+// The client has learnt that the row exists, and only the lock kept that true.
+TEST_F(SavepointTest, T12ACheckWhoseLockWasReleasedIsRefreshed) {
+  ASSERT_TRUE(AutoCommit({{"parent", "0"}}).ok());
+  auto txn = Serializable();
+  const uint32_t savepoint = txn->CreateSavepoint(SavepointUse::kClient);
+  Batch check;
+  check.Get(K("parent"), LockStrength::kKeyShared, LockDurability::kConfirmed);
+  ASSERT_TRUE(txn->Run(context_, check).ok());
+  ASSERT_TRUE(RollbackTo(*txn, savepoint).ok());
+  ASSERT_TRUE(AutoDelete("parent").ok());
+  EXPECT_EQ(Get(*Serializable(), "result"), "-");  // the transaction must commit after the deletion
+  Status status = Put(*txn, "result", "the parent exists");
+  if (status.ok()) status = txn->Commit(context_);
+  EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << status.ToString();
+}
+
 TEST_F(SavepointTest, T30AStatementsSavepointKeepsLocks) {
   auto txn = db_->Begin({});
   const uint32_t savepoint = txn->CreateSavepoint(SavepointUse::kStatement);
