@@ -277,6 +277,11 @@ class FakeTxn : public Txn {
     return status;
   }
 
+  // Only reads that need no range succeed.
+  Status Delegate(const runtime::Context& context, const DelegatedRead& reads) override {
+    return reads.span.start.empty() ? reads.read({}).status() : Txn::Delegate(context, reads);
+  }
+
   Status RunAndCommit(const runtime::Context& context, Batch& batch) override {
     RETURN_IF_ERROR(Run(context, batch));
     return Commit(context);

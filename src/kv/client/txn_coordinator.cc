@@ -476,6 +476,8 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
       std::vector<Request> scans;
       for (const Span& span : *covered) scans.emplace_back(ScanRequest{.span = span});
       if (!Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
+      // The caller knows the timestamp and may rely on it, even if it has read no key.
+      if (scans.empty()) txn_has_read_ = statement_has_read_ = true;
       return ConfirmResult(context);
     }
     const Status recovered = resends < kResendsMax ? Recover(context, covered.status()) : covered.status();

@@ -29,6 +29,7 @@
 #include "sql/session/settings/setting_commands.h"
 #include "sql/session/settings/settings.h"
 #include "sql/session/teams/administrator_precedence.h"
+#include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/current_transaction.h"
 
 namespace orrery::sql {
@@ -61,6 +62,7 @@ StatusOr<TransactionSnapshot> SessionFunctions::CurrentSnapshot() {
                        : is_repeated    ? snapshot_at_
                                         : state_.shared.services.database.Now();
   if (at == snapshot_at_) return snapshot_;
+  if (transaction_.txn) RETURN_IF_ERROR(FixSnapshot(state_.context, *transaction_.txn));
   ASSIGN_OR_RETURN(snapshot_, state_.shared.outcomes.SnapshotAt(state_.context, at));
   std::erase(snapshot_.in_progress, assigned_transaction_id());
   snapshot_at_ = at;

@@ -12,6 +12,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -133,11 +134,19 @@ StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransactio
   return at;
 }
 
+Status FixSnapshot(const runtime::Context& context, kv::Txn& txn) {
+  const auto read_nothing = [](const kv::BatchHeader&) -> StatusOr<std::vector<kv::Span>> {
+    return std::vector<kv::Span>();
+  };
+  return ToSqlError(txn.Delegate(context, {.span = {}, .read = read_nothing}));
+}
+
 StatusOr<std::string> ExportSnapshot(SessionState& state, SessionTransaction& transaction) {
   if (!transaction.savepoints.empty())
     return Status(Code::kFailedPrecondition, "25001", "cannot export a snapshot from a subtransaction");
   RETURN_IF_ERROR(state.replay.NoteEffect());
   transaction.has_exported_snapshot = true;
+  if (transaction.txn) RETURN_IF_ERROR(FixSnapshot(state.context, *transaction.txn));
   const Timestamp at = transaction.txn ? transaction.txn->read_timestamp() : state.shared.services.database.Now();
   char text[64];
   const int size = std::snprintf(text, sizeof text, "%0*llX-%08X-1", kSnapshotWallDigits,

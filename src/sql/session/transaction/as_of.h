@@ -41,6 +41,9 @@ StatusOr<std::string> AsOfClauseTime(const ParsedStatement& statement);
 // Accepts '2026-12-20 10:00:00+00', nanoseconds since 1970 with an optional logical part after a point, or an interval
 // such as '-10s', relative to the statement's start, or a bound such as 'max 10s'. 22023 for a future time.
 StatusOr<Timestamp> ResolveAsOfTime(SessionState& state, const SessionTransaction& transaction, std::string_view time);
+// Counts as a read of the transaction. Call it before the client learns the snapshot: until the first read, a conflict
+// would move the snapshot instead of failing.
+Status FixSnapshot(const runtime::Context& context, kv::Txn& txn);
 // pg_export_snapshot().
 StatusOr<std::string> ExportSnapshot(SessionState& state, SessionTransaction& transaction);
 // The timestamp of an exported snapshot; 22023 for any other text. Waits if the exporting node's clock is ahead.
