@@ -21,7 +21,7 @@ std::set<Oid> CompositesInKeys(const TableDescriptor& table) {
 StatusOr<std::vector<TablePtr>> TablesKeyedBy(const DdlContext& ddl, const TypeDescriptor& type) {
   RETURN_IF_ERROR(DependencyLocks(ddl).Exclude(type.id));
   // A restored database may share the type.
-  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl.lookup.ListAllTables(ddl.context));
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl.lookup.LatestTables(ddl.context));
   std::erase_if(tables, [&](const TablePtr& table) {
     return !CompositesInKeys(table->descriptor).contains(Oid(type.id.value()));
   });
@@ -36,7 +36,7 @@ Status KeyUsesType(const Table& table, const TypeDescriptor& type) {
 
 Status CheckHasNoTypedTable(const DdlContext& ddl, const TypeDescriptor& type, bool cascade) {
   RETURN_IF_ERROR(DependencyLocks(ddl).Exclude(type.id));
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.ListAllTables(ddl.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.LatestTables(ddl.context));
   const auto is_typed = [&](const TablePtr& table) { return table->descriptor.of_type == type.id.value(); };
   if (std::ranges::none_of(tables, is_typed)) return OkStatus();
   const Status refusal =

@@ -15,6 +15,7 @@
 #include "orrery/sql/types/system_columns.h"
 #include "orrery/sql/types/version_19.h"
 #include "sql/catalog/ddl/alteration.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/txn/descriptor_lookup.h"
 #include "sql/catalog/writers/access_changes.h"
@@ -206,7 +207,7 @@ StatusOr<std::vector<TablePtr>> GrantDdl::Relations(const GrantPrivileges& state
         if (catalog->descriptor.schema == id) out.push_back(catalog);
     }
     RETURN_IF_ERROR(ddl_.privileges.CheckSchema(ddl_.context, id, kUsage));
-    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+    ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl_));
     for (const TablePtr& table : tables) {
       if (table->descriptor.schema != id) continue;
       if (table->is_sequence() != (statement.target == GrantTarget::kSequence)) continue;

@@ -6,6 +6,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/parser/parsed_roles.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/dependencies/drop_objects.h"
 #include "sql/catalog/replication/replication_ddl.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -28,7 +29,7 @@ Status DropOwnedObjects(const DdlContext& ddl, const std::vector<RoleId>& owners
         RunReplicationCommand(ddl, {.action = ReplicationStatement::Action::kDrop, .names = {publication.name}}));
   }
   std::vector<ObjectAddress> objects;
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, ddl.lookup.ListTables(ddl.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> relations, LatestTablesOfDatabase(ddl));
   for (const TablePtr& relation : relations)
     if (is_owned(OwnerOf(relation->descriptor), ddl.scope.database())) objects.emplace_back(kRelation, relation->id());
   for (const RoutinePtr& routine : RoutinesOf(*access)) {

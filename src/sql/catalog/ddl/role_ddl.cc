@@ -17,6 +17,7 @@
 #include "orrery/sql/types/password.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/database_dialect.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/ddl/owned_objects.h"
 #include "sql/catalog/ddl/role_changes.h"
 #include "sql/catalog/ddl_errors.h"
@@ -137,7 +138,7 @@ Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes
   ASSIGN_OR_RETURN(const CatalogSet catalogs, AccessWriter(ddl_).FindAll());
   const RoleChanges all(std::make_shared<const Access>(catalogs.cluster, catalogs.Union(ddl_.scope.database())),
                         changes.actor(), ddl_.result);
-  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.ListAllTables(ddl_.context));
+  ASSIGN_OR_RETURN(std::vector<TablePtr> tables, ddl_.lookup.LatestTables(ddl_.context));
   const auto others = std::stable_partition(tables.begin(), tables.end(), [&](const TablePtr& table) {
     return ddl_.schemas.IsOfDatabase(table->descriptor);
   });
@@ -172,7 +173,7 @@ Status RoleDdl::DropRoles(const std::vector<RoleId>& roles, RoleChanges& changes
 }
 
 Status RoleDdl::Reassign(const std::vector<RoleId>& from, RoleId to) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl_));
   for (const TablePtr& listed : tables) {
     if (std::find(from.begin(), from.end(), OwnerOf(listed->descriptor)) == from.end()) continue;
     ASSIGN_OR_RETURN(const TablePtr table, ddl_.lookup.LoadById(ddl_.context, listed->id()));
@@ -189,7 +190,7 @@ Status RoleDdl::Reassign(const std::vector<RoleId>& from, RoleId to) {
 }
 
 Status RoleDdl::RevokeFromRoles(const std::vector<RoleId>& roles, RoleChanges& changes) {
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> left, ddl_.lookup.ListTables(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> left, LatestTablesOfDatabase(ddl_));
   for (const RoleId role : roles) {
     changes.DropRights(role);
     for (const TablePtr& listed : left) {

@@ -12,6 +12,7 @@
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/relation_names.h"
 #include "sql/catalog/ddl/composite_users.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/access_writer.h"
@@ -71,7 +72,7 @@ Status TypeDdl::DropAttributes(const AlterAttributes& action) {
 
 Status TypeDdl::CheckMayRetype(const TypeDescriptor& type, size_t position) {
   const PartId attribute{Oid(type.id.value()), uint32_t(position + 1)};
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl_));
   for (const TablePtr& table : tables) {
     for (const ColumnDescriptor& c : table->columns()) {
       if (table->is_view() || !UsesType(c.type, attribute.object)) continue;

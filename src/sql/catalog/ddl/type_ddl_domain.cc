@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/sql/catalog/type_names.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/ddl/type_ddl.h"
 #include "sql/catalog/ddl_errors.h"
 #include "sql/catalog/writers/comment_store.h"
@@ -78,7 +79,7 @@ Status TypeDdl::Apply(const AlterDomain& action) {
   }
   // Nobody may write to such a column by the old rules while its rows are looked at.
   const Oid oid = Oid(type->id.value());
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl_));
   for (const TablePtr& table : tables) {
     const auto has_it = [&](const ColumnDescriptor& column) { return UsesType(column.type, oid); };
     if (table->is_view() || std::none_of(table->columns().begin(), table->columns().end(), has_it)) continue;

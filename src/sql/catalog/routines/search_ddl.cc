@@ -7,6 +7,7 @@
 #include "orrery/sql/catalog/search_configurations.h"
 #include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/version_19.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/writers/dependency_locks.h"
 
 namespace orrery::sql {
@@ -15,7 +16,7 @@ namespace {
 // An entry is deleted by computing it again, so the configuration of an index must not change.
 Status CheckNotIndexed(const DdlContext& ddl, const RoutineDescriptor& configuration) {
   RETURN_IF_ERROR(DependencyLocks(ddl).Exclude(DescriptorId(configuration.id)));
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl.lookup.ListTables(ddl.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl));
   const auto uses = [&](const std::string& sql) {
     return std::ranges::count(RoutinesNamedBy(sql), configuration.id) > 0;
   };

@@ -14,6 +14,7 @@
 #include "sql/catalog/access/privilege_checks.h"
 #include "sql/catalog/catalog_impl.h"
 #include "sql/catalog/ddl/ddl_context.h"
+#include "sql/catalog/ddl/latest_tables.h"
 #include "sql/catalog/records.h"
 #include "sql/catalog/txn/catalog_scope.h"
 #include "sql/catalog/txn/descriptor_changes.h"
@@ -79,7 +80,7 @@ Status RoutineWriter::CheckStoredValues(const Table& before, const Table& after)
            (old < 0 ? column.default_sql.has_value() : before.columns()[old].full_type() != column.full_type());
   };
   if (std::ranges::none_of(after.columns(), is_rewritten)) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, ddl_.lookup.ListTables(ddl_.context));
+  ASSIGN_OR_RETURN(const std::vector<TablePtr> tables, LatestTablesOfDatabase(ddl_));
   for (const TablePtr& table : tables) {
     for (const ColumnDescriptor& column : table->columns()) {
       if (table->is_view() || !UsesType(column.type, RowTypeOf(after.id()))) continue;

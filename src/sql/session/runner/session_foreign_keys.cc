@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
@@ -238,11 +239,15 @@ class ForeignKeyEnforcer::Round {
       is_set += NullTestOperand(column, ColumnById(*use.child, key.columns[i]).type) + " IS NOT NULL";
       match += of_parent + " = " + column + AsParent(use, i);
     }
-    FirstRow orphan;
-    RETURN_IF_ERROR(Run("SELECT " + columns + " FROM " + SqlOfOwnRows(*use.child) + " c WHERE (" + is_set +
+    const std::string sql = "SELECT " + columns + " FROM " + SqlOfOwnRows(*use.child) + " c WHERE (" + is_set +
                             ") AND NOT EXISTS (SELECT 1 FROM " + SqlOfOwnRows(*use.parent) + " p WHERE " + match +
-                            ") LIMIT 1",
-                        {}, {}, orphan));
+                            ") LIMIT 1";
+    FirstRow orphan;
+    const auto find = [&]() -> StatusOr<bool> {
+      RETURN_IF_ERROR(Run(sql, {}, {}, orphan));
+      return orphan.found;
+    };
+    RETURN_IF_ERROR(InLatestRows(find).status());
     return orphan.found ? MissingParent(use, orphan.values, state_.eval.format) : OkStatus();
   }
 
@@ -377,7 +382,8 @@ class ForeignKeyEnforcer::Round {
     return MissingParent(work.use, fault->key, state_.eval.format);
   }
 
-  // Whoever has written one of these keys has its row seen from now on, or sees ours.
+  // Whoever has checked one of these keys has its row seen from now on, or sees ours. A row that nobody has checked,
+  // because it precedes the constraint or was replicated, may be newer than the snapshot.
   Status CheckUnique(const ForeignKeyWork& work) {
     const Table& table = *work.use.child;
     const std::vector<uint32_t> columns = ColumnsOfKey(work.use);
@@ -394,23 +400,29 @@ class ForeignKeyEnforcer::Round {
       RETURN_IF_ERROR(Run(sql, query.parameters, query.types, found));
       return found.found;
     };
+    // The snapshot is read too, so that a rival that has gone since is a conflict, and SERIALIZABLE notes the read.
+    const auto has_two_now = [&](Changes changes) -> StatusOr<bool> {
+      ASSIGN_OR_RETURN(const bool is_seen, has_two(changes));
+      if (is_seen || txn_.isolation() == kv::IsolationLevel::kReadCommitted) return is_seen;
+      return InLatestRows([&] { return has_two(changes); });
+    };
     const Changes all(work.changes);
     for (size_t begin = 0; begin < all.size(); begin += kAtOnceMax) {
       const Changes some = all.subspan(begin, std::min(kAtOnceMax, all.size() - begin));
       MemoryAccount memory = state_.NewStatementMemory();
       ExecEnv env = runner_.MakeEnv({}, &txn_, memory);
       RETURN_IF_ERROR(LockKeys(state_.context, env, work.use, some));
-      ASSIGN_OR_RETURN(const bool any, has_two(some));
+      ASSIGN_OR_RETURN(const bool any, has_two_now(some));
       for (size_t i = 0; i < some.size(); ++i) {
         if (!any && !HasNull(some[i])) continue;  // the query of many keys matches no nulls (NULLS NOT DISTINCT)
-        ASSIGN_OR_RETURN(bool is_double, has_two(some.subspan(i, 1)));
+        ASSIGN_OR_RETURN(bool is_double, has_two_now(some.subspan(i, 1)));
         if (!is_double) continue;
         // Somebody may be about to take the other row away.
         const KeyQuery query = QueryOf(table, columns, types, some.subspan(i, 1), false);
         FirstRow locked;
         RETURN_IF_ERROR(Run("SELECT 1 FROM " + SqlOfOwnRows(table) + " t WHERE " + query.condition + " FOR SHARE",
                             query.parameters, query.types, locked));
-        ASSIGN_OR_RETURN(is_double, has_two(some.subspan(i, 1)));
+        ASSIGN_OR_RETURN(is_double, has_two_now(some.subspan(i, 1)));
         if (!is_double) continue;
         fault_ = some[i].number;
         return DuplicateKey(work.use, some[i].key, state_.eval.format);
@@ -498,11 +510,17 @@ class ForeignKeyEnforcer::Round {
   }
 
   StatusOr<bool> HaveLatestChildren(const ForeignKeyWork& work, Changes changes) {
+    return InLatestRows([&] { return HaveChildren(work, changes, ""); });
+  }
+
+  // A constraint holds for all committed rows, so no check may pass on the strength of a snapshot alone.
+  StatusOr<bool> InLatestRows(absl::FunctionRef<StatusOr<bool>()> find) {
+    if (txn_.isolation() == kv::IsolationLevel::kReadCommitted) return find();
     for (int attempt = 0;; ++attempt) {
       auto view = txn_.OpenLatestView(state_.context);
       if (!view.ok()) return ToSqlError(view.status());
       txn_.ExchangeView(*view);
-      StatusOr<bool> found = HaveChildren(work, changes, "");
+      StatusOr<bool> found = find();
       txn_.ExchangeView(*view);
       const bool again = IsRetryable(found.status()) && attempt < state_.shared.limits.retries_max;
       if (!again) return found;
