@@ -11,6 +11,9 @@
 namespace orrery::kv {
 namespace {
 
+// Intents that commit above their own timestamp are written a second time, which a bulk change cannot afford.
+constexpr uint64_t kRedatedRowsMax = 500;
+
 // The keys that the batch writes, sorted: all of them, however many (an InsertMany's as its span), so that the range
 // can see that the batch is the whole transaction.
 std::vector<Span> WrittenKeys(const std::vector<Request>& requests, const BatchHeader& header) {
@@ -279,6 +282,10 @@ Status TxnCoordinator::ReadWhereWritten(const runtime::Context& context) {
 
 Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
+  // As on the other paths, the commit must not appear in a snapshot that was taken before it.
+  if (isolation_ != IsolationLevel::kSerializable && rows_sent_ <= kRedatedRowsMax) {
+    if (const Timestamp now = env_.clock.Now(); now < deadline_) txn().meta.write_ts.Forward(now);
+  }
   RETURN_IF_ERROR(KeepChecks(context, Checks::kConfirm));
   request_.requests.clear();
   request_.requests.emplace_back(EndRequest());

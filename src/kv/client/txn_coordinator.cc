@@ -122,6 +122,7 @@ void TxnCoordinator::Reset() {
   state_ = State::kOpen;
   last_sequence_ = 0;
   replicated_sequence_ = 0;
+  rows_sent_ = 0;
   rewritten_.reset();
   savepoints_.Restart();
   write_sequences_.clear();
@@ -198,6 +199,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch, LockScope scope) {
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
     writes |= WritesRows(request);
+    rows_sent_ += WriteSizeOf(request).rows;
     if (env_.sender.global_spans().any() && LockOf(request) != LockStrength::kKeyShared &&
         env_.sender.global_spans().Contains(KeySpanOf(request, request_.header).start))
       request_.header.writes_global_tables = true;

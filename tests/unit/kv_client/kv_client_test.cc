@@ -754,6 +754,18 @@ TEST(SpanSetTest, NormalisedSpansHoldTheSameKeys) {
   }
 }
 
+TEST_F(KvClientTest, IntentsDoNotCommitBelowAnEarlierSnapshot) {
+  for (const IsolationLevel level : {IsolationLevel::kReadCommitted, IsolationLevel::kRepeatableRead}) {
+    ASSERT_TRUE(AutoCommit({{"a", "old"}}).ok());
+    auto writer = db_->Begin({.isolation = level});
+    ASSERT_TRUE(Put(*writer, "a", "new").ok());
+    ASSERT_GT(cluster_.intent_count(), 0u);
+    auto reader = db_->Begin({.isolation = IsolationLevel::kRepeatableRead});
+    ASSERT_TRUE(writer->Commit(context_).ok());
+    EXPECT_GT(writer->commit_timestamp(), reader->read_timestamp());
+  }
+}
+
 TEST(RangeCacheTest, HigherGenerationWins) {
   RangeCache cache;
   RangeDescriptor whole{.range = RangeId(1), .start = "a", .end = "z", .generation = RangeGeneration(1)};
