@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/buckets.h"
 #include "orrery/sql/catalog/exclusions.h"
@@ -78,6 +79,7 @@ class ExclusionCheck {
   }
 
   // The key of a conflicting row other than the one stored at `own`; empty if there is none. Precondition: Lock.
+  // `own` is empty for ON CONFLICT, which must not skip a row because of one that its snapshot lacks (40001).
   StatusOr<Key> FindConflict(const Key& key, std::string_view own) {
     for (std::string locked; !key.empty();) {
       ASSIGN_OR_RETURN(Rival rival, Search(key, own));
@@ -86,7 +88,9 @@ class ExclusionCheck {
       kv::Batch wait;
       wait.requests.emplace_back(
           kv::GetRequest{.key = rival.row, .lock = kv::LockStrength::kShared, .mode = kv::GetMode::kLockIfAbsent});
-      RETURN_IF_ERROR(SendKv(context_, env_, wait, &table_));
+      // SERIALIZABLE must note the read, and can move its snapshot up to a newer row.
+      const bool ignores_snapshot = !own.empty() && env_.txn->isolation() == kv::IsolationLevel::kRepeatableRead;
+      RETURN_IF_ERROR(ignores_snapshot ? ReadLatest(wait) : SendKv(context_, env_, wait, &table_));
       locked = std::move(rival.row);
     }
     return Key();
@@ -139,7 +143,8 @@ class ExclusionCheck {
       env.txn->ExchangeView(*view);
       Status status = SendKv(context_, env, batch, &table_);
       env.txn->ExchangeView(*view);
-      if (!IsRetryable(status) || attempt == kAttemptsMax) return status;
+      const auto* const retry = kv::GetError<kv::TxnRetryError>(status);
+      if (retry == nullptr || retry->aborted() || attempt == kAttemptsMax) return status;
     }
   }
 
