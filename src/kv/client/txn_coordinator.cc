@@ -122,6 +122,7 @@ void TxnCoordinator::Reset() {
   state_ = State::kOpen;
   last_sequence_ = 0;
   replicated_sequence_ = 0;
+  rows_sent_ = 0;
   rewritten_.reset();
   savepoints_.Restart();
   write_sequences_.clear();
@@ -198,6 +199,7 @@ void TxnCoordinator::TrackLocks(const Batch& batch, LockScope scope) {
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
     writes |= WritesRows(request);
+    rows_sent_ += WriteSizeOf(request).rows;
     if (env_.sender.global_spans().any() && LockOf(request) != LockStrength::kKeyShared &&
         env_.sender.global_spans().Contains(KeySpanOf(request, request_.header).start))
       request_.header.writes_global_tables = true;
@@ -476,6 +478,8 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
       std::vector<Request> scans;
       for (const Span& span : *covered) scans.emplace_back(ScanRequest{.span = span});
       if (!Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
+      // The caller knows the timestamp and may rely on it, even if it has read no key.
+      if (scans.empty()) txn_has_read_ = statement_has_read_ = true;
       return ConfirmResult(context);
     }
     const Status recovered = resends < kResendsMax ? Recover(context, covered.status()) : covered.status();
@@ -621,6 +625,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   if (heartbeat_) {
     runtime::MutexLock lock(heartbeat_->mutex);
     heartbeat_->txn.meta.epoch = txn().meta.epoch;
+    heartbeat_->is_ending = false;
   }
   return OkStatus();
 }
