@@ -385,7 +385,10 @@ Status TxnCoordinator::Send(const runtime::Context& context, Batch& batch) {
 Status TxnCoordinator::ConfirmResult(const runtime::Context& context) {
   if (!left_locks_ || !heartbeat_ || !HasMissedHeartbeats(*heartbeat_, env_.clock.Peek())) return OkStatus();
   ORRERY_PROBE(context.runtime(), "client: a result waits for a heartbeat");
-  return ConfirmLocks(context).ok() ? OkStatus() : CheckUsable();
+  if (ConfirmLocks(context).ok()) return OkStatus();
+  if (state_ == State::kOpen) state_ = State::kGaveUp;  // without a response, it may have been aborted as well
+  RETURN_IF_ERROR(context.Check());
+  return CheckUsable();
 }
 
 Status TxnCoordinator::FinishSend(const runtime::Context& context, Batch& batch, uint32_t first_sequence, Status status,

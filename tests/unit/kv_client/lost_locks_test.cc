@@ -97,5 +97,20 @@ TEST_F(LostLocksTest, AnAbortedTransactionReturnsNoResultAfterMissedHeartbeats) 
   }
 }
 
+TEST_F(LostLocksTest, AResultNeedsAResponseToTheHeartbeatThatConfirmsIt) {
+  const auto txn = LockDurably();
+  runtime_.Advance(2 * kAbandonedAfter);
+  cluster_.fate = [](const BatchRequest& request) {
+    const bool is_heartbeat = std::holds_alternative<HeartbeatTxnRequest>(request.requests[0]);
+    return is_heartbeat ? MiniCluster::Fate::kLoseRequest : MiniCluster::Fate::kDeliver;
+  };
+  Batch get;
+  get.Get(K("z"));
+  const Status status = txn->Run(context_, get);
+  EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << status.ToString();
+  cluster_.fate = nullptr;
+  EXPECT_FALSE(txn->Commit(context_).ok());
+}
+
 }  // namespace
 }  // namespace orrery::kv
