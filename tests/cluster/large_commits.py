@@ -20,7 +20,8 @@ def commit_after_reader(writer: Any, reader: Any, shape: tuple[int, int, int], a
     writer.query("CREATE TABLE t (id int PRIMARY KEY" + "".join(f", c{n} text" for n in range(columns)) + ")")
     writer.query("ALTER TABLE t SPLIT AT VALUES (0)")
     writer.query(f"BEGIN; INSERT INTO t (id) VALUES ({anchor}); TABLE t")
-    writer.query(f"INSERT INTO t SELECT n{', v' * columns} FROM generate_series(2, {rows + 1}) n, repeat('x', {size}) v")
+    source = f"generate_series(2, {rows + 1}) n, repeat('x', {size}) v"
+    writer.query(f"INSERT INTO t SELECT n{', v' * columns} FROM {source}")
     expect(reader, "SELECT count(*) FROM t WHERE id > 1", "0")
     writer.query(f"UPDATE t SET c0 = '' WHERE id = {anchor}; COMMIT")
     expect(reader, "SELECT sum(length(c0)) FROM t", str(rows * size))
