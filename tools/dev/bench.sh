@@ -15,14 +15,15 @@ done
 set -- "${arguments[@]}"
 case " $* " in "  " | *" --help "* | *" -h "*) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;; esac
 case ${profile[*]}${1:-} in --profilefailover) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;; esac
-case ${1:-} in
+# The script reports an unknown name.
+[ -f "$ROOT/tools/bench/names/$1.py" ] || exec /usr/bin/python3 "$script" "${profile[@]}" "$@"
+case $1 in
   sysbench) extra+=(sysbench) ;;
   cluster) extra+=(sysbench) targets+=(bench_relay) ;;
   instructions) extra+=(valgrind) ;;
   zones | regions) targets+=(bench_relay) ;;
   raft) extra+=(etcd-server) targets+=(bench_puts) ;;
   large) targets+=(slow_disk) ;;
-  bulk | queries | soak | overload | teams | repair | shortcuts) ;;
   schemas)
     if [ ! -d "$ROOT/build/pgvector" ] && command -v micromamba >/dev/null; then
       micromamba create -q -y -p "$ROOT/build/pgvector" -c conda-forge pgvector postgresql >&2
@@ -35,8 +36,6 @@ case ${1:-} in
     fi ;;
   redis) extra+=(redis-server redis-tools) ;;
   catalog) extra+=(python3-django python3-psycopg2 python3-sqlalchemy) ;;
-  oltp | tpcc | scale | cores | routines | apps | copy | index | tls | failover | idle | backup) ;;
-  *) exec /usr/bin/python3 "$script" "${profile[@]}" "$@" ;;
 esac
 ensure_packages "${HARNESS_PACKAGES[@]}" "${extra[@]}"
 if [ -z "${ORRERY_BIN:-}" ]; then
