@@ -32,7 +32,8 @@ class Container(LoneNode):
             (folder / file).write_text(text, encoding="utf-8")
         self.entrypoint = self.folder / "entrypoint.sh"
         text = (ROOT / "docker" / "entrypoint.sh").read_text(encoding="utf-8")
-        for path, own in (("/var/lib/orrery", ""), ("/dev/shm/orrery", ""), ("/var/lib/postgresql", "postgresql"),
+        # The test's folder can begin with /dev/shm/orrery, so that path is replaced first.
+        for path, own in (("/dev/shm/orrery", ""), ("/var/lib/orrery", ""), ("/var/lib/postgresql", "postgresql"),
                           ("/sys/fs/cgroup", "")):
             text = text.replace(f"={path}", f"={self.folder / own}")
         text = text.replace("/root/.aws", f"{self.folder}/root/.aws")
