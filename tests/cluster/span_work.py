@@ -122,6 +122,8 @@ def test(run):
     session.query("DROP INDEX first_index, first_online; DROP TABLE first")
     check_private_location(run, cluster, session, totals)
     if run.options.kills:
+        # The entries of the failed and dropped indexes may stay for a minute, and a backup includes them.
+        sizes["backup"] = sum(work_of(cluster, "backup", back_up("second")).values())
         for kind, job in jobs.items():
             for attempt in range(5):  # a short share may be complete before the signal arrives
                 session.query("ALTER TABLE t SCATTER")
