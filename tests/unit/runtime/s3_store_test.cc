@@ -83,6 +83,13 @@ std::string Answer(const std::string& status, const std::string& body = "", cons
   return "HTTP/1.1 " + status + "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n" + headers + "\r\n" + body;
 }
 
+std::string Stored() { return Answer("200 OK", "", "ETag: t\r\n"); }
+
+std::string Listing(const std::string& key, int size = 1) {
+  return Answer("200 OK", "<ListBucketResult><Contents><Key>" + key + "</Key><Size>" + std::to_string(size) +
+                              "</Size></Contents></ListBucketResult>");
+}
+
 class S3StoreTest : public testing::Test {
  protected:
   std::unique_ptr<ObjectStore> Open(const std::string& url) {
@@ -93,8 +100,7 @@ class S3StoreTest : public testing::Test {
 };
 
 TEST_F(S3StoreTest, WhatMayPassIsTriedAgain) {
-  ScriptedServer server(context_,
-                        {Answer("503 Slow Down"), "", Answer("500 Oh"), Answer("429 Too Many"), Answer("200 OK")});
+  ScriptedServer server(context_, {Answer("503 Slow Down"), "", Answer("500 Oh"), Answer("429 Too Many"), Stored()});
   const Status status = Open(server.url())->Put(context_.WithTimeout(60s), "a b", "THE END");
   EXPECT_TRUE(status.ok()) << status.ToString();
   server.Stop();
@@ -116,8 +122,8 @@ TEST_F(S3StoreTest, ARejectionDoesNotHideAnUnansweredAttempt) {
 
 TEST_F(S3StoreTest, AnErrorInASuccessfulAnswerIsAnError) {
   const std::string failed = Answer("200 OK", " \n<?xml version=\"1.0\"?>\n<Error><Code>InternalError</Code></Error>");
-  ScriptedServer server(context_, {failed, Answer("200 OK", "<Error><Co"), Answer("200 OK"), failed,
-                                   Answer("200 OK", "whole"), Answer("200 OK", "<Error><Code>Odd</Code></Error>")});
+  ScriptedServer server(context_, {failed, Answer("200 OK", "<Error><Co"), Stored(), failed, Answer("200 OK", "whole"),
+                                   Answer("200 OK", "<Error><Code>Odd</Code></Error>")});
   const auto store = Open(server.url());
   EXPECT_TRUE(store->Put(context_, "a", "THE END").ok());
   EXPECT_EQ(store->Get(context_, "a").value(), "whole");
@@ -126,15 +132,11 @@ TEST_F(S3StoreTest, AnErrorInASuccessfulAnswerIsAnError) {
 
 TEST_F(S3StoreTest, A404WithoutACodeCountsOnlyIfAListingConfirmsIt) {
   const std::string no_route = Answer("404 Not Found", "404 page not found");
-  const auto listing = [](const std::string& key) {
-    return Answer("200 OK",
-                  "<ListBucketResult><Contents><Key>" + key + "</Key><Size>1</Size></Contents></ListBucketResult>");
-  };
-  ScriptedServer server(context_, {no_route, no_route, no_route, listing("prefix/a"), Answer("200 OK", "whole"),  //
-                                   no_route, listing("prefix/ab"),                                                //
+  ScriptedServer server(context_, {no_route, no_route, no_route, Listing("prefix/a"), Answer("200 OK", "whole"),  //
+                                   no_route, Listing("prefix/ab"),                                                //
                                    no_route, no_route, Answer("403 Forbidden"),                                   //
-                                   no_route, Answer("200 OK"),                                                    //
-                                   no_route, listing("prefix/a")});
+                                   no_route, Stored(),                                                            //
+                                   no_route, Listing("prefix/a")});
   const auto store = Open(server.url());
   const Context limited = context_.WithTimeout(60s);
   const StatusOr<std::string> present = store->Get(limited, "a");
@@ -147,19 +149,25 @@ TEST_F(S3StoreTest, A404WithoutACodeCountsOnlyIfAListingConfirmsIt) {
 
 TEST_F(S3StoreTest, AWebPageConfirmsNoChange) {
   const std::string page = Answer("200 OK", "<html>Back soon</html>");
-  ScriptedServer server(context_, {page, Answer("200 OK", "<Stored/>", "ETag: t\r\n"), page, Answer("204 No Content")});
+  const std::string tagged_page = Answer("200 OK", "<html>Back soon</html>", "ETag: t\r\n");
+  // A listing follows each doubtful answer to the PUT. Only the last shows the object with its seven bytes.
+  ScriptedServer server(context_, {page, page,                                             //
+                                   tagged_page, Listing("prefix/ab", 7),                   //
+                                   Answer("200 OK"), Listing("prefix/a", 1),               //
+                                   Answer("200 OK", "<Stored/>"), Listing("prefix/a", 7),  //
+                                   page, Answer("204 No Content")});
   const auto store = Open(server.url());
   EXPECT_TRUE(store->Put(context_.WithTimeout(60s), "a", "THE END").ok());
   EXPECT_TRUE(store->Delete(context_.WithTimeout(60s), "a").ok());
   server.Stop();
-  EXPECT_EQ(server.requests().size(), 4U);
+  EXPECT_EQ(server.requests().size(), 10U);
 }
 
 TEST_F(S3StoreTest, AnUploadIsCompleteWhenTheServiceSaysSo) {
   constexpr size_t kPartBytes = 32 << 20;
   std::string large(2 * kPartBytes, 'x');
   large.replace(kPartBytes - 7, 7, "THE END").replace(2 * kPartBytes - 7, 7, "THE END").append("THE END");
-  const std::string stored = Answer("200 OK", "", "ETag: t\r\n");
+  const std::string stored = Stored();
   const std::string result = "<CompleteMultipartUploadResult><ETag>t</ETag>";
   ScriptedServer server(context_,
                         {Answer("200 OK", "<UploadId>u</UploadId>"), stored, stored, stored, Answer("200 OK"),

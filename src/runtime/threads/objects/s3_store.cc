@@ -121,8 +121,7 @@ class S3Store final : public ObjectStore, public VersionedObjects {
     ASSIGN_OR_RETURN(HttpAnswer answer, Send(context, request, credentials, answer_bytes_max));
     // A service may begin a successful answer before it knows how the request ends.
     if (answer.status >= 200 && answer.status < 300 && !IsErrorDocument(answer.body)) {
-      const bool changes_object = request.method == "PUT" || request.method == "DELETE";
-      if (changes_object && answer.tag.empty() && !answer.body.empty())  // such as a proxy's maintenance page
+      if (!IsFromService(context, request, answer))
         return UnavailableError("the response does not come from an S3-compatible service");
       const bool completes_upload = request.method == "POST" && request.query.contains("uploadId");
       if (!completes_upload || ConfirmsUpload(answer.body)) return answer;
@@ -143,14 +142,30 @@ class S3Store final : public ObjectStore, public VersionedObjects {
   // Only a listing tells them apart.
   bool IsAbsent(const Context& context, const S3Request& failed) {
     if (failed.method == "PUT" || !failed.query.empty()) return false;
-    const std::string key = failed.path.substr(path_.size());
+    const StatusOr<std::optional<uint64_t>> size = ListedSize(context, failed);
+    return size.ok() && !*size;
+  }
+
+  // A proxy can answer a change with its maintenance page, or with nothing. The service confirms an object with an ETag
+  // and no body, so after any other answer a listing must show the object.
+  bool IsFromService(const Context& context, const S3Request& request, const HttpAnswer& answer) {
+    if (request.method != "PUT" && request.method != "DELETE") return true;
+    if (request.method == "DELETE" || !request.query.empty()) return !answer.tag.empty() || answer.body.empty();
+    if (!answer.tag.empty() && answer.body.empty()) return true;
+    const StatusOr<std::optional<uint64_t>> size = ListedSize(context, request);
+    return size.ok() && *size == request.body.size();
+  }
+
+  // Of the object that `about` names; none if it does not exist.
+  StatusOr<std::optional<uint64_t>> ListedSize(const Context& context, const S3Request& about) {
+    const std::string key = about.path.substr(path_.size());
     S3Request request{.method = "GET", .path = path_};
     request.query = {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", key}};
-    const auto answer = AskOnce(context, request, kTellingBytesMax);
-    if (!answer.ok()) return false;
-    const auto listing = ParseListing(answer->body);
-    if (!listing.ok()) return false;
-    return listing->objects.empty() ? listing->continuation.empty() : listing->objects.front().key != key;
+    ASSIGN_OR_RETURN(const HttpAnswer answer, AskOnce(context, request, kTellingBytesMax));
+    ASSIGN_OR_RETURN(const auto listing, ParseListing(answer.body));
+    if (listing.objects.empty() && !listing.continuation.empty()) return UnavailableError("the listing is incomplete");
+    const bool exists = !listing.objects.empty() && listing.objects.front().key == key;
+    return exists ? std::optional<uint64_t>(listing.objects.front().bytes) : std::nullopt;
   }
 
   StatusOr<HttpAnswer> Send(const Context& context, const S3Request& request, const S3Credentials& credentials,
