@@ -8,6 +8,7 @@
 #include "orrery/sql/catalog/partitions.h"
 #include "orrery/sql/types/collation.h"
 #include "orrery/sql/types/key_search.h"
+#include "sql/exec/key_space.h"
 #include "sql/exec/vectors/vector_keys.h"
 
 namespace orrery::sql {
@@ -194,6 +195,7 @@ StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<con
     has_null = has_null || value->is_null();
     AppendKeyPart(part, *value, key);
   }
+  RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
   const IndexDescriptor& d = index_.descriptor;
   if (d.unique && (!has_null || d.nulls_not_distinct)) return Form::kUnique;
   for (const Table::KeyPart& part : row_parts_) AppendKeyColumn(key, part.type, row[part.ordinal], part.direction);

@@ -18,6 +18,7 @@
 #include "orrery/sql/types/routine_caller.h"
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
+#include "sql/exec/key_space.h"
 
 namespace orrery::sql {
 
@@ -179,6 +180,10 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
     row[a.ordinal] = value.Owned();
   }
   RETURN_IF_ERROR(CheckSpaceToEncode(row));
+  size_t key_bytes = 0;
+  for (const Table::KeyPart& part : table_.key())
+    if (row[part.ordinal].kind() == Datum::Kind::kBytes) key_bytes += row[part.ordinal].as_bytes().size();
+  RETURN_IF_ERROR(CheckSpaceForKey(key_bytes));
   RETURN_IF_ERROR(CheckPolicies(expr, row, made));
   const RowOrigin origin = made == CheckKind::kInserted ? RowOrigin::kInserted : RowOrigin::kUpdated;
   for (uint32_t i = 0; i < row.size(); ++i) {
