@@ -4,13 +4,14 @@
 In `stores/4a05eb87.tar.xz`, the database `twin` was restored next to `shop`, and uses that one's types.
 """
 
+import struct
 import tarfile
 
 from harness import run as run_module, servers
 from harness.backup_node import BackupNode
 from harness.databases import check_dump, connect, dump, fails
 from harness.run import ROOT, check
-from harness.wire import ServerError
+from harness.wire import ServerError, message
 from harness.zones import expect
 
 MIGRATION = """
@@ -107,6 +108,21 @@ def foreign_types(one, two):
     check("layoffs" not in outcome and '"v"' not in outcome, f"the past shows another database's table: {outcome}")
 
 
+def sent_types(one, other_node, two):
+    """The OID of a table's row type works on every node, and errors do not name it in another database."""
+    one.query("CREATE TABLE sent (n int)")
+    row_type = int(one.value("SELECT reltype FROM pg_class WHERE relname = 'sent'"))
+    check(other_node.execute("SELECT $1::text", "(1)", types=[row_type]).rows[0][0] == "(1)", "a row as a parameter")
+    array = struct.pack("!iiIiiii", 1, 0, row_type, 1, 1, 4, 1)
+    two.send(message("P", b"\0SELECT $1::int[]\0\0\0")
+             + message("B", b"\0\0" + struct.pack("!hhhi", 1, 1, 1, len(array)) + array + b"\0\0") + message("S"))
+    try:
+        outcome = str(two.results())
+    except ServerError as error:
+        outcome = str(error)
+    check(outcome.startswith("42804") and "sent" not in outcome, f"an array of another database's type: {outcome}")
+
+
 def test(run):
     cluster = servers.Cluster(run, 3)
     cluster.up()
@@ -116,6 +132,7 @@ def test(run):
     one = connect(cluster, "one")
     open_migrations(cluster, admin, one, connect(cluster, "two", 2))
     changed_records(one, connect(cluster, "one", 2))
+    sent_types(one, connect(cluster, "one", 2), connect(cluster, "two", 2))
     foreign_types(one, connect(cluster, "two"))
     cluster.down()
     old_catalog(run)

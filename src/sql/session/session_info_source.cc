@@ -104,7 +104,8 @@ std::optional<std::string> SessionInfoSource::Setting(std::string_view name) con
 Status SessionInfoSource::CheckTypesAreOfDatabase(std::span<const Oid> types) const {
   if (transaction_.state() == SessionTransaction::State::kFailed) return OkStatus();  // the statement is refused
   for (const Oid type : types) {
-    if (FindUserType(type) == nullptr) continue;
+    // RegName loads a row type that this node has not used yet.
+    if (type < kFirstUserOid || (FindType(type) != nullptr && FindUserType(type) == nullptr)) continue;
     RETURN_IF_ERROR(names_.Refresh());
     catalog_.Get();
     if (RegName(oid::kRegtype, type)) continue;

@@ -128,7 +128,7 @@ StatusOr<Datum> ReceiveRow(const UserType& type, std::string_view in) {
     const auto size = int32_t(LoadInt32(in.substr(4)));
     in.remove_prefix(8);
     if (sent != field.type.oid) {
-      return mismatch("binary data has type " + std::to_string(sent) + " (" + std::string(TypeName(sent)) +
+      return mismatch("binary data has type " + std::to_string(sent) + " (" + NameOfSentType(sent) +
                       ") instead of expected " + std::to_string(field.type.oid) + " (" +
                       std::string(TypeName(field.type.oid)) + ") in record column " + std::to_string(fields.size()));
     }

@@ -8,6 +8,7 @@
 #include "orrery/sql/types/datum.h"
 #include "orrery/sql/types/eval_context.h"
 #include "orrery/sql/types/type.h"
+#include "orrery/sql/types/user_types.h"
 
 namespace orrery::sql {
 
@@ -28,5 +29,8 @@ bool DiffersOnWire(Oid type);
 void AppendWire(Oid type, const Datum& value, std::string& out);
 void AppendWireArray(const Datum& array, std::string& out);              // array.cc
 void AppendWireRecord(Oid type, const Datum& record, std::string& out);  // record.cc
+
+// For an OID in a client's data. It does not name a user's type, which may belong to another database.
+inline std::string NameOfSentType(Oid oid) { return FindUserType(oid) != nullptr ? "???" : std::string(TypeName(oid)); }
 
 }  // namespace orrery::sql

@@ -77,10 +77,10 @@ StatusOr<Array> Read(std::string_view bytes, Type wanted, ArrayForm form) {
   RETURN_IF_ERROR(CheckShape(dimensions, flags));
   if (!in.Int32(element)) return TooShort();
   if (wanted.oid != oid::kInvalid && Oid(element) != wanted.oid) {
-    return Status(Code::kInvalidArgument, "42804", "binary data has array element type " + std::to_string(Oid(element)) +
-                                                       " (" + std::string(TypeName(Oid(element))) + ") instead of expected " +
-                                                       std::to_string(wanted.oid) + " (" +
-                                                       std::string(TypeName(wanted.oid)) + ")");
+    return Status(Code::kInvalidArgument, "42804",
+                  "binary data has array element type " + std::to_string(Oid(element)) + " (" +
+                      NameOfSentType(Oid(element)) + ") instead of expected " + std::to_string(wanted.oid) + " (" +
+                      std::string(TypeName(wanted.oid)) + ")");
   }
   out.element = Oid(element);
   int64_t count = dimensions == 0 ? 0 : 1;
