@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/types/relation_names.h"
@@ -145,6 +146,7 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
   }
   // A separate transaction locks the descriptor, which keeps new users out until the others have left. It writes no new
   // version, with which the caller's own snapshot would conflict.
+  bool is_set = false;
   return scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
     return scope_.catalog().db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
       kv::Batch read;
@@ -157,7 +159,10 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
       const TablePtr table = MakeTable(std::move(descriptor), "");
       RETURN_IF_ERROR(check(*table));
       RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, pins_.user(), {.table = id}).status());
-      RETURN_IF_ERROR(scope_.catalog().sequences().Set(limited, *table, state));
+      // A retry after a lost lock only ends the old blocks. Others may already have drawn values after the new one.
+      if (!is_set) RETURN_IF_ERROR(scope_.catalog().sequences().Set(limited, *table, state));
+      if (!std::exchange(is_set, true) && ORRERY_BUGGIFY(limited.runtime(), "sequence: setval loses its lock"))
+        return kv::ToStatus(kv::KvError{.detail = kv::TxnRetryError{.reason = kv::RetryReason::kAbortedByPusher}});
       return txn.ConfirmLocks(limited).status();  // otherwise a node may have resumed its old block
     });
   });
