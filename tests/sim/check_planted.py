@@ -88,7 +88,8 @@ def check_list(server: str, bugs: list[Bug]) -> list[str]:
     for bug in bugs:
         if not bug.options:
             constant = "k" + bug.name.title().replace("-", "")
-            if not re.search(rf"::{constant}\b", (HERE.parents[1] / bug.rule).read_text(encoding="utf-8")):
+            text = (HERE.parents[1] / bug.rule).read_text(encoding="utf-8")
+            if not re.search(rf'::{constant}\b|"{bug.name}"', text):
                 problems.append(f"{bug.name}: {bug.rule} does not plant it")
     return problems
 

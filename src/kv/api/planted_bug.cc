@@ -98,6 +98,7 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kNeverRelays, "never-relays"},
     {PlantedBug::kRetakesLostLocks, "retakes-lost-locks"},
     {PlantedBug::kSkipsVoidDeletions, "skips-void-deletions"},
+    {PlantedBug::kKeepsOutdatedBasis, "keeps-outdated-basis"},
     {PlantedBug::kStaleGlobalReads, "stale-global-reads"},
     {PlantedBug::kTrustsLocalChecks, "trusts-local-checks"},
     {PlantedBug::kAnchorsOnValues, "anchors-on-values"},

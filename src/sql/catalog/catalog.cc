@@ -31,6 +31,7 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
       on_schema_change_(views.on_schema_change),
       provide_residence_(views.provide_residence),
       version_(options.version),
+      planted_(options.planted),
       leases_(runtime_, db, options),
       sequences_(runtime_, db, options),
       access_(runtime_, db, options.node),

@@ -101,6 +101,7 @@ class CatalogImpl final : public Catalog {
   bool has_built_in_rights() const { return version_ == nullptr || version_->IsActive(kv::Feature::kBuiltInRights); }
   // Whether all nodes tell of changed relations (relation_cache.h): they do from the release that has parallel commits.
   bool hears_of_relations() const { return version_ == nullptr || version_->IsActive(kv::Feature::kParallelCommits); }
+  kv::PlantedBug planted() const { return planted_; }
   // For work that no caller waits for by a context of his own.
   const runtime::Context& context() const { return scope_.context; }
   const std::vector<TablePtr>& virtual_tables(Dialect dialect) const { return virtual_[size_t(dialect)].tables; }
@@ -142,6 +143,7 @@ class CatalogImpl final : public Catalog {
   const std::function<void(bool)> on_schema_change_;
   const decltype(ServerViews::provide_residence) provide_residence_;
   const kv::ClusterVersion* const version_;  // null: as in CatalogOptions
+  const kv::PlantedBug planted_;
   LeaseManager leases_;
   SequenceRouter sequences_;
   AccessCache access_;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "orrery/base/assert.h"
+#include "orrery/kv/api/planted_bug.h"
 #include "orrery/sql/catalog/id_counter.h"
 #include "sql/catalog/ddl/ddl_dispatch.h"
 #include "sql/catalog/ddl/extension_ddl.h"
@@ -20,6 +21,10 @@ StatusOr<std::vector<CatalogReader::Comment>> CatalogTxnImpl::ListComments(const
 
 StatusOr<std::vector<CatalogReader::Dependency>> CatalogTxnImpl::ListDependencies(const runtime::Context& context) {
   return ReadDependencies(context, scope_);
+}
+
+ChangeBasis* CatalogTxnImpl::ExchangeBasis(ChangeBasis* basis) {
+  return scope_.catalog().planted() == kv::PlantedBug::kKeepsOutdatedBasis ? nullptr : scope_.ExchangeBasis(basis);
 }
 
 Status CatalogTxnImpl::RunDdl(const runtime::Context& context, const DdlCommand& command, DdlResult& result) {

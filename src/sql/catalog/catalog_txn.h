@@ -47,6 +47,7 @@ class CatalogTxnImpl final : public CatalogTxn, public RelationSource {
   void SetReusesRelations(bool reuses) override { lookup_.SetReusesRelations(reuses); }
   void SetLockTimeout(Duration timeout) override { scope_.SetLockTimeout(timeout); }
   DdlLocking ExchangeLocking(DdlLocking locking) override { return scope_.ExchangeLocking(locking); }
+  ChangeBasis* ExchangeBasis(ChangeBasis* basis) override;
   void SetLockOwner(LockOwner* owner) override { pins_.user().SetOwner(owner); }
   DescriptorId database() const override { return scope_.database(); }
   const TemporarySchema* temporary() const override { return scope_.temporary(); }

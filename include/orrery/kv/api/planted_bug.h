@@ -129,6 +129,8 @@ enum class PlantedBug : uint8_t {
   kStaleGlobalReads,   // I26: a write does not exclude its keys from the standing leases
   kTrustsLocalChecks,  // T48: a commit does not confirm the foreign key checks that took no lock
   kAnchorsOnValues,    // R17: the anchor of a transaction is a key of a strict table
+  // The catalog.
+  kKeepsOutdatedBasis,  // T50: a schema change acts on what it has read before it waited for a lock
 };
 
 struct PlantedBugName {

@@ -39,8 +39,9 @@ namespace orrery::sql {
 
 // A lease on one version of one table, held by this node. Opaque; kept by plans.
 class TableLease;
-class LockOwner;  // table_locks.h
-class OnlineDdl;  // online_ddl.h
+class ChangeBasis;  // change_basis.h
+class LockOwner;    // table_locks.h
+class OnlineDdl;    // online_ddl.h
 
 // The leases on all descendants of a table, which a transaction can pin in one step.
 struct LeaseGroup {
@@ -168,8 +169,9 @@ class CatalogTxn : public CatalogReader {
   // CREATE and ALTER EXTENSION: `change` makes of them what they are from now on. `new_id`: for one that is made.
   using ChangeExtensions = std::function<Status(std::vector<ExtensionDescriptor>& extensions, uint32_t new_id)>;
   virtual Status SetExtensions(const runtime::Context&, const ChangeExtensions&) { return UnsupportedError("extensions"); }
-  // Returns the previous value.
+  // These return the previous value.
   virtual DdlLocking ExchangeLocking(DdlLocking locking) { return locking; }
+  virtual ChangeBasis* ExchangeBasis(ChangeBasis*) { return nullptr; }
   // Call before the first lookup. The owner must outlive this.
   virtual void SetLockOwner(LockOwner*) {}
   // Null while older nodes are running, and for a view of the past.

@@ -41,6 +41,8 @@ class CatalogScope {
   void SetLockTimeout(Duration timeout) { lock_timeout_ = timeout; }
   const DdlLocking& locking() const { return locking_; }
   DdlLocking ExchangeLocking(DdlLocking locking) { return std::exchange(locking_, locking); }
+  ChangeBasis* basis() const { return basis_; }  // null outside a schema change that can be repeated
+  ChangeBasis* ExchangeBasis(ChangeBasis* basis) { return std::exchange(basis_, basis); }
   // Every statement calls these two, so they copy only what has changed.
   void SetSearchPath(const std::vector<std::string>& schemas) {
     if (search_path_ != schemas) search_path_ = schemas;
@@ -81,6 +83,7 @@ class CatalogScope {
   bool used_temporary_ = false;  // as in PostgreSQL, a rollback to a savepoint does not clear it
   Duration lock_timeout_{0};
   DdlLocking locking_;
+  ChangeBasis* basis_ = nullptr;
   mutable AccessPtr names_;  // null until it is set or first needed
 };
 

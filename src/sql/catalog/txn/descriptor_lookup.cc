@@ -19,6 +19,7 @@
 #include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/txn/basis_checks.h"
 
 namespace orrery::sql {
 
@@ -142,6 +143,12 @@ StatusOr<TableUse> DescriptorLookup::FindTable(const runtime::Context& context, 
 
 StatusOr<TableUse> DescriptorLookup::FindTableById(const runtime::Context& context, DescriptorId id,
                                                    TableLockMode mode) {
+  ASSIGN_OR_RETURN(TableUse use, UseById(context, id, mode));
+  if (use.table) NoteNameOf(scope_, *use.table);
+  return use;
+}
+
+StatusOr<TableUse> DescriptorLookup::UseById(const runtime::Context& context, DescriptorId id, TableLockMode mode) {
   if (std::optional<TablePtr> own = changes_.FindOwn(id)) return UseOwn(context, std::move(*own), mode);
   for (const auto& pin : pins_.user().pins()) {
     if (!pin.group && pin.lease->table->id() == id && pins_.user().TryPin(pin.lease, mode))
@@ -314,7 +321,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, D
       const bool waits = descriptor && descriptor->change && scope_.locking().waits_for_jobs;
       if (waits) RETURN_IF_ERROR(txn.RollbackTo(limited, unlocked, kv::SavepointUse::kClient));
       txn.ReleaseSavepoint(unlocked);
-      if (!waits) return OkStatus();
+      if (!waits) return CheckLockedDescriptor(limited, scope_, id, std::get<kv::GetResponse>(read.responses[0]));
       RETURN_IF_ERROR(pins_.AwaitJob(limited, id));
       txn.BeginStatement();
     }
@@ -323,6 +330,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, D
   std::string schema(schemas_.SchemaNameOf(descriptor->schema));
   TablePtr table = MakeTable(std::move(*descriptor), std::move(schema));
   changes_.NoteLoaded(table);
+  NoteNameOf(scope_, *table);
   scope_.NoteTemporaryUse(*table);
   return table;
 }
@@ -355,6 +363,12 @@ StatusOr<TablePtr> DescriptorLookup::LoadToLock(TableLockMode mode, absl::Functi
 }
 
 StatusOr<TablePtr> DescriptorLookup::LoadForChange(const runtime::Context& context, const TableName& name) {
+  ASSIGN_OR_RETURN(TablePtr table, LoadAlongPath(context, name));
+  RETURN_IF_ERROR(CheckMeaning(scope_, changes_, name, table));
+  return table;
+}
+
+StatusOr<TablePtr> DescriptorLookup::LoadAlongPath(const runtime::Context& context, const TableName& name) {
   if (!name.schema.empty()) {
     ASSIGN_OR_RETURN(const bool may_use, privileges_.MayUseSchema(context, name.schema));
     if (!may_use) return PermissionDenied("schema", name.schema);

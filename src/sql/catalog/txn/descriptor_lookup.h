@@ -75,6 +75,8 @@ class DescriptorLookup {
  private:
   // Applies the transaction's later changes to the last result of FindRelations. Null if that must be read again.
   RelationsPtr UpdatedRelations(const RelationScope& scope) const;
+  StatusOr<TableUse> UseById(const runtime::Context& context, DescriptorId id, TableLockMode mode);
+  StatusOr<TablePtr> LoadAlongPath(const runtime::Context& context, const TableName& name);
   StatusOr<TablePtr> LoadToLock(TableLockMode mode, absl::FunctionRef<StatusOr<TablePtr>()> load);
   StatusOr<TablePtr> LockLoaded(const runtime::Context& context, TablePtr table, RoleId role, Privileges any);
   StatusOr<TableUse> FindIn(const runtime::Context& context, std::string_view schema, std::string_view name,

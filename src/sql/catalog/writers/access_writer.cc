@@ -15,6 +15,7 @@
 #include "orrery/sql/types/user_types.h"
 #include "sql/catalog/dependencies/temporary_types.h"
 #include "sql/catalog/records.h"
+#include "sql/catalog/txn/basis_checks.h"
 #include "sql/catalog/writers/dependency_locks.h"
 #include "sql/catalog/writers/routine_writer.h"
 
@@ -78,7 +79,9 @@ Status AccessWriter::LockRecord(DescriptorId database) {
   ASSIGN_OR_RETURN(const CatalogSet cached, Find(scope));
   const uint64_t version =
       database == kAllDatabases ? cached.cluster->descriptor.version : cached.Of(database)->descriptor.version;
-  return version == locked.version ? OkStatus() : ddl_.scope.catalog().access().Refresh(ddl_.context, scope).status();
+  if (version != locked.version) RETURN_IF_ERROR(ddl_.scope.catalog().access().Refresh(ddl_.context, scope).status());
+  ASSIGN_OR_RETURN(const CatalogSet current, Find(scope));
+  return CheckLockedCatalog(ddl_.scope, database, current);
 }
 
 StatusOr<AccessPtr> AccessWriter::FindClusterForChange() {

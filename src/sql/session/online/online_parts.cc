@@ -13,7 +13,7 @@ Status OnlineParts::InTransaction(absl::FunctionRef<Status(OnlineDdl&, kv::Txn&)
     RETURN_IF_ERROR(names.Refresh());
     OnlineDdl* const ddl = catalog.Get().online();
     if (ddl == nullptr) return UnavailableError("this node has not yet learned the cluster's version");
-    RETURN_IF_ERROR(body(*ddl, txn));
+    RETURN_IF_ERROR(controller.WithCurrentCatalog(catalog.Get(), nullptr, [&] { return body(*ddl, txn); }));
     return controller.CommitStatement();
   });
   if (!status.ok()) controller.Rollback();

@@ -259,12 +259,10 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
           RETURN_IF_ERROR(ExplainChange(online_parts(), *explained, sink));
           return alone ? controller_.CommitStatement() : OkStatus();
         }
-        RETURN_IF_ERROR(DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
-          const auto change = [&] {
-            return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
-          };
-          return RemovesName(compiled.parsed->node) ? KeepingStandardBodies(change) : change();
-        }));
+        const auto run = [&] { return RunWithTriggers(compiled, parameters, sink, tag); };
+        // CREATE DATABASE locks the cluster's catalog only after its copy, and then makes its checks again.
+        const bool checks_again = CreatedDatabaseOf(node) != nullptr;
+        RETURN_IF_ERROR(checks_again ? run() : controller_.WithCurrentCatalog(catalog_.Get(), &sink, run));
         if (!alone) return OkStatus();
         RETURN_IF_ERROR(runner_.foreign_keys().SettleDeferred());  // of statements that triggers have run
         RETURN_IF_ERROR(controller_.CheckOnCommit());
@@ -276,6 +274,17 @@ StatusOr<Progress> SchemaChangeRunner::Run(const CompiledStatement& compiled, Co
       }));
   sink.CommandComplete(tag);
   return Progress::kDone;
+}
+
+Status SchemaChangeRunner::RunWithTriggers(const CompiledStatement& compiled, std::span<const Datum> parameters,
+                                           ResultSink& sink, std::string& tag) {
+  tag = compiled.command;
+  return DdlTriggers(state_, transaction_, roles_, catalog_).RunStatement(compiled, [&] {
+    const auto change = [&] {
+      return RunSchemaChange(*compiled.parsed, sink, tag, compiled.parameter_types, parameters);
+    };
+    return RemovesName(compiled.parsed->node) ? KeepingStandardBodies(change) : change();
+  });
 }
 
 // Older releases have stored bodies as text, and their nodes bind the text of every body.

@@ -58,6 +58,8 @@ class SchemaChangeRunner {
   OnlineParts online_parts() const;
 
  private:
+  Status RunWithTriggers(const CompiledStatement& compiled, std::span<const Datum> parameters, ResultSink& sink,
+                         std::string& tag);
   Status RunCreateDatabase(const ParsedStatement& written, ResultSink& sink);
   Status RunReplicationDdl(const ReplicationStatementPtr& statement, DdlResult& result);
   Status RunRoutineDdl(RoutineCommand command, DdlResult& result);

@@ -13,6 +13,7 @@
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/catalog.h"
+#include "orrery/sql/catalog/change_basis.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/parser/as_of.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -237,6 +238,30 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   }
 }
 
+// T50.
+Status TransactionController::WithCurrentCatalog(CatalogTxn& catalog, ResultSink* sink,
+                                                 absl::FunctionRef<Status()> change) {
+  kv::Txn& txn = transaction_.OpenTxn();
+  const uint64_t mark = sink ? sink->Mark() : 0;
+  const SessionSavepoint start = NewSavepoint("", kv::SavepointUse::kStatement);
+  for (int attempt = 0; attempt <= state_.shared.limits.retries_max; ++attempt) {
+    RETURN_IF_ERROR(names_.Refresh());
+    const ChangeBasis basis(catalog, roles_.known(), txn.read_timestamp());
+    Status status = change();
+    if (!basis.is_outdated() || IsRetryable(status)) {
+      txn.ReleaseSavepoint(start.kv);
+      return status;
+    }
+    RETURN_IF_ERROR(state_.context.Check());
+    if (sink) sink->Rewind(mark);  // a schema change sends only notices, and those that have left may come again
+    portal_set_.ClosePortalsSince(start);
+    RETURN_IF_ERROR(RollBackTo(state_.context, start, kv::SavepointUse::kStatement));
+    txn.BeginStatement();
+    state_.recorder.NoteRetry();
+  }
+  return ChangeBasis::Error();
+}
+
 Status TransactionController::CommitTransaction() {
   Status status;
   if (!transaction_.deferred.empty())
@@ -401,7 +426,8 @@ Status TransactionController::RunSavepoint(const ParsedTransaction& node) {
   return OkStatus();
 }
 
-Status TransactionController::RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint) {
+Status TransactionController::RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint,
+                                         kv::SavepointUse use) {
   if (transaction_.catalog && transaction_.catalog->change_count() > savepoint.catalog_changes) {
     roles_.ForgetOwn();
     names_.NextEpoch();
@@ -416,21 +442,24 @@ Status TransactionController::RollBackTo(const runtime::Context& context, const 
   state_.settings.RollbackTo(*savepoint.settings);
   state_.AdoptFormat();
   transaction_.read_only = savepoint.read_only;
-  return ToSqlError(transaction_.txn->RollbackTo(context, savepoint.kv, kv::SavepointUse::kClient));
+  return ToSqlError(transaction_.txn->RollbackTo(context, savepoint.kv, use));
+}
+
+SessionSavepoint TransactionController::NewSavepoint(std::string name, kv::SavepointUse use) {
+  return {.name = std::move(name),
+          .kv = transaction_.OpenTxn().CreateSavepoint(use),
+          .catalog_changes = transaction_.catalog ? transaction_.catalog->change_count() : 0,
+          .settings = state_.settings.CreateSavepoint(),
+          .number = ++transaction_.savepoint_count,
+          .read_only = transaction_.read_only,
+          .deferred = transaction_.deferred.savepoint(),
+          .advisory_locks = locks_.savepoint(),
+          .notifications = notifications_.savepoint(),
+          .key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0};
 }
 
 void TransactionController::PushSavepoint(std::string name) {
-  kv::Txn& txn = transaction_.OpenTxn();
-  transaction_.savepoints.push_back({.name = std::move(name),
-                                     .kv = txn.CreateSavepoint(kv::SavepointUse::kClient),
-                                     .catalog_changes = transaction_.catalog ? transaction_.catalog->change_count() : 0,
-                                     .settings = state_.settings.CreateSavepoint(),
-                                     .number = ++transaction_.savepoint_count,
-                                     .read_only = transaction_.read_only,
-                                     .deferred = transaction_.deferred.savepoint(),
-                                     .advisory_locks = locks_.savepoint(),
-                                     .notifications = notifications_.savepoint(),
-                                     .key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0});
+  transaction_.savepoints.push_back(NewSavepoint(std::move(name), kv::SavepointUse::kClient));
 }
 
 Status TransactionController::RollBackToSavepoint(size_t position) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
@@ -51,6 +52,9 @@ class TransactionController {
   // Runs `body` in the transaction. After a retryable error, restarts a single-statement transaction or a READ
   // COMMITTED statement, provided that `sink` has sent none of its output. Only for the outermost frame.
   Status WithRetries(Commit commit, ResultSink* sink, const std::function<Status(kv::Txn&)>& body);
+  // Runs a schema change in the open transaction, in any frame. Undoes and repeats it, with its locks kept, whenever it
+  // has locked something that is newer than its ChangeBasis. `catalog` is the transaction's.
+  Status WithCurrentCatalog(CatalogTxn& catalog, ResultSink* sink, absl::FunctionRef<Status()> change);
   // Runs deferred checks and commits. The transaction has ended on return, even after an error.
   Status CommitTransaction();
   void Rollback();
@@ -74,7 +78,9 @@ class TransactionController {
 
  private:
   Status RunSavepoint(const ParsedTransaction& node);
-  Status RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint);
+  SessionSavepoint NewSavepoint(std::string name, kv::SavepointUse use);
+  Status RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint,
+                    kv::SavepointUse use = kv::SavepointUse::kClient);
 
   SessionState& state_;
   CurrentTransaction& transaction_;
