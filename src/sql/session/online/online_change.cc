@@ -4,6 +4,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/residence.h"
+#include "orrery/sql/catalog/change_basis.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/table_collations.h"
 #include "orrery/sql/exec/vector_training.h"
@@ -25,7 +26,7 @@ class OnlineStatement {
     do {
       Status begun;
       do {  // in a new transaction, because a retried statement would keep the descriptor from the other job
-        begun = parts_.InTransaction([&](OnlineDdl& ddl, kv::Txn& txn) { return BeginNext(ddl, txn); });
+        begun = parts_.InTransaction([&](OnlineDdl& ddl, kv::Txn& txn) { return TryNext(ddl, txn); });
       } while (std::exchange(is_overtaken_, false));
       RETURN_IF_ERROR(begun);
       if (!is_online_) return false;
@@ -41,6 +42,15 @@ class OnlineStatement {
   }
 
  private:
+  // T50, with a basis of its own, so that an outdated run ends its transaction instead of keeping its locks.
+  Status TryNext(OnlineDdl& ddl, kv::Txn& txn) {
+    const ChangeBasis basis(parts_.catalog.Get(), parts_.roles.known(), txn.read_timestamp());
+    Status status = BeginNext(ddl, txn);
+    if (!basis.is_outdated()) return status;
+    is_overtaken_ = true;
+    return ChangeBasis::Error();
+  }
+
   // Writes the job of the next table together with the first state of its descriptor.
   Status BeginNext(OnlineDdl& ddl, kv::Txn& txn) {
     record_ = {};
