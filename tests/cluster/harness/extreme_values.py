@@ -104,9 +104,9 @@ LARGE_STATEMENTS = {
     "many bounds": "CREATE TEMP TABLE bounded (i int PRIMARY KEY); SELECT FROM bounded WHERE " + " AND ".join(
         f"i > {i}" for i in range(50000)),
     **{f"long key in {name}": f"CREATE TEMP TABLE keyed ({columns}); INSERT INTO keyed SELECT repeat('a,', 7000000); "
-                              f"{more}; DROP TABLE keyed" for name, columns, more in (
-        ("a primary key", "a text PRIMARY KEY", ""), ("a unique key", "a text UNIQUE", ""),
-        ("a new index", "a text", "CREATE INDEX ON keyed (upper(a))"))},
+                              f"{more}; DROP TABLE keyed"
+       for name, columns, more in (("a primary key", "a text PRIMARY KEY", ""), ("a unique key", "a text UNIQUE", ""),
+                                   ("a new index", "a text", "CREATE INDEX ON keyed (upper(a))"))},
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",
