@@ -50,6 +50,8 @@ FORMER_FAULTS = [
     (f"SELECT FROM live.r_us; {SWAP}", "ALTER DATABASE @ SET orrery.partition_regions = 'eu'"),
     ("ALTER TABLE live.t RENAME z TO w; ALTER TABLE live.t RENAME y TO z", "ALTER DOMAIN amount ADD CHECK (VALUE > 0)"),
     ("ALTER TABLE typed OF other", "ALTER TYPE pair ADD ATTRIBUTE b int CASCADE"),
+    (SWAP, "ALTER TABLE last SET SCHEMA stage"),
+    (SWAP, "CREATE TABLE stage.fresh (id int)"),
 ]
 MORE = [
     "GRANT SELECT ON ALL TABLES IN SCHEMA live TO bob",
@@ -57,7 +59,6 @@ MORE = [
     "REASSIGN OWNED BY ann TO cyd",
     "ALTER DATABASE @ CONNECTION LIMIT 50",
     "ALTER TABLE live.t RENAME TO u",
-    "ALTER TABLE last SET SCHEMA stage",
     "ALTER TABLE live.t ALTER y TYPE bigint, DROP z",
     "ALTER FUNCTION f SECURITY DEFINER",
     "DROP DOMAIN amount CASCADE",
@@ -108,12 +109,8 @@ def in_series(session: Session, statements: list[str]) -> tuple[list[str], set[s
     return outcomes, found
 
 
-def race(run: Run, sessions: list[Session], first: str, second: str) -> str:
-    """Returns a description of the fault, if there is one."""
+def outcome_behind(run: Run, sessions: list[Session], first: str, second: str) -> str:
     holder, waiter, observer = sessions
-    (first_alone, second_after), forward = in_series(observer, [first, second])
-    (second_alone, first_after), backward = in_series(observer, [second, first])
-    check(first_alone == "ok", f"{first} fails with {first_alone}")
     pid = waiter.value("SELECT pg_backend_pid()")
     waits = f"SELECT FROM pg_stat_activity WHERE pid = {pid} AND wait_event_type = 'Lock'"
     holder.query(f"BEGIN; {first}")
@@ -122,7 +119,16 @@ def race(run: Run, sessions: list[Session], first: str, second: str) -> str:
         run.wait_until(lambda: select.select([waiter.socket], [], [], 0.005)[0] or observer.rows(waits), 30,
                        f"{second} ends or waits", 0.01)
     holder.query("COMMIT")
-    result, found = outcome(waiter), facts(observer)
+    return outcome(waiter)
+
+
+def race(run: Run, sessions: list[Session], first: str, second: str) -> str:
+    """Returns a description of the fault, if there is one."""
+    observer = sessions[-1]
+    (first_alone, second_after), forward = in_series(observer, [first, second])
+    (second_alone, first_after), backward = in_series(observer, [second, first])
+    check(first_alone == "ok", f"{first} fails with {first_alone}")
+    result, found = outcome_behind(run, sessions, first, second), facts(observer)
     # A statement may fail with any error if it then has no effect.
     allowed = [(second_after, forward), *([(second_alone, backward)] if first_after == "ok" else [])]
     if any((result == "ok") == (wanted == "ok") and found == state for wanted, state in allowed):
@@ -140,6 +146,13 @@ def race_in_copy(run: Run, cluster: Any, admin: Session, name: str, pair: tuple[
     if not fault:
         admin.query(f"DROP DATABASE {name} WITH (FORCE)")
     return fault
+
+
+def initial_schema_is_held(run: Run, cluster: Any) -> None:
+    """Unlike its copies, the schema `public` of a new cluster has no record until its first use."""
+    sessions = [cluster.session(node, 60) for node in (1, 2, 3)]
+    result = outcome_behind(run, sessions, "DROP SCHEMA public CASCADE", "CREATE TABLE public.orphan (id int)")
+    check(result == "3F000", f"a table is created in a dropped schema: {result}")
 
 
 def no_grant_is_lost(cluster: Any) -> None:
@@ -167,6 +180,7 @@ def test(run: Run) -> None:
     if run.options.planted:
         check(race_in_copy(run, cluster, admin, "planted", FORMER_FAULTS[0]), "the planted bug is not found")
         return
+    initial_schema_is_held(run, cluster)
     others = [pair for pair in itertools.product(FIRST, SECOND) if pair not in FORMER_FAULTS]
     pairs = FORMER_FAULTS + (others if LONG else run.random.sample(others, SAMPLE))
     faults = [race_in_copy(run, cluster, admin, f"race{number}", pair) for number, pair in enumerate(pairs)]

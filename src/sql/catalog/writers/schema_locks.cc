@@ -7,6 +7,7 @@
 
 #include "orrery/base/wire.h"
 #include "orrery/kv/client/database.h"
+#include "orrery/sql/catalog/change_basis.h"
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/schemas.h"
 #include "sql/catalog/ddl_errors.h"
@@ -35,7 +36,8 @@ StatusOr<std::string> SchemaLocks::SchemaForCreation(std::string_view schema) {
 Status SchemaLocks::HoldSchema(DescriptorId id) {
   const SchemaDescriptor* const schema = ddl_.schemas.Names().FindSchema(id);
   if (schema == nullptr || !ddl_.scope.catalog().has_names()) return OkStatus();
-  const std::string key = NamespaceKey(schema->database, schema->name);
+  const std::string name = schema->name;
+  const std::string key = NamespaceKey(schema->database, name);
   kv::Batch read;
   read.Get(key, kv::LockStrength::kShared, kv::LockDurability::kReplicated);
   RETURN_IF_ERROR(ddl_.scope.WaitForLocks(
@@ -44,7 +46,12 @@ Status SchemaLocks::HoldSchema(DescriptorId id) {
   NamespaceRecord record;
   if (found) RETURN_IF_ERROR(wire::Decode(*found, record));
   if (record.id == id) return OkStatus();
-  if (found || !IsFirstPublic(id)) return NoSuchSchema(schema->name);
+  // T50: the schema may have been renamed or dropped during the wait, and another may have taken its name.
+  ASSIGN_OR_RETURN(const AccessPtr latest, ddl_.schemas.FindLatestAccess(ddl_.context));
+  const SchemaDescriptor* const present = latest->FindSchema(id);
+  if (present == nullptr || present->name != name)
+    return ddl_.scope.basis() != nullptr ? ddl_.scope.basis()->Outdate() : NoSuchSchema(name);
+  if (found || !IsFirstPublic(id)) return NoSuchSchema(name);
   kv::Batch write;  // the initial `public` schemas have no record at first
   write.Put(key, wire::Encode(NamespaceRecord{id, {}}));
   return ddl_.scope.txn()->Run(ddl_.context, write);

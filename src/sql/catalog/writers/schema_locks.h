@@ -20,7 +20,7 @@ class SchemaLocks {
 
   // Chooses the schema of a new object and holds it. 3F000, 42501.
   StatusOr<std::string> SchemaForCreation(std::string_view schema);
-  // Takes the shared lock. 3F000 if the schema was dropped meanwhile.
+  // Takes the shared lock. If the schema was dropped or renamed meanwhile, the statement starts again (T50).
   Status HoldSchema(DescriptorId id);
   // Takes the exclusive locks. 3F000 if a schema was dropped meanwhile.
   Status LockSchemas(const std::vector<const SchemaDescriptor*>& schemas);
