@@ -2,8 +2,12 @@
 
 # mypy: allow-untyped-calls
 
+import contextlib
+import os
 import subprocess
 from typing import Any
+
+NICENESS = -15
 
 
 class Relay:
@@ -16,7 +20,11 @@ class Relay:
         words = [run.bin / "bench_relay", *routes, "--delay-us", delay_us, "--run", run.folder, "--regions"]
         # It ends with the run, as all that names its folder does.
         self.process = subprocess.Popen([str(word) for word in words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        text=True)
+                                        text=True, start_new_session=True)
+        # One thread is the network of all nodes. With only a thread's share of a busy machine, it delays every message
+        # by seconds. A session has its own share under Linux's autogroups; a higher priority needs a privilege.
+        with contextlib.suppress(PermissionError):
+            os.setpriority(os.PRIO_PROCESS, self.process.pid, NICENESS)
         assert self.process.stdout is not None
         if self.process.stdout.readline() != "ready\n":
             raise OSError("bench_relay does not start")
