@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A schema change that waits for another one has the outcome of a serial order of the two.
+"""A statement that waits for a schema change has the outcome of a serial order of the two.
 
 The oracle is the same pair in one transaction that is rolled back. The short form tries the pairs that have failed
 before, and a sample of the others.
@@ -52,20 +52,23 @@ FORMER_FAULTS = [
     ("ALTER TABLE typed OF other", "ALTER TYPE pair ADD ATTRIBUTE b int CASCADE"),
     (SWAP, "ALTER TABLE last SET SCHEMA stage"),
     (SWAP, "CREATE TABLE stage.fresh (id int)"),
+    (f"SELECT FROM live.t; {SWAP}", "ALTER TABLE live.t RENAME TO u"),
+    (f"SELECT FROM live.t; {SWAP}", "DROP TABLE live.t"),
+    (f"TRUNCATE live.t; {SWAP}", "INSERT INTO live.t VALUES (2)"),
+    ("DROP SCHEMA live CASCADE; ALTER SCHEMA stage RENAME TO live", "INSERT INTO live.t VALUES (2)"),
 ]
 MORE = [
     "GRANT SELECT ON ALL TABLES IN SCHEMA live TO bob",
     "ALTER DEFAULT PRIVILEGES IN SCHEMA live GRANT SELECT ON TABLES TO bob",
     "REASSIGN OWNED BY ann TO cyd",
     "ALTER DATABASE @ CONNECTION LIMIT 50",
-    "ALTER TABLE live.t RENAME TO u",
     "ALTER TABLE live.t ALTER y TYPE bigint, DROP z",
     "ALTER FUNCTION f SECURITY DEFINER",
     "DROP DOMAIN amount CASCADE",
-    "DROP TABLE live.t",
     "TRUNCATE live.t",
 ]
 FIRST, SECOND = (list(dict.fromkeys([*column, *MORE])) for column in zip(*FORMER_FAULTS))
+FIRST += ["ALTER TABLE last SET SCHEMA stage", "ALTER TABLE live.t RENAME TO u", "DROP TABLE live.t"]
 FACTS = """
     SELECT concat_ws(' ', nspname, nspowner::regrole, nspacl) FROM pg_namespace WHERE oid > 16383
     UNION ALL SELECT concat_ws(' ', oid::regclass, relowner::regrole, relacl, reloftype::regtype)
@@ -193,4 +196,4 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--planted", action="store_true", help="only check that the planted bug is found")
 
 
-run_module.main(test, "ddl_races", 900, add_options=add_options)
+run_module.main(test, "ddl_races", 2400 if LONG else 600, add_options=add_options)

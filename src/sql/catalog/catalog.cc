@@ -53,6 +53,9 @@ CatalogImpl::CatalogImpl(const runtime::Context& context, kv::Database& db, Cata
       if (const SchemaDescriptor* const schema = Access(all.cluster, catalog).FindSchema(id)) return schema->name;
     return std::string();
   });
+  leases_.set_refresh_names([this](const runtime::Context& c, DescriptorId database) {
+    return database == kAllDatabases ? OkStatus() : access_.Refresh(c, database).status();
+  });
 }
 
 CatalogImpl::~CatalogImpl() { Stop(); }

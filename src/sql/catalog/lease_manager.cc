@@ -129,6 +129,7 @@ StatusOr<TableLeasePtr> LeaseManager::Acquire(const runtime::Context& context, T
     RETURN_IF_ERROR(EnsureNodeLease(context));
     if (TableLeasePtr lease = FindPinned(user, wanted)) return lease;
     ASSIGN_OR_RETURN(const DescriptorId id, Resolve(context, wanted));
+    if (!id) RETURN_IF_ERROR(refresh_names_(context, wanted.database));
     if (!id || id == gone) return TableLeasePtr();
     ASSIGN_OR_RETURN(const std::optional<TableLeasePtr> lease, TakeHold(context, user, id, wanted));
     if (lease && *lease) return *lease;
@@ -232,6 +233,7 @@ StatusOr<std::optional<TableLeasePtr>> LeaseManager::TakeHold(const runtime::Con
   const Gates closed = user.GatesTo(id, wanted.mode) & before.state->closed.load();
   ASSIGN_OR_RETURN(const Gates open, PassGates(context, user, id, wanted.mode, closed));
   ASSIGN_OR_RETURN(Checked checked, ReadDescriptor(context, id, open));
+  if ((closed & ~kVersionGate) != 0) RETURN_IF_ERROR(refresh_names_(context, wanted.database));
   const std::optional<TableDescriptor>& found = checked.descriptor;
   TableLeasePtr lease = before.current;
   if (!found || found->state == DescriptorState::kDropped || found->name != wanted.name ||

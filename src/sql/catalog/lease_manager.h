@@ -32,6 +32,7 @@ class LeaseManager {
     std::string_view schema_name;
     std::string_view name;
     TableLockMode mode = TableLockMode::kAccessShare;
+    DescriptorId database = kAllDatabases;  // in which `schema_name` was looked up, if it was
   };
   // Pins the current version of the table for `user`, after waiting for conflicting locks. Null: there is no such table.
   StatusOr<TableLeasePtr> Acquire(const runtime::Context& context, TableUser& user, const Wanted& wanted);
@@ -55,6 +56,10 @@ class LeaseManager {
   // Tells a schema's present name. Set before the first use.
   using NameOfSchema = std::function<StatusOr<std::string>(const runtime::Context&, DescriptorId)>;
   void set_name_of_schema(NameOfSchema name) { name_of_schema_ = std::move(name); }
+  // Reads a database's catalog again. A transaction releases its table locks before it announces that it has renamed
+  // a schema, so this is called before a gate is opened or a table reported missing. Set before the first use.
+  using RefreshNames = std::function<Status(const runtime::Context&, DescriptorId)>;
+  void set_refresh_names(RefreshNames refresh) { refresh_names_ = std::move(refresh); }
 
   // Sends the request to every node that holds the table, this one too, until each has answered or lost its lease.
   // The pins of `user` do not count. Returns a timestamp by which the awaited transactions had ended.
@@ -113,6 +118,7 @@ class LeaseManager {
   const CatalogOptions options_;
   std::function<void(const runtime::Context&, const Table&)> on_released_;
   NameOfSchema name_of_schema_;
+  RefreshNames refresh_names_;
   std::atomic<uint64_t> generation_{1};
   std::atomic<int64_t> expiration_wall_ns_{0};
   TableUsers users_;

@@ -42,6 +42,18 @@ bool HasCreated(const DescriptorChanges& changes, const Table& relation) {
   });
 }
 
+// A transaction releases its locks before it announces its changes of the catalog, so the cache may not have them yet.
+StatusOr<AccessPtr> LatestNames(const runtime::Context& context, const CatalogScope& scope) {
+  RETURN_IF_ERROR(scope.catalog().access().Refresh(context, scope.database()).status());
+  return scope.catalog().FindAccessIn(context, scope.database());
+}
+
+// The next run starts from the names that were committed together with the descriptor.
+Status OutdateByDescriptor(const runtime::Context& context, const CatalogScope& scope) {
+  RETURN_IF_ERROR(LatestNames(context, scope).status());
+  return scope.basis()->Outdate();
+}
+
 }  // namespace
 
 Status CheckLockedCatalog(const CatalogScope& scope, DescriptorId database, const CatalogSet& locked) {
@@ -59,7 +71,7 @@ Status CheckLockedDescriptor(const runtime::Context& context, const CatalogScope
                              const kv::GetResponse& locked) {
   ChangeBasis* const basis = scope.basis();
   if (basis == nullptr) return OkStatus();
-  if (!locked.newer.IsZero()) return basis->Outdate();
+  if (!locked.newer.IsZero()) return OutdateByDescriptor(context, scope);
   if (scope.txn()->read_timestamp() <= basis->snapshot()) return OkStatus();
   // The snapshot has moved, as it does after each wait, so the response cannot tell what is newer than the basis.
   ASSIGN_OR_RETURN(const std::optional<std::string> before, DescriptorAt(context, scope, relation, basis->snapshot()));
@@ -67,7 +79,18 @@ Status CheckLockedDescriptor(const runtime::Context& context, const CatalogScope
   // The locked value can be the transaction's own, because ACCESS EXCLUSIVE mode writes the descriptor.
   ASSIGN_OR_RETURN(const std::optional<std::string> committed,
                    DescriptorAt(context, scope, relation, scope.txn()->read_timestamp()));
-  return before == committed ? OkStatus() : basis->Outdate();
+  return before == committed ? OkStatus() : OutdateByDescriptor(context, scope);
+}
+
+Status CheckSchemaName(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
+                       DescriptorId schema) {
+  ChangeBasis* const basis = scope.basis();
+  if (basis == nullptr || changes.OwnCatalogs().databases.contains(scope.database())) return OkStatus();
+  const SchemaDescriptor* const seen = basis->access().FindSchema(schema);
+  if (seen == nullptr) return OkStatus();  // it is temporary, or of another database
+  ASSIGN_OR_RETURN(const AccessPtr latest, LatestNames(context, scope));
+  const SchemaDescriptor* const present = latest->FindSchema(schema);
+  return present != nullptr && present->name == seen->name ? OkStatus() : basis->Outdate();
 }
 
 void NoteNameOf(const CatalogScope& scope, const Table& relation) {

@@ -20,6 +20,11 @@ Status CheckLockedCatalog(const CatalogScope& scope, DescriptorId database, cons
 Status CheckLockedDescriptor(const runtime::Context& context, const CatalogScope& scope, DescriptorId relation,
                              const kv::GetResponse& locked);
 
+// Checks that a schema still has its name, once a relation in it has been locked or found missing. The transaction
+// that held or dropped the relation may have renamed or dropped the schema as well.
+Status CheckSchemaName(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
+                       DescriptorId schema);
+
 // Records the qualified name of a relation that was found by its ID, because generated SQL may use that name.
 void NoteNameOf(const CatalogScope& scope, const Table& relation);
 

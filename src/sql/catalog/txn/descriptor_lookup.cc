@@ -90,7 +90,7 @@ StatusOr<TableUse> DescriptorLookup::FindIn(const runtime::Context& context, std
     if (!table || !table->is_sequence()) return TableUse{.table = std::move(table)};
     mode = TableLockMode::kAccessShare;
   }
-  const LeaseManager::Wanted wanted{id, schema, name, mode};
+  const LeaseManager::Wanted wanted{id, schema, name, mode, scope_.database()};
   const size_t pinned = pins_.user().pins().size();
   TableLeasePtr lease;
   const auto is_it = [&](const TablePtr& t) { return t->descriptor.schema == id && t->name() == name; };
@@ -297,6 +297,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadFrom(const runtime::Context& context, s
   if (changes_.OwnChange(schema_id, name, own)) return own;
   if (TablePtr locked = changes_.FindLocked(schema_id, name)) return locked;
   ASSIGN_OR_RETURN(const NamespaceRecord record, FindRelation(context, schema, name));
+  if (!record.id && !IsSystemSchema(schema_id)) RETURN_IF_ERROR(CheckSchemaName(context, scope_, changes_, schema_id));
   if (!record.id || record.table) return TablePtr();
   ASSIGN_OR_RETURN(const TablePtr table, LoadById(context, record.id));
   if (!table || table->name() != name || table->descriptor.schema != schema_id) return TablePtr();

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/kv/api/errors.h"
+#include "sql/catalog/txn/basis_checks.h"
 #include "sql/catalog/txn/descriptor_changes.h"
 
 namespace orrery::sql {
@@ -99,8 +100,9 @@ Status DescriptorChanges::Lock(const runtime::Context& context, const Table& tab
   }));
   doubtful_.pop_back();
   locks_.push_back(lock);
-  if (!own) locked_.push_back(std::make_shared<const Table>(table));
-  return OkStatus();
+  if (own) return OkStatus();
+  locked_.push_back(std::make_shared<const Table>(table));
+  return CheckSchemaName(context, scope_, *this, table.descriptor.schema);
 }
 
 Status DescriptorChanges::AnnounceVersion(const runtime::Context& context, const Table& table) {

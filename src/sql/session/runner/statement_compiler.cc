@@ -243,9 +243,12 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   options.variables = state_.frames.top().variables();
   options.routine_uses = &compiled->routines;
   compiled->routines.routines = options.functions.additions().routines;
+  const AccessPtr names = roles_.known();
   const HeapGrowth growth;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
-  if (!bound.ok() && HasNewExtensions(bound.status())) return CompileHere(std::move(parsed), text, declared, resolved);
+  ASSIGN_OR_RETURN(const bool is_outdated, HaveSchemasMoved(*names, bound));
+  if (is_outdated || (!bound.ok() && HasNewExtensions(bound.status())))
+    return CompileHere(std::move(parsed), text, declared, resolved);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
   RETURN_IF_ERROR(SetParameters(state_.context, options, *shared_bound, *compiled));
@@ -283,11 +286,16 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
     if (std::holds_alternative<BoundExplain>(shared_bound->node)) compiled->result = {TextColumn("QUERY PLAN")};
     if (std::holds_alternative<BoundCopy>(shared_bound->node)) compiled->result.clear();
   }
-  const bool is_of_now =
-      !(transaction_.catalog && transaction_.catalog->has_changes()) && transaction_.read_at.IsZero();
-  if (is_plan && compiled->cacheable && is_of_now && options.variables == nullptr)
-    KeepPlan(KeyOf(text, declared), compiled);
+  if (is_plan && compiled->cacheable && options.variables == nullptr) KeepIfCurrent(text, declared, compiled);
   return CompiledStatementPtr(compiled);
+}
+
+// Other sessions can use a plan only if it was bound with the names that are committed now.
+void StatementCompiler::KeepIfCurrent(std::string_view text, std::span<const Oid> declared,
+                                      const CompiledStatementPtr& compiled) {
+  if ((transaction_.catalog && transaction_.catalog->has_changes()) || !transaction_.read_at.IsZero()) return;
+  const PlanKey key = KeyOf(text, declared);  // which refreshes the names
+  if (names_.IsCurrent(compiled->names)) KeepPlan(key, compiled);
 }
 
 Status StatementCompiler::PlanRules(CompiledStatement& compiled) {
@@ -543,6 +551,24 @@ bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) con
     if (use->group) use->group->statistics_valid_at = latest;
   }
   return true;
+}
+
+// T50: binding may have waited for the table lock of a transaction that has since renamed or dropped the schema.
+StatusOr<bool> StatementCompiler::HaveSchemasMoved(const Access& before, const StatusOr<BoundStatement>& bound) {
+  const bool is_of_now = transaction_.read_at.IsZero() && !transaction_.is_cut_off();
+  if (!transaction_.catalog || !is_of_now || state_.shared.services.catalog.IsCurrent(before)) return false;
+  if (bound.ok() ? bound->uses.empty() : bound.status().sqlstate() != "42P01" && bound.status().sqlstate() != "42703")
+    return false;
+  ASSIGN_OR_RETURN(const AccessPtr now, transaction_.catalog->FindAccess(state_.context));
+  if (now->HashOfSchemas(names_.database()) == before.HashOfSchemas(names_.database())) return false;
+  const auto has_moved = [&](DescriptorId schema) {
+    const SchemaDescriptor* const former = before.FindSchema(schema);
+    const SchemaDescriptor* const present = now->FindSchema(schema);
+    return former != nullptr && (present == nullptr || present->name != former->name);
+  };
+  if (!bound.ok()) return std::ranges::any_of(before.schemas(), has_moved, &SchemaDescriptor::schema);
+  return std::ranges::any_of(bound->uses,
+                             [&](const TableUse& use) { return use.table && has_moved(use.table->descriptor.schema); });
 }
 
 // A function or operator was not found: another session may have created its extension.

@@ -85,8 +85,10 @@ class StatementCompiler {
   StatusOr<PhysicalPlanPtr> Plan(const BoundStatement& bound, std::string_view text, std::span<const Datum> parameters);
   bool IsUsable(const CompiledStatement& compiled);
   bool IsPlannedByLatest(const CompiledStatement& compiled) const;
+  StatusOr<bool> HaveSchemasMoved(const Access& before, const StatusOr<BoundStatement>& bound);
   bool HasNewExtensions(const Status& error);
   std::vector<ResultColumn> UtilityColumns(const ParsedNode& node) const;
+  void KeepIfCurrent(std::string_view text, std::span<const Oid> declared, const CompiledStatementPtr& compiled);
   PlanKey KeyOfRole(PlanKey key) const;
   void KeepPlan(const PlanKey& key, const CompiledStatementPtr& compiled);
 
