@@ -3,15 +3,18 @@
 show the right total (T42)."""
 
 import concurrent.futures
+import itertools
 import random
 import re
 import threading
+import time
 
 from harness import run as run_module, servers
 from harness.run import check
 from harness.wire import ServerError
 
 ACCOUNTS, BALANCE = 3000, 100
+SURVEY_SECONDS_MAX = 0.5  # the maximum clock offset
 ALL = "SELECT balance, repeat('x', 600) FROM accounts"  # more than a node withholds in order to restart
 LOOP = """DECLARE r record; total int := 0; BEGIN RAISE NOTICE 'begun';
     FOR r IN SELECT * FROM accounts LOOP
@@ -54,10 +57,26 @@ def read_all(run, cluster, node):
             check(total == ACCOUNTS * BALANCE, f"{statements} has a total of {total}")
 
 
+def later_commits_stay_hidden(cluster):
+    """A snapshot on a node whose clock is ahead lies below what the other nodes commit afterwards."""
+    sessions = [cluster.session(node) for node in cluster.nodes]
+    sessions[0].query("CREATE TABLE marks (id int PRIMARY KEY, n int); INSERT INTO marks VALUES (1, 0)")
+    for reader, writer in [*itertools.permutations(sessions, 2)] * 25:
+        begun = time.monotonic()
+        reader.query("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()")
+        has_reached_all = time.monotonic() - begun < SURVEY_SECONDS_MAX
+        written = writer.value("UPDATE marks SET n = n + 1 WHERE id = 1 RETURNING n")
+        seen = reader.value("SELECT n FROM marks WHERE id = 1")
+        check(int(seen) == int(written) - 1 or not has_reached_all, f"a snapshot from before {written} shows {seen}")
+        reader.query("COMMIT")
+    sessions[0].query("DROP TABLE marks")
+
+
 def test(run):
     run.options.restless = True
     cluster = servers.Cluster(run, 3)
     cluster.up()
+    later_commits_stay_hidden(cluster)
     with cluster.session(1) as session:
         session.query(f"""
             CREATE TABLE accounts (id int PRIMARY KEY, balance int);

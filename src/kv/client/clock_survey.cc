@@ -12,14 +12,28 @@
 #include "orrery/runtime/transport.h"
 
 namespace orrery::kv {
+namespace {
+
+// Clocks that are synchronized differ by less than this, and a second round trip for it would be spent all the time.
+constexpr Duration kLagMax = 1ms;
+
+}  // namespace
 
 struct ClockSurvey::Reading {
   Timestamp now;
   std::vector<NodeId> silent;  // as seen by the responding node
+  Timestamp physical;          // zero from an older release
+  MonoTime received;           // not sent
   template <class V>
   void Visit(V& v) {
     v(1, now);
     v(2, silent);
+    v(3, physical);
+  }
+
+  // Whether the responding node's clock may still be below `ts` at `time`. Only its physical part advances by itself.
+  bool MayBeBelow(Timestamp ts, MonoTime time) const {
+    return now < ts && (physical.IsZero() ? now : physical).wall_ns + (time - received + kLagMax).count() < ts.wall_ns;
   }
 };
 
@@ -38,15 +52,15 @@ StatusOr<std::string> ClockSurvey::Serve(std::string_view request) {
   Reading reading;
   RETURN_IF_ERROR(wire::Decode(request, reading));
   IgnoreError(deps_.clock.Update(reading.now), "the response is valid without it");
-  reading = {.now = deps_.clock.Peek()};
+  reading = {.now = deps_.clock.Peek(), .physical = {deps_.clock.PhysicalNowNs(), 0}};
   for (const PeerSilence& peer : deps_.peers()) {
     if (IsSilent(peer)) reading.silent.push_back(peer.node);
   }
   return wire::Encode(reading);
 }
 
-Status ClockSurvey::Advance(const runtime::Context& context, Scope scope) {
-  if (planted_ == PlantedBug::kStaleSnapshots) return OkStatus();
+StatusOr<Timestamp> ClockSurvey::Advance(const runtime::Context& context, Scope scope) {
+  if (planted_ == PlantedBug::kStaleSnapshots) return deps_.clock.Peek();
   const auto may_overtake = [](const PeerSilence& peer) { return peer.is_distant && peer.is_ahead; };
   if (scope == Scope::kRegion && std::ranges::any_of(deps_.peers(), may_overtake)) scope = Scope::kCluster;
   {
@@ -54,23 +68,26 @@ Status ClockSurvey::Advance(const runtime::Context& context, Scope scope) {
     Rounds& rounds = rounds_.at(size_t(scope));
     const uint64_t wanted = rounds.begun + 1;  // a round that is running may have read a clock too early
     while (rounds.is_running && rounds.succeeded < wanted) RETURN_IF_ERROR(ended_.Wait(context, mutex_));
-    if (rounds.succeeded >= wanted) return OkStatus();
+    if (rounds.succeeded >= wanted) return rounds.snapshot;
     rounds.is_running = true;
     ++rounds.begun;
   }
-  Status status = RunRound(context, scope);
+  StatusOr<Timestamp> snapshot = RunRound(context, scope);
   const runtime::MutexLock lock(mutex_);
   Rounds& rounds = rounds_.at(size_t(scope));
-  if (status.ok()) rounds.succeeded = rounds.begun;
+  if (snapshot.ok()) {
+    rounds.succeeded = rounds.begun;
+    rounds.snapshot = *snapshot;
+  }
   rounds.is_running = false;
   ended_.NotifyAll();
-  return status;
+  return snapshot;
 }
 
-Status ClockSurvey::RunRound(const runtime::Context& context, Scope scope) {
+StatusOr<Timestamp> ClockSurvey::RunRound(const runtime::Context& context, Scope scope) {
   HybridClock& clock = deps_.clock;
-  const Timestamp limit = clock.UncertaintyLimit(clock.Now());
-  const MonoTime begun = context.runtime().clock().MonoNow();
+  Timestamp snapshot = clock.Now();
+  const Timestamp limit = clock.UncertaintyLimit(snapshot);
   const runtime::Context limited = context.WithTimeout(clock.max_offset());
   std::vector<NodeId> asked;
   std::set<NodeId> silent;
@@ -83,28 +100,33 @@ Status ClockSurvey::RunRound(const runtime::Context& context, Scope scope) {
     leaves_region = leaves_region || peer.is_distant;
   }
   if (leaves_region && context.activity() != nullptr) context.activity()->CountDistantRequest();
-  const StatusOr<std::vector<Reading>> readings = Exchange(limited, asked);
+  const StatusOr<std::vector<Reading>> readings = Exchange(limited, asked, snapshot);
   const auto agrees = [&](const Reading& reading) { return std::ranges::includes(reading.silent, silent); };
   if (!readings.ok() || !std::ranges::all_of(*readings, agrees) ||
       !CannotCommit(limited, silent, powerless_.at(size_t(scope)))) {
     ORRERY_PROBE(context.runtime(), "client: a snapshot waits for the clock offset");
     const Duration left(limit.wall_ns - clock.PhysicalNowNs());
-    return context.runtime().scheduler().SleepFor(context, std::clamp(left, Duration(0), 2 * clock.max_offset()));
+    RETURN_IF_ERROR(
+        context.runtime().scheduler().SleepFor(context, std::clamp(left, Duration(0), 2 * clock.max_offset())));
+    return clock.Peek();
   }
+  for (const Reading& reading : *readings) snapshot.Forward(reading.now);
   // Isolation does not need this, but a node that lags would place later commits below the snapshot.
-  const int64_t lagging = clock.Peek().wall_ns - (context.runtime().clock().MonoNow() - begun + 1ms).count();
-  if (std::ranges::any_of(*readings, [&](const Reading& reading) { return reading.now.wall_ns < lagging; }))
-    IgnoreError(Exchange(limited, asked), "isolation does not depend on it");
-  return OkStatus();
+  const MonoTime now = context.runtime().clock().MonoNow();
+  const auto lags = [&](const Reading& reading) { return reading.MayBeBelow(snapshot, now); };
+  if (std::ranges::any_of(*readings, lags))
+    IgnoreError(Exchange(limited, asked, snapshot), "isolation does not depend on it");
+  return snapshot;
 }
 
 StatusOr<std::vector<ClockSurvey::Reading>> ClockSurvey::Exchange(const runtime::Context& context,
-                                                                  const std::vector<NodeId>& nodes) {
+                                                                  const std::vector<NodeId>& nodes, Timestamp now) {
   std::vector<Reading> readings(nodes.size());
-  const Reading own{.now = deps_.clock.Now()};
+  const Reading own{.now = now};
   const auto ask = [&](const runtime::Context& task, size_t i) -> Status {
     RETURN_IF_ERROR(runtime::CallMessage(task.runtime().transport(), task, nodes[i], runtime::Method::kClockSurvey, own,
                                          readings[i]));
+    readings[i].received = task.runtime().clock().MonoNow();
     return deps_.clock.Update(readings[i].now);
   };
   runtime::TaskGroup calls(context, "clock survey");

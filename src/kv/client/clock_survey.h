@@ -27,8 +27,9 @@ class ClockSurvey {
   // T49: kRegion omits the nodes of other regions, unless one of their clocks is ahead by more than its distance.
   enum class Scope : uint8_t { kCluster, kRegion };
   // Takes one round trip, or the maximum clock offset if a node has just failed. Concurrent calls share a round. Fails
-  // only if the context ends. Precondition: is_available().
-  Status Advance(const runtime::Context& context, Scope scope);
+  // only if the context ends. Precondition: is_available(). Returns the timestamp for a snapshot: it is above those
+  // commits, and the other clocks have passed it, which they need not have done for this node's present time.
+  StatusOr<Timestamp> Advance(const runtime::Context& context, Scope scope);
   // The handler of runtime::Method::kClockSurvey.
   StatusOr<std::string> Serve(std::string_view request);
 
@@ -39,6 +40,7 @@ class ClockSurvey {
     bool is_running = false;
     uint64_t begun = 0;
     uint64_t succeeded = 0;
+    Timestamp snapshot;  // of the round that has succeeded
   };
   // Nodes that were found to have a majority of no range. It belongs to the running round of its scope.
   struct Powerless {
@@ -46,8 +48,9 @@ class ClockSurvey {
     MonoTime until;
   };
 
-  Status RunRound(const runtime::Context& context, Scope scope);
-  StatusOr<std::vector<Reading>> Exchange(const runtime::Context& context, const std::vector<NodeId>& nodes);
+  StatusOr<Timestamp> RunRound(const runtime::Context& context, Scope scope);
+  StatusOr<std::vector<Reading>> Exchange(const runtime::Context& context, const std::vector<NodeId>& nodes,
+                                          Timestamp now);
   bool IsSilent(const PeerSilence& peer) const {
     return peer.silence > std::max(2 * deps_.clock.max_offset(), kSilenceMax);
   }

@@ -5,10 +5,10 @@ namespace orrery::kv {
 
 Status TxnCoordinator::MakeCertain(const runtime::Context& context) {
   if (!MayBecomeCertain() || state_ != State::kOpen) return OkStatus();
-  RETURN_IF_ERROR(env_.clocks.Advance(context, survey_scope_));
+  ASSIGN_OR_RETURN(const Timestamp snapshot, env_.clocks.Advance(context, survey_scope_));
   is_certain_ = true;
   if (!MayMoveReads() || view_sequence_ != 0) return OkStatus();
-  MoveTo(env_.clock.Peek());
+  MoveTo(snapshot);
   txn().uncertainty_limit = txn().read_ts;
   return OkStatus();
 }
@@ -16,7 +16,7 @@ Status TxnCoordinator::MakeCertain(const runtime::Context& context) {
 StatusOr<bool> TxnCoordinator::CatchUp(const runtime::Context& context, const std::optional<Span>& span) {
   RETURN_IF_ERROR(CheckUsable());
   if (!env_.clocks.is_available()) return false;
-  RETURN_IF_ERROR(env_.clocks.Advance(context, ClockSurvey::Scope::kCluster));
+  RETURN_IF_ERROR(env_.clocks.Advance(context, ClockSurvey::Scope::kCluster).status());
   const Timestamp now = std::max(env_.clock.Now(), txn().meta.write_ts);
   if (span) {
     Transaction later = txn();
