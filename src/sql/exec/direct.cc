@@ -12,6 +12,7 @@
 #include "sql/exec/dml/conflict_resolver.h"
 #include "sql/exec/dml/moved_rows.h"
 #include "sql/exec/executable_plan.h"
+#include "sql/exec/key_space.h"
 #include "sql/exec/operator.h"
 
 namespace orrery::sql {
@@ -117,7 +118,7 @@ class DirectRun {
       RETURN_IF_ERROR(Evaluate(*node.key[i], expr_, {}, &values[i]));
     }
     possible = AppendRowKey(*node.table, Cells(values), key);
-    return OkStatus();
+    return CheckSpaceForKey(key.size());
   }
 
   // Reads the row at the key into `row`, locking as asked; `found` tells whether it is there and passes the

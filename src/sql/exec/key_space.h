@@ -1,4 +1,4 @@
-// The memory that a write of a long key needs.
+// The memory that a read or write of a long key needs.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,8 @@
 namespace orrery::sql {
 
 // A key is also copied into latches, locks, intents and the record of its transaction, and each message and log entry
-// repeats those. A key of 20 MB was measured to take 1 GB. 53200 if the node lacks that much.
+// repeats those. A key of 20 MB was measured to take 1 GB to write, and 360 MB to look up.
+// 53200 unless there is enough for a write.
 inline Status CheckSpaceForKey(size_t key_bytes) {
   constexpr size_t kCopiesOfKey = 50;
   constexpr size_t kHarmlessKeyBytes = size_t{16} << 10;

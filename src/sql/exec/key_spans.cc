@@ -6,6 +6,7 @@
 
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/array.h"
+#include "sql/exec/key_space.h"
 #include "sql/exec/table_rows.h"
 
 namespace orrery::sql {
@@ -97,6 +98,7 @@ class PartRange {
     }
     if (bounds_.lower) RETURN_IF_ERROR(AppendMore(bounds_.lower_more, state, lower_, lower_inclusive_));
     if (bounds_.upper) RETURN_IF_ERROR(AppendMore(bounds_.upper_more, state, upper_, upper_inclusive_));
+    RETURN_IF_ERROR(CheckSpaceForKey(std::max({lower_.size(), upper_.size(), like_.size()})));
     return true;
   }
 
@@ -152,7 +154,10 @@ Status AppendElements(const PhysicalScan& scan, const Table::KeyPart& part, Exec
   if (!array.is_null()) {
     for (const Datum& element : Array::Unpack(array).elements) {
       if (element.is_null()) continue;
-      for (const std::string& key : keys) AppendKeyPart(part, element, longer.emplace_back(key));
+      for (const std::string& key : keys) {
+        AppendKeyPart(part, element, longer.emplace_back(key));
+        RETURN_IF_ERROR(CheckSpaceForKey(longer.back().size()));
+      }
     }
   }
   keys = std::move(longer);
@@ -171,6 +176,7 @@ StatusOr<bool> AppendKeyValues(const Table::Index& index, size_t first, std::spa
     }
     AppendKeyPart(index.parts[first + i], value, key);
   }
+  RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/executable_plan.h"
+#include "sql/exec/key_space.h"
 
 namespace orrery::sql {
 
@@ -33,6 +34,8 @@ void PlainKeyReader::SetKey(size_t position, const Datum& value) {
 
 StatusOr<bool> PlainKeyReader::Run(const runtime::Context& context, kv::Database& database, std::vector<bool>& found,
                                    RowSink& sink) {
+  for (const kv::Request& request : batch_.requests)
+    RETURN_IF_ERROR(CheckSpaceForKey(std::get<kv::GetRequest>(request).key.size()));
   if (const Status status = database.Read(context, batch_); !status.ok()) return ToSqlError(status, &table_);
   StatusOr<bool> is_complete = Decode(found, sink);
   std::ranges::fill(row_, Datum());

@@ -81,6 +81,12 @@ def xpath(path: str, document: str) -> str:
 WIDE_ROW = ("SELECT " + ", ".join(f"x AS c{i}" for i in range(300)) +
             " FROM (SELECT repeat('x', 5000000 + i) x FROM generate_series(1, 1) i OFFSET 0) s")
 QUOTED_ROW = "SELECT " + "ROW(" * 14 + "repeat('\"', 100000 + i)" + ")" * 14 + " FROM generate_series(1, 1) i"
+LONG_KEY = "repeat(repeat('a,', 1000), 20000)"
+SEARCHES = {"a point lookup": "DELETE FROM sought WHERE a = {}",
+            "an index lookup": "DELETE FROM sought WHERE b = {}",
+            "a range": "DELETE FROM sought WHERE a > {}",
+            "a list": "DELETE FROM sought WHERE a = ANY (ARRAY[{}, 'b'])",
+            "a foreign key": "INSERT INTO sought VALUES ('a', 'b', {})"}
 LARGE_STATEMENTS = {
     **{f"wide row in {use}": use.format(WIDE_ROW) for use in (
         "{}", "{} ORDER BY 1", "COPY ({}) TO STDOUT", "COPY ({}) TO STDOUT (FORMAT binary)",
@@ -107,6 +113,8 @@ LARGE_STATEMENTS = {
                               f"{more}; DROP TABLE keyed"
        for name, columns, more in (("a primary key", "a text PRIMARY KEY", ""), ("a unique key", "a text UNIQUE", ""),
                                    ("a new index", "a text", "CREATE INDEX ON keyed (upper(a))"))},
+    **{f"long key in {name}": "CREATE TEMP TABLE sought (a text PRIMARY KEY, b text UNIQUE, c text REFERENCES sought); "
+                              f"{text.format(LONG_KEY)}; DROP TABLE sought" for name, text in SEARCHES.items()},
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",

@@ -12,6 +12,7 @@
 #include "orrery/sql/types/text_io.h"
 #include "sql/exec/dml/referenced_keys.h"
 #include "sql/exec/index_entries.h"
+#include "sql/exec/key_space.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/table_rows.h"
 #include "sql/exec/traffic.h"
@@ -243,6 +244,7 @@ Status AskForParents(const ForeignKeyUse& use, std::span<const ForeignKeyChange>
     std::string key = index->key_prefix;
     for (size_t part = 0; part < positions.size(); ++part)
       AppendKeyPart(index->parts[part], change.key[positions[part]], key);
+    RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
     batch.Get(key, kv::LockStrength::kKeyShared, kv::LockDurability::kConfirmed);
   }
   return OkStatus();

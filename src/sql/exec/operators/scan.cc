@@ -14,6 +14,7 @@
 #include "sql/exec/dml/exclusion_check.h"
 #include "sql/exec/dml/values_apart.h"
 #include "sql/exec/index_access.h"
+#include "sql/exec/key_space.h"
 #include "sql/exec/key_spans.h"
 #include "sql/exec/operator.h"
 #include "sql/exec/operators/nearest_scan.h"
@@ -260,6 +261,7 @@ class KeyLookupOperator final : public RowOperator {
       if (element.is_null()) continue;
       std::string key = index_.key_prefix;
       AppendKeyPart(index_.parts[0], element, key);
+      RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
       RETURN_IF_ERROR(state.Charge(sizeof(std::string) + key.size()));
       keys_.push_back(std::move(key));
     }
