@@ -31,8 +31,17 @@ SETUP = """
     INSERT INTO live.t VALUES (1, 1, -1); INSERT INTO stage.r VALUES (1, 'us');
     CREATE INDEX by_y ON live.t (y); CREATE STATISTICS joint ON y, z FROM live.t;
     CREATE FUNCTION f() RETURNS int RETURN 1;
+    CREATE FUNCTION norm(v int) RETURNS int IMMUTABLE RETURN v;
+    CREATE TABLE normed (id int PRIMARY KEY, n int GENERATED ALWAYS AS (norm(id)) STORED);
+    INSERT INTO normed VALUES (1); CREATE UNIQUE INDEX by_norm ON normed (norm(id));
+    GRANT USAGE ON SCHEMA live TO cyd; GRANT ALL ON live.t TO cyd;
     ALTER TABLE live.t OWNER TO ann; ALTER TABLE first OWNER TO cyd; ALTER TABLE last OWNER TO cyd"""
 SWAP = "ALTER SCHEMA live RENAME TO x; ALTER SCHEMA stage RENAME TO live; ALTER SCHEMA x RENAME TO stage"
+NEW_NORM = "CREATE OR REPLACE FUNCTION norm(v int) RETURNS int IMMUTABLE RETURN abs(v); REINDEX INDEX by_norm"
+REVOKE = "INSERT INTO live.t VALUES (3); REVOKE USAGE ON SCHEMA live FROM cyd"
+# Records whether LOCK TABLE has locked the table that has the name now.
+LOCK = """LOCK live.t IN {} MODE; INSERT INTO first SELECT count(*) FROM pg_locks
+          WHERE pid = pg_backend_pid() AND relation = 'live.t'::regclass HAVING count(*) = 0"""
 # @ is the database.
 FORMER_FAULTS = [
     ("REVOKE CREATE ON SCHEMA live FROM PUBLIC", "GRANT USAGE ON SCHEMA live TO bob"),
@@ -56,6 +65,12 @@ FORMER_FAULTS = [
     (f"SELECT FROM live.t; {SWAP}", "DROP TABLE live.t"),
     (f"TRUNCATE live.t; {SWAP}", "INSERT INTO live.t VALUES (2)"),
     ("DROP SCHEMA live CASCADE; ALTER SCHEMA stage RENAME TO live", "INSERT INTO live.t VALUES (2)"),
+    (f"LOCK live.t; {REVOKE}", "SET LOCAL ROLE cyd; DELETE FROM live.t"),
+    (REVOKE, "SET LOCAL ROLE cyd; TRUNCATE live.t"),
+    (f"TRUNCATE live.t; {SWAP}", LOCK.format("ROW EXCLUSIVE")),
+    (f"TRUNCATE live.t; {SWAP}", LOCK.format("SHARE")),
+    ("DROP TABLE live.t; CREATE TABLE live.t (id int)", LOCK.format("SHARE")),
+    (NEW_NORM, "INSERT INTO normed VALUES (-1)"),
 ]
 MORE = [
     "GRANT SELECT ON ALL TABLES IN SCHEMA live TO bob",
@@ -181,7 +196,8 @@ def test(run: Run) -> None:
     with Session(cluster.nodes[1].port, database="fixture", timeout=60) as session:
         session.query(SETUP)
     if run.options.planted:
-        check(race_in_copy(run, cluster, admin, "planted", FORMER_FAULTS[0]), "the planted bug is not found")
+        for name, pair in ("change", FORMER_FAULTS[0]), ("query", FORMER_FAULTS[-1]):
+            check(race_in_copy(run, cluster, admin, name, pair), f"the planted bug is not found in a {name}")
         return
     initial_schema_is_held(run, cluster)
     others = [pair for pair in itertools.product(FIRST, SECOND) if pair not in FORMER_FAULTS]

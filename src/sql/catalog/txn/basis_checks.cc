@@ -8,6 +8,7 @@
 
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/change_basis.h"
+#include "orrery/sql/catalog/privilege_rules.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -82,15 +83,22 @@ Status CheckLockedDescriptor(const runtime::Context& context, const CatalogScope
   return before == committed ? OkStatus() : OutdateByDescriptor(context, scope);
 }
 
-Status CheckSchemaName(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
-                       DescriptorId schema) {
+Status CheckSchema(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
+                   DescriptorId schema, CatalogCache cache) {
   ChangeBasis* const basis = scope.basis();
   if (basis == nullptr || changes.OwnCatalogs().databases.contains(scope.database())) return OkStatus();
   const SchemaDescriptor* const seen = basis->access().FindSchema(schema);
   if (seen == nullptr) return OkStatus();  // it is temporary, or of another database
-  ASSIGN_OR_RETURN(const AccessPtr latest, LatestNames(context, scope));
+  ASSIGN_OR_RETURN(const AccessPtr latest, cache == CatalogCache::kMayLag
+                                               ? LatestNames(context, scope)
+                                               : scope.catalog().FindAccessIn(context, scope.database()));
   const SchemaDescriptor* const present = latest->FindSchema(schema);
-  return present != nullptr && present->name == seen->name ? OkStatus() : basis->Outdate();
+  if (present == nullptr || present->name != seen->name || present->owner != seen->owner) return basis->Outdate();
+  // `latest` lacks the transaction's own changes of roles, which must not outdate every run.
+  const bool is_same_database = latest->descriptor().version == basis->access().descriptor().version;
+  if (is_same_database && changes.OwnCatalogs().cluster) return OkStatus();
+  const auto held = [&](const Access& access) { return SchemaPrivileges(access, scope.role(), schema).held; };
+  return held(*latest) == held(basis->access()) ? OkStatus() : basis->Outdate();
 }
 
 void NoteNameOf(const CatalogScope& scope, const Table& relation) {

@@ -2,6 +2,8 @@
 // passes if the statement has no basis.
 #pragma once
 
+#include <cstdint>
+
 #include "orrery/base/status.h"
 #include "orrery/kv/api/responses.h"
 #include "orrery/runtime/context.h"
@@ -20,10 +22,12 @@ Status CheckLockedCatalog(const CatalogScope& scope, DescriptorId database, cons
 Status CheckLockedDescriptor(const runtime::Context& context, const CatalogScope& scope, DescriptorId relation,
                              const kv::GetResponse& locked);
 
-// Checks that a schema still has its name, once a relation in it has been locked or found missing. The transaction
-// that held or dropped the relation may have renamed or dropped the schema as well.
-Status CheckSchemaName(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
-                       DescriptorId schema);
+// Taking a lease refreshes the node's copy of the catalog; taking a strong lock does not.
+enum class CatalogCache : uint8_t { kMayLag, kIsFresh };
+// Checks that a schema still has its name, its owner and the role's privileges, once a relation in it has been locked
+// or found missing. The transaction that held or dropped the relation may have changed the schema as well.
+Status CheckSchema(const runtime::Context& context, const CatalogScope& scope, const DescriptorChanges& changes,
+                   DescriptorId schema, CatalogCache cache = CatalogCache::kMayLag);
 
 // Records the qualified name of a relation that was found by its ID, because generated SQL may use that name.
 void NoteNameOf(const CatalogScope& scope, const Table& relation);

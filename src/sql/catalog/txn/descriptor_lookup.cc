@@ -73,6 +73,7 @@ StatusOr<TableLeasePtr> DescriptorLookup::Lease(const runtime::Context& context,
     return OkStatus();
   }));
   scope_.catalog().RenewIfDue();
+  RETURN_IF_ERROR(CheckSchema(context, scope_, changes_, wanted.schema, CatalogCache::kIsFresh));
   return lease;
 }
 
@@ -297,7 +298,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadFrom(const runtime::Context& context, s
   if (changes_.OwnChange(schema_id, name, own)) return own;
   if (TablePtr locked = changes_.FindLocked(schema_id, name)) return locked;
   ASSIGN_OR_RETURN(const NamespaceRecord record, FindRelation(context, schema, name));
-  if (!record.id && !IsSystemSchema(schema_id)) RETURN_IF_ERROR(CheckSchemaName(context, scope_, changes_, schema_id));
+  if (!record.id && !IsSystemSchema(schema_id)) RETURN_IF_ERROR(CheckSchema(context, scope_, changes_, schema_id));
   if (!record.id || record.table) return TablePtr();
   ASSIGN_OR_RETURN(const TablePtr table, LoadById(context, record.id));
   if (!table || table->name() != name || table->descriptor.schema != schema_id) return TablePtr();

@@ -102,7 +102,7 @@ Status DescriptorChanges::Lock(const runtime::Context& context, const Table& tab
   locks_.push_back(lock);
   if (own) return OkStatus();
   locked_.push_back(std::make_shared<const Table>(table));
-  return CheckSchemaName(context, scope_, *this, table.descriptor.schema);
+  return CheckSchema(context, scope_, *this, table.descriptor.schema);
 }
 
 Status DescriptorChanges::AnnounceVersion(const runtime::Context& context, const Table& table) {

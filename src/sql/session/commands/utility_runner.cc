@@ -324,7 +324,7 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
     if ((TablePrivileges(*known, roles_.acting(), *use.table).held & any) != 0) return use.table;
     return PermissionDenied(KindName(*use.table), use.table->name());
   };
-  return controller_.WithRetries(Commit::kLater, &sink, [&](kv::Txn&) -> Status {
+  const auto lock_all = [&]() -> Status {
     const ScopedLocking locking(catalog_.Get(), {.mode = std::max(node.mode, TableLockMode::kShareUpdateExclusive)});
     for (const ParsedTableName& name : node.tables) {
       StatusOr<TablePtr> table = lock(name);
@@ -343,7 +343,9 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
       }
     }
     return OkStatus();
-  });
+  };
+  return controller_.WithRetries(
+      Commit::kLater, &sink, [&](kv::Txn&) { return controller_.WithCurrentCatalog(catalog_.Get(), &sink, lock_all); });
 }
 
 Status UtilityRunner::SetConstraints(const ParsedSetConstraints& node, ResultSink& sink) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "orrery/base/status_or.h"
 #include "orrery/base/task_state.h"
 #include "orrery/base/work_limits.h"
+#include "orrery/kv/api/planted_bug.h"
 #include "orrery/sql/binder/binder.h"
 #include "orrery/sql/binder/bound_statement.h"
 #include "orrery/sql/catalog/access.h"
@@ -174,6 +176,24 @@ void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
   out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
 }
 
+// Whether a binding has taken a table lock that the statement's earlier one, if any, had not. A failed binding does not
+// tell its locks, so it counts if another catalog could avoid its error, and the error is new.
+bool MayHaveWaited(const StatusOr<BoundStatement>& bound, const StatusOr<BoundStatement>* earlier) {
+  if (!bound.ok()) {
+    const std::string_view state = bound.status().sqlstate();
+    const bool is_of_catalog = state.starts_with("42") || state == "3F000";
+    return is_of_catalog && (earlier == nullptr || earlier->status().message() != bound.status().message());
+  }
+  std::set<std::pair<DescriptorId, TableLockMode>> held;
+  if (earlier != nullptr && earlier->ok()) {
+    for (const TableUse& use : (*earlier)->uses)
+      if (use.table) held.emplace(use.table->id(), use.mode);
+  }
+  return std::ranges::any_of(bound->uses, [&](const TableUse& use) {
+    return use.table && !held.contains({use.table->id(), use.mode});
+  });
+}
+
 ResultColumn TextColumn(std::string name) { return {.name = std::move(name), .type = {oid::kText, -1}}; }
 
 }  // namespace
@@ -219,7 +239,7 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileParsed(std::shared_ptr<
 
 StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<const ParsedStatement> parsed,
                                                               std::string_view text, std::span<const Oid> declared,
-                                                              const ResolvedNames* resolved) {
+                                                              const ResolvedNames* resolved, const Binding* earlier) {
   auto compiled = NewCompiledStatement(parsed, text);
   if (state_.frames.top().depth() == 0 && state_.routine_depth == 0) CurrentTask().statement = compiled->query_id;
   if (const auto* unsupported = std::get_if<ParsedUnsupported>(&parsed->node)) return unsupported->status;
@@ -246,9 +266,9 @@ StatusOr<CompiledStatementPtr> StatementCompiler::CompileHere(std::shared_ptr<co
   const AccessPtr names = roles_.known();
   const HeapGrowth growth;
   auto bound = Binder(options).Bind(state_.context, *parsed, declared);
-  ASSIGN_OR_RETURN(const bool is_outdated, HaveSchemasMoved(*names, bound));
+  ASSIGN_OR_RETURN(const bool is_outdated, IsOutdated(*names, bound, earlier));
   if (is_outdated || (!bound.ok() && HasNewExtensions(bound.status())))
-    return CompileHere(std::move(parsed), text, declared, resolved);
+    return CompileHere(std::move(parsed), text, declared, resolved, &bound);
   RETURN_IF_ERROR(bound.status());
   auto shared_bound = std::make_shared<const BoundStatement>(std::move(*bound));
   RETURN_IF_ERROR(SetParameters(state_.context, options, *shared_bound, *compiled));
@@ -553,22 +573,14 @@ bool StatementCompiler::IsPlannedByLatest(const CompiledStatement& compiled) con
   return true;
 }
 
-// T50: binding may have waited for the table lock of a transaction that has since renamed or dropped the schema.
-StatusOr<bool> StatementCompiler::HaveSchemasMoved(const Access& before, const StatusOr<BoundStatement>& bound) {
+// T50: binding may have waited for the table lock of a transaction that also changed schemas, routines or privileges.
+StatusOr<bool> StatementCompiler::IsOutdated(const Access& before, const Binding& bound, const Binding* earlier) {
   const bool is_of_now = transaction_.read_at.IsZero() && !transaction_.is_cut_off();
   if (!transaction_.catalog || !is_of_now || state_.shared.services.catalog.IsCurrent(before)) return false;
-  if (bound.ok() ? bound->uses.empty() : bound.status().sqlstate() != "42P01" && bound.status().sqlstate() != "42703")
+  if (state_.shared.limits.planted == kv::PlantedBug::kKeepsOutdatedBasis || !MayHaveWaited(bound, earlier))
     return false;
   ASSIGN_OR_RETURN(const AccessPtr now, transaction_.catalog->FindAccess(state_.context));
-  if (now->HashOfSchemas(names_.database()) == before.HashOfSchemas(names_.database())) return false;
-  const auto has_moved = [&](DescriptorId schema) {
-    const SchemaDescriptor* const former = before.FindSchema(schema);
-    const SchemaDescriptor* const present = now->FindSchema(schema);
-    return former != nullptr && (present == nullptr || present->name != former->name);
-  };
-  if (!bound.ok()) return std::ranges::any_of(before.schemas(), has_moved, &SchemaDescriptor::schema);
-  return std::ranges::any_of(bound->uses,
-                             [&](const TableUse& use) { return use.table && has_moved(use.table->descriptor.schema); });
+  return now->version() != before.version();
 }
 
 // A function or operator was not found: another session may have created its extension.

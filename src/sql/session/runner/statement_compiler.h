@@ -50,9 +50,11 @@ class StatementCompiler {
   // Always compiles, and caches the plan under `text`. Honours the statement's AS OF SYSTEM TIME clause.
   StatusOr<CompiledStatementPtr> CompileParsed(std::shared_ptr<const ParsedStatement> parsed, std::string_view text,
                                                std::span<const Oid> declared, const ResolvedNames* resolved = nullptr);
-  // As CompileParsed, but at the transaction's current read timestamp.
+  using Binding = StatusOr<BoundStatement>;
+  // As CompileParsed, but at the transaction's current read timestamp. `earlier` is an outdated binding of `parsed`.
   StatusOr<CompiledStatementPtr> CompileHere(std::shared_ptr<const ParsedStatement> parsed, std::string_view text,
-                                             std::span<const Oid> declared, const ResolvedNames* resolved = nullptr);
+                                             std::span<const Oid> declared, const ResolvedNames* resolved = nullptr,
+                                             const Binding* earlier = nullptr);
   // Recompiles the statement if anything it depends on has changed. 0A000 if its result type changes.
   Status Revalidate(CompiledStatementPtr& compiled);
   // The same, and charges the session for the new plan.
@@ -85,7 +87,7 @@ class StatementCompiler {
   StatusOr<PhysicalPlanPtr> Plan(const BoundStatement& bound, std::string_view text, std::span<const Datum> parameters);
   bool IsUsable(const CompiledStatement& compiled);
   bool IsPlannedByLatest(const CompiledStatement& compiled) const;
-  StatusOr<bool> HaveSchemasMoved(const Access& before, const StatusOr<BoundStatement>& bound);
+  StatusOr<bool> IsOutdated(const Access& before, const Binding& bound, const Binding* earlier);
   bool HasNewExtensions(const Status& error);
   std::vector<ResultColumn> UtilityColumns(const ParsedNode& node) const;
   void KeepIfCurrent(std::string_view text, std::span<const Oid> declared, const CompiledStatementPtr& compiled);
