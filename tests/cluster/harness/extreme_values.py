@@ -87,6 +87,13 @@ SEARCHES = {"a point lookup": "DELETE FROM sought WHERE a = {}",
             "a range": "DELETE FROM sought WHERE a > {}",
             "a list": "DELETE FROM sought WHERE a = ANY (ARRAY[{}, 'b'])",
             "a foreign key": "INSERT INTO sought VALUES ('a', 'b', {})"}
+GIN = "CREATE INDEX ON keyed USING gin (b)"
+REPEATED_VALUES = (
+    ("many indexes", "CREATE INDEX ON keyed (b);" * 32, "repeat('a', 3000000)"),
+    ("many indexes of a column", "CREATE INDEX ON keyed (c);" * 32, "'a', NULL, repeat('a', 3000000)"),
+    ("many included columns", "CREATE INDEX ON keyed (b) INCLUDE (c);" * 32, "'a', NULL, repeat('a', 15000000)"),
+    ("an inverted index", GIN, "repeat('a', 1000000), ARRAY(SELECT generate_series(1, 2000))"),
+    ("many inverted keys", GIN, "repeat('a', 2000), ARRAY(SELECT generate_series(1, 500000))"))
 LARGE_STATEMENTS = {
     **{f"wide row in {use}": use.format(WIDE_ROW) for use in (
         "{}", "{} ORDER BY 1", "COPY ({}) TO STDOUT", "COPY ({}) TO STDOUT (FORMAT binary)",
@@ -115,6 +122,9 @@ LARGE_STATEMENTS = {
                                    ("a new index", "a text", "CREATE INDEX ON keyed (upper(a))"))},
     **{f"long key in {name}": "CREATE TEMP TABLE sought (a text PRIMARY KEY, b text UNIQUE, c text REFERENCES sought); "
                               f"{text.format(LONG_KEY)}; DROP TABLE sought" for name, text in SEARCHES.items()},
+    **{f"long key in {name}": f"CREATE TEMP TABLE keyed (a text PRIMARY KEY, b int[], c text); {indexes}; "
+                              f"INSERT INTO keyed VALUES ({row}); DROP TABLE keyed"
+       for name, indexes, row in REPEATED_VALUES},
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",

@@ -98,7 +98,8 @@ class TableWriter {
  private:
   void WriteChunks(std::span<const Datum> before, std::span<const Datum> after, kv::Batch& batch) const;
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
-  // Tells whoever looks after foreign keys. `before` is empty for a new row, `after` for one that is deleted.
+  // Precedes each write of a row: checks the memory for its index entries, and tells triggers and foreign keys.
+  // `before` is empty for a new row, `after` for one that is deleted.
   Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                     std::span<const Datum> after) const;
   Status NoteDeletion(ExprEnv& expr, std::string_view key, std::span<const Datum> row) const;
