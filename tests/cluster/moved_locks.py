@@ -35,6 +35,17 @@ def test(run):
         expect(rival, lock(row), expected)
     holder.query("COMMIT")
     expect(rival, "SELECT string_agg(v::text, ',' ORDER BY id) FROM t", "1,0,0")
+    # An insertion waits for a row that is written, and not for one that is only locked.
+    skipped = "INSERT INTO t VALUES ({}, 0) ON CONFLICT (id) DO UPDATE SET v = 9 WHERE false"
+    for statement in ("BEGIN", skipped.format(1), skipped.format(2), "DELETE FROM t WHERE id = 2", skipped.format(3)):
+        holder.query(statement)
+    move_lease(1)
+    holder.query("DELETE FROM t WHERE id = 3")
+    move_lease(2)
+    for row, patience, expected in ((1, "20s", None), (2, "100ms", "55P03"), (3, "100ms", "55P03")):
+        rival.query(f"SET lock_timeout = '{patience}'")
+        expect(rival, f"INSERT INTO t VALUES ({row}, 0) ON CONFLICT DO NOTHING", expected)
+    holder.query("COMMIT")
     cluster.stop(1, 2, 3)
 
 

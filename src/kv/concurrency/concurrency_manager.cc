@@ -125,11 +125,7 @@ void ConcurrencyManager::OnTxnRecord(const TxnRecord& record, Woken& woken) { lo
 
 void ConcurrencyManager::ImportLocks(const LockHandover& handed_over) {
   for (const TxnLocks& of : handed_over.txns) {
-    TxnMeta txn = of.txn;
-    for (const HeldLock& lock : of.locks) {
-      txn.sequence = lock.since;
-      locks_.OnAcquired(txn, lock.key, lock.strength, LockDurability::kUnreplicated);
-    }
+    for (const HeldLock& lock : of.locks) locks_.Import(of.txn, lock);
   }
 }
 

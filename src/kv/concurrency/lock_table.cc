@@ -13,6 +13,7 @@ struct LockHolder {
   LockStrength strength = LockStrength::kNone;
   LockDurability durability = LockDurability::kUnreplicated;
   uint32_t since = 0;  // sequence number of the first request that locked
+  bool covers_no_write = false;  // according to the former leaseholder, who knew of the replicated lock
 };
 
 struct QueuedLocker {
@@ -54,10 +55,11 @@ bool StandsInTheWay(const Admission& request, const LockHolder& holder, LockStre
 // A write that is buffered on its gateway shows as a lock in memory. One that was replicated later covers none.
 bool MayWrite(const KeyLocks& key, const LockHolder& holder) {
   if (storage::IsIntent(holder.strength)) return true;
-  return holder.strength != LockStrength::kKeyShared && std::ranges::none_of(key.holders, [&](const LockHolder& other) {
-           return other.durability == LockDurability::kReplicated && other.txn.id == holder.txn.id &&
-                  other.txn.sequence >= holder.txn.sequence;
-         });
+  if (holder.strength == LockStrength::kKeyShared || holder.covers_no_write) return false;
+  return std::ranges::none_of(key.holders, [&](const LockHolder& other) {
+    return other.durability == LockDurability::kReplicated && other.txn.id == holder.txn.id &&
+           other.txn.sequence >= holder.txn.sequence;
+  });
 }
 
 bool OnlyInserts(const Admission& request, std::string_view key) {
@@ -382,10 +384,28 @@ void LockTable::OnAcquired(const TxnMeta& txn, std::string_view key, LockStrengt
       holder.strength = storage::Combined(holder.strength, strength);
       holder.txn = txn;
       holder.txn.sequence = sequence;
+      if (renews) holder.covers_no_write = false;
       return;
     }
   }
   found->holders.push_back({txn, strength, durability, txn.sequence});
+}
+
+// The gateway's claim of a lock can follow its handover. No request runs in between, so it announces no new write.
+void LockTable::Import(TxnMeta txn, const HeldLock& lock) {
+  const auto find_holder = [&]() -> LockHolder* {
+    KeyLocks* const key = Find(lock.key);
+    if (key == nullptr) return nullptr;
+    const auto it = std::ranges::find_if(key->holders, [&](const LockHolder& holder) {
+      return holder.txn.id == txn.id && holder.durability == LockDurability::kUnreplicated;
+    });
+    return it == key->holders.end() ? nullptr : &*it;
+  };
+  const LockHolder* const known = find_holder();
+  const bool covers_no_write = known != nullptr ? known->covers_no_write : lock.covers_no_write;
+  txn.sequence = lock.since;
+  OnAcquired(txn, lock.key, lock.strength, LockDurability::kUnreplicated);
+  if (LockHolder* const holder = find_holder()) holder->covers_no_write = covers_no_write;
 }
 
 // What stands on disk is left to whoever meets it again: only the range's data can tell whether it has gone.
@@ -497,7 +517,8 @@ LockTable::Exported LockTable::Export(std::string_view start, size_t bytes_max) 
       if (first) out.locks.txns.emplace_back();
       TxnLocks& of = out.locks.txns[place];
       if (first || holder.txn.sequence > of.txn.sequence) of.txn = holder.txn;
-      of.locks.push_back({it->first, holder.strength, holder.since});
+      const bool covers_no_write = holder.strength != LockStrength::kKeyShared && !MayWrite(*it->second, holder);
+      of.locks.push_back({it->first, holder.strength, holder.since, covers_no_write});
     }
   }
   return out;

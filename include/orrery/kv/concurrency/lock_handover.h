@@ -18,12 +18,14 @@ struct HeldLock {
   std::string key;
   storage::LockStrength strength = storage::LockStrength::kNone;
   uint32_t since = 0;  // sequence number of the first request that locked; 0: unknown, and no savepoint releases it
+  bool covers_no_write = false;  // it was replicated after any buffered write, so insertions need not wait for it
   friend bool operator==(const HeldLock&, const HeldLock&) = default;
   template <class V>
   void Visit(V& v) {
     v(1, key);
     v(2, strength);
     v(3, since);
+    v(4, covers_no_write);
   }
 };
 

@@ -65,6 +65,8 @@ class LockTable {
   // Evaluation met this lock: remembers it, and queues the request there unless it need not wait any more.
   void AddDiscovered(Admission& request, const storage::LockConflict& conflict, ScanResult& result, Woken& woken);
   void OnAcquired(const TxnMeta& txn, std::string_view key, LockStrength strength, LockDurability durability);
+  // Adds a lock that another table has exported, or that a gateway claims.
+  void Import(TxnMeta txn, const HeldLock& lock);
   void OnUpdated(const TxnMeta& txn, TxnStatus status, SpanRef span, Woken& woken);
   void OnGivenBack(const TxnMeta& txn, const std::vector<SequenceRange>& sequences, SpanRef span, Woken& woken);
   void OnTxnRecord(const TxnRecord& record, Woken& woken);

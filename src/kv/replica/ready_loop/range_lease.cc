@@ -17,12 +17,18 @@ constexpr Duration kServedPastLease = 3s;  // by a planted bug
 // More than a restart explains.
 constexpr Duration kPromiseWaitMax = 5s;
 
-// HeldLock::since is a field of commands from the version on that brought this feature.
+// Commands have these fields of HeldLock from the versions on that brought the features.
 constexpr Feature kLockSequences = Feature::kZones;
+constexpr Feature kLocksWithoutWrites = Feature::kStandingLeases;
 
-void ForgetSequences(LockHandover& handed_over) {
+void ClearInactiveFields(ReplicaHost& host, LockHandover& handed_over) {
+  if (host.HasFeature(kLocksWithoutWrites)) return;
+  const bool has_sequences = host.HasFeature(kLockSequences);
   for (TxnLocks& of : handed_over.txns) {
-    for (HeldLock& lock : of.locks) lock.since = 0;
+    for (HeldLock& lock : of.locks) {
+      if (!has_sequences) lock.since = 0;
+      lock.covers_no_write = false;
+    }
   }
 }
 
@@ -213,7 +219,7 @@ void RangeLease::ContinueHandOver(MonoTime now) {
   auto proposal = std::make_shared<Proposal>();
   proposal->command.lease_sequence = group_.lease().sequence;
   const size_t carried = CountLocks(locks.locks);
-  if (!host_.HasFeature(kLockSequences)) ForgetSequences(locks.locks);
+  ClearInactiveFields(host_, locks.locks);
   proposal->command.lock_handover = std::move(locks.locks);
   if (!proposals_.ProposeNow(proposal).ok()) {
     if (required) return (void)TransferNow(target, now).ok();
