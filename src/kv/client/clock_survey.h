@@ -26,9 +26,9 @@ class ClockSurvey {
   bool IsAlone();
   // T49: kRegion omits the nodes of other regions, unless one of their clocks is ahead by more than its distance.
   enum class Scope : uint8_t { kCluster, kRegion };
-  // Takes one round trip, or the maximum clock offset if a node has just failed. Concurrent calls share a round. Fails
-  // only if the context ends. Precondition: is_available(). Returns the timestamp for a snapshot: it is above those
-  // commits, and the other clocks have passed it, which they need not have done for this node's present time.
+  // Takes one or two round trips, or the maximum clock offset if a node has just failed. Concurrent calls share a
+  // round. Fails only if the context ends. Precondition: is_available(). Returns the timestamp for a snapshot: it is
+  // above those commits, and the clocks of the nodes that answer have passed it.
   StatusOr<Timestamp> Advance(const runtime::Context& context, Scope scope);
   // The handler of runtime::Method::kClockSurvey.
   StatusOr<std::string> Serve(std::string_view request);
