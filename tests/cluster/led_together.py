@@ -121,14 +121,17 @@ def lead_apart(run, cluster, table, moved, other):
     """The lease on `table`, the range `moved`, follows its requests to a node, which does not lead `other`."""
     def leader(range_id):
         return cluster.ranges()[range_id].leaseholder
-    node = next(n for n in cluster.nodes if n not in (leader(other), leader(moved)))
-    with cluster.session(node) as session:
-        def ask():
-            for _ in range(200):
-                session.query(f"SELECT * FROM {table} FOR SHARE")
-            return leader(moved) == node and leader(other) != node
-        run.wait_until(ask, 30, f"node {node} leads {table}")
-    return node
+    for _ in range(5):  # the idle `other` may go to the same node, to balance the number of leases
+        node = next(n for n in cluster.nodes if n not in (leader(other), leader(moved)))
+        with cluster.session(node) as session:
+            def ask():
+                for _ in range(200):
+                    session.query(f"SELECT * FROM {table} FOR SHARE")
+                return leader(moved) == node
+            run.wait_until(ask, 30, f"node {node} leads {table}")
+        if leader(other) != node:
+            return node
+    raise run_module.Failure(f"range {other} keeps following {table}")
 
 
 def delete_parent_meanwhile(run, cluster):
