@@ -55,7 +55,11 @@ def test(run):
     cluster = servers.make(run, 1)
     cluster.up()
     follow_advice(run, cluster.session(1, 300))
-    flood(run, cluster.session(1, 300), cluster.nodes[1].pid)
+    cluster.down()
+    # The memory that the queries have freed would hide the growth of the first statements.
+    fresh = servers.make(run, 1, "fresh")
+    fresh.up()
+    flood(run, fresh.session(1, 300), fresh.nodes[1].pid)
 
 
 def add_options(parser):
