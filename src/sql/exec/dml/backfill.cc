@@ -5,6 +5,7 @@
 #include "orrery/base/hash.h"
 #include "orrery/kv/client/block_writer.h"
 #include "orrery/kv/client/range_checks.h"
+#include "orrery/runtime/runtime.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/exec/seeded_paths.h"
 #include "orrery/sql/exec/table_jobs.h"
@@ -81,7 +82,7 @@ class Backfill {
   static constexpr uint64_t kSortedBytesMax = uint64_t{32} << 20;
   // A request holds a latch on its whole span, for which writers wait.
   static constexpr uint64_t kRequestBytes = uint64_t{256} << 10;
-  static constexpr size_t kRequestPairs = 4096;
+  static constexpr size_t kFirstRequestPairs = 128;
   // Stores ingest such a block, which takes half the time. That is slow if writers have put keys of its span into the
   // memtable, so it is sent only to a span that is still empty.
   static constexpr uint64_t kIngestedBytes = uint64_t{2} << 20;
@@ -158,7 +159,7 @@ class Backfill {
 
   // The block at `next`, which it advances. Any size is correct, because the leaseholder checks each key (T38).
   StatusOr<KvBlock> CutBlock(kv::BlockWriter& pairs, size_t& next, size_t count_max) {
-    if (may_ingest_ && count_max == kRequestPairs) {
+    if (may_ingest_) {
       size_t end = next;
       KvBlock block = pairs.BlockAt(end, {kIngestedPairs, kIngestedBytes});
       ASSIGN_OR_RETURN(may_ingest_, IsEmpty(kv::SpanOfBlock(block)));
@@ -170,10 +171,17 @@ class Backfill {
     return pairs.BlockAt(next, {count_max, kRequestBytes});
   }
 
+  // The range's other commits queue behind a block, so a block takes about as long to apply as a commit takes anyway.
+  static size_t PairsMaxFor(Duration fastest_commit) {
+    constexpr Duration kTimePerPair = 4us;
+    return std::clamp<size_t>(size_t(fastest_commit / kTimePerPair), 512, 4096);
+  }
+
   // Clients win every conflict. The block then shrinks, so that it gets through between their transactions.
   Status Write(kv::BlockWriter& pairs) {
     may_ingest_ = SeededLimit(env_.exec.workspace, SeededChoice::kWriteBlocks, kIngestedPairs) == kIngestedPairs;
-    for (size_t written = 0, count_max = kRequestPairs; written < pairs.count();) {
+    Duration fastest = Duration::max();
+    for (size_t written = 0, count_max = kFirstRequestPairs; written < pairs.count();) {
       size_t next = written;
       ASSIGN_OR_RETURN(KvBlock block, CutBlock(pairs, next, count_max));
       const size_t count = block.count();
@@ -185,11 +193,15 @@ class Backfill {
       const Timestamp limit = env_.commit_limit();
       if (limit <= txn->read_timestamp()) return UnavailableError("the job's lease has expired");
       txn->LimitCommit(limit);
+      const MonoTime start = context_.runtime().clock().MonoNow();
       const Status status = txn->RunAndCommit(context_, write);
+      if (status.ok()) fastest = std::min(fastest, context_.runtime().clock().MonoNow() - start);
       if (!IsRetryable(status) && kv::GetError<kv::LockConflictError>(status) == nullptr) RETURN_IF_ERROR(status);
       RETURN_IF_ERROR(txn->Rollback(context_));
       if (status.ok()) written = next;
-      count_max = status.ok() ? std::min(2 * count_max, kRequestPairs) : (std::min(count, kRequestPairs) + 1) / 2;
+      else may_ingest_ = false;
+      if (!may_ingest_)
+        count_max = status.ok() ? std::min(2 * count_max, PairsMaxFor(fastest)) : (std::min(count, count_max) + 1) / 2;
       RETURN_IF_ERROR(env_.pace());
     }
     return OkStatus();
