@@ -568,13 +568,7 @@ Status TxnCoordinator::Failed(const std::vector<Request>& requests, uint32_t fir
 }
 
 void TxnCoordinator::BeginStatement() {
-  if (isolation_ != IsolationLevel::kReadCommitted || state_ != State::kOpen) return;
-  statement_has_read_ = false;
-  MoveTo(std::max({env_.clock.Now(), newer_.newest(), latest_response_}));  // a statement sees what earlier ones have
-  newer_.EndStatement();
-  txn().uncertainty_limit = UncertaintyLimit();
-  txn().started = txn().read_ts;
-  txn().observed.clear();
+  if (isolation_ == IsolationLevel::kReadCommitted && state_ == State::kOpen) TakeSnapshot();
 }
 
 Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& retry_error) {

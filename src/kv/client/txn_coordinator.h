@@ -97,6 +97,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
                                                      std::string_view state);
   void BeginStatement() override;
   Status MakeCertain(const runtime::Context& context) override;  // txn_snapshot.cc
+  void RenewSnapshot() override;
   void ExpireCertainty() override { is_certain_ = is_certain_ && isolation_ != IsolationLevel::kReadCommitted; }
   bool MayBecomeCertain() const override {
     return !is_certain_ && env_.clocks.is_available() && !env_.clocks.IsAlone();
@@ -156,6 +157,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   void VoidRequests();
   bool ClaimLocks(const BatchResponse& response);
   bool MayMoveReads() const;
+  void TakeSnapshot();
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
   void TakeTxn(const BatchResponse& response);
   Status Recover(const runtime::Context& context, const Status& error);

@@ -13,6 +13,22 @@ Status TxnCoordinator::MakeCertain(const runtime::Context& context) {
   return OkStatus();
 }
 
+void TxnCoordinator::RenewSnapshot() {
+  if (state_ != State::kOpen) return;
+  reads_.Clear();
+  txn_has_read_ = is_certain_ = false;
+  TakeSnapshot();
+}
+
+void TxnCoordinator::TakeSnapshot() {
+  statement_has_read_ = false;
+  MoveTo(std::max({env_.clock.Now(), newer_.newest(), latest_response_}));  // a statement sees what earlier ones have
+  newer_.EndStatement();
+  txn().uncertainty_limit = UncertaintyLimit();
+  txn().started = txn().read_ts;
+  txn().observed.clear();
+}
+
 StatusOr<bool> TxnCoordinator::CatchUp(const runtime::Context& context, const std::optional<Span>& span) {
   RETURN_IF_ERROR(CheckUsable());
   if (!env_.clocks.is_available()) return false;

@@ -76,7 +76,7 @@ class SessionTransaction {
     deferrable = modes.deferrable;
     start_time = now;
     ReadPresent();
-    statements_run = 0;
+    statements_run = leading_locks = 0;
     savepoint_count = 0;
   }
   // BEGIN within several statements makes a block of them.
@@ -129,6 +129,8 @@ class SessionTransaction {
   bool is_cut_off() const { return !last_known.IsZero(); }
   MonoTime deadline = MonoTime::Infinite();  // transaction_timeout
   uint64_t statements_run = 0;
+  // The LOCK TABLE statements that precede all others. As in PostgreSQL, they do not fix the snapshot.
+  uint64_t leading_locks = 0;
   uint64_t savepoint_count = 0;
   uint64_t serial = 0;                                                     // increases whenever a transaction ends
   std::vector<std::shared_ptr<const FunctionCatalog>> replaced_functions;  // which its plans may still use

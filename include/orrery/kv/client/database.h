@@ -146,6 +146,8 @@ class Txn {
   // Ensures that the snapshot shows all that is committed in the span by now, moving it if nothing that was read has
   // changed. Returns false if that is impossible. Without a span, it concerns all keys. Not for READ COMMITTED.
   virtual StatusOr<bool> CatchUp(const runtime::Context&, const std::optional<Span>&) { return false; }
+  // Forgets what was read and takes a new, uncertain snapshot; locks remain. Precondition: the client has seen no data.
+  virtual void RenewSnapshot() {}
   // After TxnRetryError: makes the transaction ready to run its body again (new epoch or new id, later
   // timestamp). All earlier reads and writes are void. Precondition: nothing of it was shown to a client.
   virtual Status Restart(const runtime::Context& context, const Status& retry_error) = 0;

@@ -344,6 +344,8 @@ Status UtilityRunner::RunLockTables(const LockTables& node, ResultSink& sink) {
     }
     return OkStatus();
   };
+  if (state_.frames.top().depth() == 0 && transaction_.leading_locks == transaction_.statements_run)
+    ++transaction_.leading_locks;
   return controller_.WithRetries(
       Commit::kLater, &sink, [&](kv::Txn&) { return controller_.WithCurrentCatalog(catalog_.Get(), &sink, lock_all); });
 }

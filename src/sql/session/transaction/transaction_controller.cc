@@ -53,6 +53,12 @@ Status ConfirmViolation(const runtime::Context& context, kv::Txn& txn, uint32_t 
   return held.ok() ? error : ToSqlError(held).WithDetail("The transaction's locks could not be confirmed.");
 }
 
+// Whether a transaction with one snapshot has not fixed it yet, because it has only locked tables.
+bool LacksSnapshot(const SessionTransaction& transaction) {
+  return transaction.isolation != kv::IsolationLevel::kReadCommitted && transaction.leading_locks > 0 &&
+         transaction.leading_locks == transaction.statements_run;
+}
+
 }  // namespace
 
 Status TransactionController::RunTransaction(const ParsedTransaction& node, ResultSink& sink) {
@@ -181,7 +187,9 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const bool whole = transaction_.statements_run == 0 && commit == Commit::kWithStatement;
   const bool by_statement = transaction_.isolation == kv::IsolationLevel::kReadCommitted;
   ++transaction_.statements_run;
+  const bool lacks_snapshot = LacksSnapshot(transaction_);
   if (by_statement) txn.BeginStatement();
+  else if (lacks_snapshot) txn.RenewSnapshot();
   else if (!whole) RETURN_IF_ERROR(transaction_.MakeCertain());
   const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
   const size_t changes = transaction_.catalog ? transaction_.catalog->change_count() : 0;
@@ -199,6 +207,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     transaction_.is_first_run = false;
     if (transaction_.serial != serial) return status;  // the statement has ended the transaction
     if (status.ok() && !whole) txn.ReleaseSavepoint(savepoint);
+    if (status.ok() && lacks_snapshot) txn.RenewSnapshot();
     if (status.ok()) return status;
     if (!IsRetryable(status)) {
       return transaction_.statements_run > 1 ? ConfirmViolation(state_.context, txn, savepoint, status) : status;
@@ -206,7 +215,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
     if (attempt >= state_.shared.limits.retries_max) return status;
-    if (!whole && (!by_statement || retry->aborted())) return status;
+    if (!whole && (!(by_statement || lacks_snapshot) || retry->aborted())) return status;
     RETURN_IF_ERROR(state_.context.Check());
     // T28: expired descriptor leases stay expired for this transaction, however often the statement runs.
     const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
@@ -232,8 +241,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
       RETURN_IF_ERROR(txn.Restart(state_.context, status));
     } else {
       RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
-      Status restarted = txn.RestartStatement(state_.context, status);
-      if (!restarted.ok()) return status;
+      if (lacks_snapshot) txn.RenewSnapshot();
+      else if (!txn.RestartStatement(state_.context, status).ok()) return status;
     }
   }
 }
@@ -256,7 +265,8 @@ Status TransactionController::WithCurrentCatalog(CatalogTxn& catalog, ResultSink
     if (sink) sink->Rewind(mark);  // a schema change sends only notices, and those that have left may come again
     portal_set_.ClosePortalsSince(start);
     RETURN_IF_ERROR(RollBackTo(state_.context, start, kv::SavepointUse::kStatement));
-    txn.BeginStatement();
+    if (state_.frames.top().depth() == 0 && LacksSnapshot(transaction_)) txn.RenewSnapshot();
+    else txn.BeginStatement();
     state_.recorder.NoteRetry();
   }
   return ChangeBasis::Error();
