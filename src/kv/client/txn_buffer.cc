@@ -171,7 +171,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     const LockStrength lock = LockFor(IntentOf(*cput));
     if (buffer_.Holds(cput->key, lock)) continue;
     (cput->is_fresh ? fresh : locks).Get(cput->key, lock);
-    if (!cput->is_fresh && !cput->expected && !Planted(PlantedBug::kTakesDuplicates))
+    if (!cput->is_fresh && !cput->expected && !env_.Planted(PlantedBug::kTakesDuplicates))
       std::get<GetRequest>(locks.requests.back()).mode = GetMode::kLockIfAbsent;
   }
   if (!locks.requests.empty()) {
@@ -200,7 +200,7 @@ StatusOr<TxnCoordinator::Buffered> TxnCoordinator::BufferWrites(const runtime::C
     const bool is_held = buffer_.Holds(key, LockStrength::kNoKeyExclusive);
     if (cput) {
       std::optional<std::string> actual = is_held ? buffer_.Seen(key) : ValueFound(locks, key);
-      if (actual != cput->expected && !Planted(PlantedBug::kTakesDuplicates)) {
+      if (actual != cput->expected && !env_.Planted(PlantedBug::kTakesDuplicates)) {
         buffer_.RollbackTo(before);
         return ToStatus(KvError{ConditionFailedError{std::string(key), std::move(actual)}, uint32_t(i)});
       }
@@ -233,7 +233,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
     NoteLocked(batch, ++last_sequence_);
     checks_.set_lock_timeout(batch.lock_timeout);
     for (const Request& request : batch.requests) {
-      if (Planted(PlantedBug::kForgetsConfirmation)) break;
+      if (env_.Planted(PlantedBug::kForgetsConfirmation)) break;
       buffer_.NoteConfirmed(std::get<GetRequest>(request).key, last_sequence_);
     }
     batch.responses.assign(batch.requests.size(), GetResponse{.value = std::string()});
@@ -263,7 +263,7 @@ Status TxnCoordinator::RunConfirmed(const runtime::Context& context, Batch& batc
   RETURN_IF_ERROR(Run(context, sent));
   for (size_t i = 0; i < asked.size(); ++i) {
     const auto* answer = std::get_if<GetResponse>(&sent.responses[i]);
-    if (in_memory && answer && answer->value && !Planted(PlantedBug::kForgetsConfirmation)) {
+    if (in_memory && answer && answer->value && !env_.Planted(PlantedBug::kForgetsConfirmation)) {
       buffer_.NoteConfirmed(std::get<GetRequest>(sent.requests[i]).key, last_sequence_);
     }
     batch.responses[asked[i]] = std::move(sent.responses[i]);
@@ -278,14 +278,14 @@ Status LostLock(const Status& error, const TxnMeta& txn) {
 // What waits, as requests.
 void TxnCoordinator::AppendBuffered(std::vector<Request>& out) const {
   buffer_.AppendRequests(out);
-  if (Planted(PlantedBug::kKeepsEntries)) {
+  if (env_.Planted(PlantedBug::kKeepsEntries)) {
     std::erase_if(out, [](const Request& request) { return IsEntry(request) && !WrittenBy(request).value; });
   }
-  if (!Planted(PlantedBug::kPlainBufferedPuts) && !Planted(PlantedBug::kComparesValues)) return;
+  if (!env_.Planted(PlantedBug::kPlainBufferedPuts) && !env_.Planted(PlantedBug::kComparesValues)) return;
   for (Request& request : out) {
     auto* cput = std::get_if<ConditionalPutRequest>(&request);
     if (!cput) continue;
-    if (Planted(PlantedBug::kComparesValues)) {
+    if (env_.Planted(PlantedBug::kComparesValues)) {
       cput->locked_at = {};
     } else if (cput->deletes != 0) {
       request = DeleteRequest{std::string(cput->key)};
@@ -300,7 +300,7 @@ Status TxnCoordinator::Flush(const runtime::Context& context) {
   Batch batch;
   batch.lock_timeout = checks_.lock_timeout();  // a parent that was taken for granted is locked only now
   AppendBuffered(batch.requests);
-  if (Planted(PlantedBug::kLosesEntries)) {
+  if (env_.Planted(PlantedBug::kLosesEntries)) {
     std::erase_if(batch.requests, [](const Request& request) { return IsEntry(request) && WrittenBy(request).value; });
   }
   for (Request& request : batch.requests) {  // what was locked in memory is to last as long as the intents beside it

@@ -67,7 +67,7 @@ Status TxnCoordinator::RunChecks(const runtime::Context& context, Batch& batch) 
 
 // Whatever cannot be confirmed under a lease is locked at the leaseholder, which also finds a row that is gone.
 Status TxnCoordinator::KeepChecks(const runtime::Context& context, Checks how) {
-  if (checks_.empty() || Planted(PlantedBug::kTrustsLocalChecks)) return OkStatus();
+  if (checks_.empty() || env_.Planted(PlantedBug::kTrustsLocalChecks)) return OkStatus();
   const std::vector<std::string_view> keys = checks_.Unprotected();
   const auto part_at = [&](size_t first) {
     return std::span(keys).subspan(first, std::min(kCheckedAtOnceMax, keys.size() - first));

@@ -65,7 +65,7 @@ Status TxnCoordinator::CheckDeadline() const {
 
 // Others abort a record only kAbandonedAfter its last heartbeat, by a clock that is past our time of sending.
 StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context) {
-  if (Planted(PlantedBug::kIgnoresLostLocks) || !left_locks_) return Timestamp::Max();
+  if (env_.Planted(PlantedBug::kIgnoresLostLocks) || !left_locks_) return Timestamp::Max();
   const Timestamp now = env_.clock.Now();
   confirmed_at_.Forward(txn().meta.min_ts);
   if (now.wall_ns - confirmed_at_.wall_ns > env_.options.heartbeat_interval.count()) {
@@ -270,7 +270,7 @@ bool TxnCoordinator::WithdrawCommit(const runtime::Context& context) {
 // T12: SERIALIZABLE commits at one timestamp, at which all its reads have to hold.
 Status TxnCoordinator::ReadWhereWritten(const runtime::Context& context) {
   const bool moved = isolation_ == IsolationLevel::kSerializable && txn().meta.write_ts > txn().read_ts;
-  if (!moved || Planted(PlantedBug::kCommitsAboveReads)) return OkStatus();
+  if (!moved || env_.Planted(PlantedBug::kCommitsAboveReads)) return OkStatus();
   Status status = Refresh(context, txn().meta.write_ts);
   if (status.ok()) return OkStatus();
   const auto* retry = GetError<TxnRetryError>(status);
@@ -358,7 +358,7 @@ Status TxnCoordinator::ResolveAmbiguity(const runtime::Context& context, const S
     return AmbiguousError("the outcome of the commit is not known: " + std::string(error.message()));
   }
   env_.background.Unregister(heartbeat_);  // T40: no recovery may revive what FindOutcome aborts
-  if (Planted(PlantedBug::kUnknownAsCommitted)) {
+  if (env_.Planted(PlantedBug::kUnknownAsCommitted)) {
     commit_ts_ = txn().meta.write_ts;
     state_ = State::kFinished;
     return OkStatus();
@@ -399,7 +399,7 @@ void TxnCoordinator::Release(const runtime::Context& context, TxnStatus status, 
   // T49. A hybrid clock can be ahead of the physical one, as after a failover, and other regions would not know.
   const bool has_regional_readers =
       survey_scope_ == ClockSurvey::Scope::kRegion || (is_prepared_ && env_.options.routing.is_distant);
-  if (status != TxnStatus::kCommitted || !has_regional_readers || Planted(PlantedBug::kStaleSnapshots)) return;
+  if (status != TxnStatus::kCommitted || !has_regional_readers || env_.Planted(PlantedBug::kStaleSnapshots)) return;
   const Duration ahead(commit_ts_.wall_ns - env_.clock.PhysicalNowNs());
   if (ahead <= Duration(0)) return;
   IgnoreError(context.runtime().scheduler().SleepFor(context.Detached(), std::min(ahead, env_.clock.max_offset())),

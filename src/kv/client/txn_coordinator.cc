@@ -102,7 +102,7 @@ TxnCoordinator::~TxnCoordinator() {
 
 // T11: of a reader that begins now.
 Timestamp TxnCoordinator::UncertaintyLimit() const {
-  if (is_certain_ || env_.clocks.IsAlone() || Planted(PlantedBug::kNoUncertainty)) return txn().read_ts;
+  if (is_certain_ || env_.clocks.IsAlone() || env_.Planted(PlantedBug::kNoUncertainty)) return txn().read_ts;
   return env_.clock.UncertaintyLimit(txn().read_ts);
 }
 
@@ -194,7 +194,7 @@ void TxnCoordinator::NoteLocked(const Batch& batch, uint32_t sequence) {
 void TxnCoordinator::TrackLocks(const Batch& batch, LockScope scope) {
   TxnMeta& meta = txn().meta;
   bool writes = false;
-  if (Planted(PlantedBug::kAnchorsOnValues)) scope = LockScope::kOnePhase;
+  if (env_.Planted(PlantedBug::kAnchorsOnValues)) scope = LockScope::kOnePhase;
   if (!LocksWhatItFinds(batch)) NoteLocked(batch, last_sequence_ + 1);
   for (const Request& request : batch.requests) {
     if (LockOf(request) == LockStrength::kNone) continue;
@@ -256,8 +256,8 @@ void TxnCoordinator::NumberRequests() {
     return;
   }
   // This check would hide the last two bugs, which remove the guards that apply after LockTimes::GiveUp.
-  if (!Planted(PlantedBug::kRetakesLostLocks) && !Planted(PlantedBug::kPlainBufferedPuts) &&
-      !Planted(PlantedBug::kOverwritesNewer))
+  if (!env_.Planted(PlantedBug::kRetakesLostLocks) && !env_.Planted(PlantedBug::kPlainBufferedPuts) &&
+      !env_.Planted(PlantedBug::kOverwritesNewer))
     lock_times_.Mark(request_.requests);
   NumberMoves(request_.requests, last_sequence_);
   txn().meta.sequence = last_sequence_ + 1;
@@ -447,7 +447,7 @@ Status TxnCoordinator::SendAndRecover(const runtime::Context& context, DistSende
       const MonoTime now = context.runtime().clock().MonoNow();
       // A range that splits is available, and the write may have waited for a lock all this time.
       if (!first_loss || status.sqlstate() == kSplitUnderWriteState) first_loss = now;
-      if (now - *first_loss >= routing.give_up_after || Planted(PlantedBug::kGivesUpOnLoss)) break;
+      if (now - *first_loss >= routing.give_up_after || env_.Planted(PlantedBug::kGivesUpOnLoss)) break;
       const Duration pause = std::min(++losses * routing.backoff_min, routing.backoff_max);
       if (!context.runtime().scheduler().SleepFor(context, pause).ok()) break;
       ORRERY_PROBE(context.runtime(), "client: a write is repeated after a lost response");
@@ -480,7 +480,7 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
     if (covered.ok()) {
       std::vector<Request> scans;
       for (const Span& span : *covered) scans.emplace_back(ScanRequest{.span = span});
-      if (!Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
+      if (!env_.Planted(PlantedBug::kForgetsFragmentReads)) NoteReads(scans, {});
       // The caller knows the timestamp and may rely on it, even if it has read no key.
       if (scans.empty()) txn_has_read_ = statement_has_read_ = true;
       return ConfirmResult(context);
@@ -493,7 +493,7 @@ Status TxnCoordinator::Delegate(const runtime::Context& context, const Delegated
 // What the answer says of the transaction.
 void TxnCoordinator::TakeTxn(const BatchResponse& response) {
   if (!response.txn || response.txn->meta.id != txn().meta.id) return;
-  if (!Planted(PlantedBug::kForgetsForwardedWrite)) txn().meta.write_ts.Forward(response.txn->meta.write_ts);
+  if (!env_.Planted(PlantedBug::kForgetsForwardedWrite)) txn().meta.write_ts.Forward(response.txn->meta.write_ts);
   AddObserved(txn(), *response.txn);
   // T42: nested statements have no uncertainty interval either, and must see the commits that this request waited for.
   // The clock usually ensures that, but refuses the response's reading while it is far behind.
@@ -533,7 +533,7 @@ Status TxnCoordinator::Refresh(const runtime::Context& context, Timestamp to) {
   for (const Span& span : reads_.spans()) {
     refresh.requests.emplace_back(RefreshRequest{.span = span, .from = refreshed_to_});
   }
-  if (!refresh.requests.empty() && !Planted(PlantedBug::kSkipsRefresh)) {
+  if (!refresh.requests.empty() && !env_.Planted(PlantedBug::kSkipsRefresh)) {
     const BatchResponse response = env_.sender.Route(context, refresh, DistSender::Pieces::kMany);
     if (response.error) return ToStatus(*response.error);
   }
@@ -568,7 +568,7 @@ Status TxnCoordinator::Failed(const std::vector<Request>& requests, uint32_t fir
 }
 
 void TxnCoordinator::BeginStatement() {
-  if (isolation_ == IsolationLevel::kReadCommitted && state_ == State::kOpen) TakeSnapshot();
+  if (isolation_ == IsolationLevel::kReadCommitted) RenewSnapshot();
 }
 
 Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& retry_error) {
@@ -606,7 +606,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
     return paused;
   }
   // The same transaction in its next epoch: what it wrote is void, its locks still keep others out (T9).
-  if (!Planted(PlantedBug::kRestartsInSameEpoch)) txn().meta.epoch += 1;
+  if (!env_.Planted(PlantedBug::kRestartsInSameEpoch)) txn().meta.epoch += 1;
   txn().ignored.clear();
   write_sequences_.clear();
   buffer_.Clear();

@@ -140,7 +140,6 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Transaction& txn() { return *request_.header.txn; }
   const Transaction& txn() const { return *request_.header.txn; }
 
-  bool Planted(PlantedBug bug) const { return env_.Planted(bug); }
   Timestamp UncertaintyLimit() const;
 
   // Stages.
@@ -157,7 +156,6 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   void VoidRequests();
   bool ClaimLocks(const BatchResponse& response);
   bool MayMoveReads() const;
-  void TakeSnapshot();
   Status SendAndRecover(const runtime::Context& context, DistSender::Pieces pieces, BatchResponse& response);
   void TakeTxn(const BatchResponse& response);
   Status Recover(const runtime::Context& context, const Status& error);

@@ -49,7 +49,7 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   }
   if (isolation_ == IsolationLevel::kReadCommitted) statement_has_read_ = false;  // as for a commit
   // T23: no gateway will claim or confirm a lock that stays in memory.
-  const bool has_unconfirmed = buffer_.has_unconfirmed() && !Planted(PlantedBug::kPreparesUnconfirmed);
+  const bool has_unconfirmed = buffer_.has_unconfirmed() && !env_.Planted(PlantedBug::kPreparesUnconfirmed);
   if (buffer_.has_unsent() || has_unconfirmed) RETURN_IF_ERROR(Flush(context));
   RETURN_IF_ERROR(KeepChecks(context, Checks::kLock));
   if (heartbeat_) {
@@ -128,7 +128,8 @@ StatusOr<std::unique_ptr<Txn>> TxnCoordinator::FindPrepared(const runtime::Conte
   found->left_locks_ = true;
   found->txn() = std::move(state.txn);
   // It commits now, not when it was prepared; a SERIALIZABLE one where it has read, as that still holds (T7).
-  const bool moves = found->isolation_ != IsolationLevel::kSerializable || found->Planted(PlantedBug::kPreparedMoves);
+  const bool moves =
+      found->isolation_ != IsolationLevel::kSerializable || found->env_.Planted(PlantedBug::kPreparedMoves);
   if (moves) found->MoveTo(env.clock.Now());
   found->txn().meta.write_ts.Forward(record->meta.write_ts);
   for (const Span& span : state.locks) found->locks_.Add(span.start, span.end);
@@ -154,7 +155,7 @@ Status TxnCoordinator::RollBackPrepared(const runtime::Context& context) {
   state_ = State::kFinished;
   commit_ts_ = ended->commit_ts;
   // T13: any session may end it, and the intents of one that another session has committed must stay.
-  if (!ended->commit_ts.IsZero() && !Planted(PlantedBug::kUnknownAsAborted))
+  if (!ended->commit_ts.IsZero() && !env_.Planted(PlantedBug::kUnknownAsAborted))
     return NotFoundError("the prepared transaction has been committed");
   env_.background.Enqueue(std::move(work));
   return OkStatus();

@@ -93,10 +93,11 @@ Status TxnCoordinator::RollbackTo(const runtime::Context& context, uint32_t save
   std::erase_if(ignored, [&](const SequenceRange& range) { return range.first > savepoint; });
   // The list travels with every request, so a loop that catches errors must not lengthen it without need.
   const bool is_in_memory = buffer_.is_reused() && replicated_sequence_ <= savepoint;
-  if (!is_in_memory && !Planted(PlantedBug::kRollbackKeepsWrites)) ignored.push_back({savepoint + 1, last_sequence_});
+  if (!is_in_memory && !env_.Planted(PlantedBug::kRollbackKeepsWrites))
+    ignored.push_back({savepoint + 1, last_sequence_});
   savepoints_.DropAfter(savepoint);
   while (!write_sequences_.empty() && write_sequences_.back() > savepoint) write_sequences_.pop_back();
-  if (!is_client || Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
+  if (!is_client || env_.Planted(PlantedBug::kRollbackKeepsWrites)) return OkStatus();
   buffer_.ForgetHeldSince(savepoint);
   reads_.NoteLocksReleased();
   if (heartbeat_) {

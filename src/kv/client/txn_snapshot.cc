@@ -15,12 +15,10 @@ Status TxnCoordinator::MakeCertain(const runtime::Context& context) {
 
 void TxnCoordinator::RenewSnapshot() {
   if (state_ != State::kOpen) return;
-  reads_.Clear();
-  txn_has_read_ = is_certain_ = false;
-  TakeSnapshot();
-}
-
-void TxnCoordinator::TakeSnapshot() {
+  if (isolation_ != IsolationLevel::kReadCommitted) {  // that level renews it for each statement
+    reads_.Clear();
+    txn_has_read_ = is_certain_ = false;
+  }
   statement_has_read_ = false;
   MoveTo(std::max({env_.clock.Now(), newer_.newest(), latest_response_}));  // a statement sees what earlier ones have
   newer_.EndStatement();
