@@ -13,6 +13,12 @@ namespace {
 
 std::string_view UserKeyOf(std::string_view engine_key) { return engine_key.substr(0, TerminatedBytes(engine_key)); }
 
+// A long key counts as several, so that the limits on keys also limit memory and time.
+size_t WeightOf(std::string_view user_key) {
+  constexpr size_t kBytesPerUnit = 128;
+  return 1 + user_key.size() / kBytesPerUnit;
+}
+
 // Each scan iterates over the maps, which takes as long as their capacity. That stays large after a large transaction.
 template <class Map>
 void ShrinkIfSparse(Map& keys) {
@@ -22,19 +28,19 @@ void ShrinkIfSparse(Map& keys) {
 
 }  // namespace
 
-void KeyIndex::AddTo(Shard& shard, std::string_view user_key, std::string_view engine_key, std::atomic<size_t>& key_count) {
+void KeyIndex::AddTo(Shard& shard, std::string_view user_key, std::string_view engine_key) {
   const std::string_view which = engine_key.substr(user_key.size());
   runtime::MutexLock lock(shard.mutex);
   auto [it, inserted] = shard.keys.try_emplace(user_key);
   if (std::find(it->second.begin(), it->second.end(), which) == it->second.end()) it->second.emplace_back(which);
-  if (inserted) key_count.fetch_add(1);
+  if (inserted) weight_.fetch_add(WeightOf(user_key));
 }
 
 void KeyIndex::Add(std::string_view engine_key) {
   const std::string_view user_key = UserKeyOf(engine_key);
   if (user_key.empty()) return;
-  AddTo(ShardOf(user_key), user_key, engine_key, key_count_);
-  if (key_count_.load(std::memory_order_relaxed) > limits_.keys_max) MakeRunOfAll();
+  AddTo(ShardOf(user_key), user_key, engine_key);
+  if (weight_.load(std::memory_order_relaxed) > limits_.keys_max) MakeRunOfAll();
 }
 
 void KeyIndex::Remove(std::string_view engine_key) {
@@ -51,7 +57,7 @@ void KeyIndex::Remove(std::string_view engine_key) {
   if (!it->second.empty()) return;
   shard.keys.erase(it);
   ShrinkIfSparse(shard.keys);
-  key_count_.fetch_sub(1);
+  weight_.fetch_sub(WeightOf(user_key));
 }
 
 void KeyIndex::RemoveRange(std::string_view lower, std::string_view upper) {
@@ -63,18 +69,20 @@ void KeyIndex::RemoveRange(std::string_view lower, std::string_view upper) {
       due_.store(true, std::memory_order_release);
     }
   }
-  if (key_count_.load() == 0) return;
+  if (weight_.load() == 0) return;
   const auto is_in = [&](std::string_view key) { return lower <= key && key < upper; };
   for (Shard& shard : shards_) {
     runtime::MutexLock lock(shard.mutex);
-    const size_t erased = absl::erase_if(shard.keys, [&](auto& key) {
+    size_t erased = 0;
+    absl::erase_if(shard.keys, [&](auto& key) {
       Entries& entries = key.second;
       const auto goes = [&](const std::string& which) { return is_in(key.first + which); };
       entries.erase(std::remove_if(entries.begin(), entries.end(), goes), entries.end());
+      if (entries.empty()) erased += WeightOf(key.first);
       return entries.empty();
     });
     ShrinkIfSparse(shard.keys);
-    key_count_.fetch_sub(erased);
+    weight_.fetch_sub(erased);
   }
 }
 
@@ -114,20 +122,27 @@ void KeyIndex::AddRunOf(std::string_view first, std::string_view last, size_t co
 void KeyIndex::MakeRunOfAll() {
   std::string first;
   std::string last;
+  size_t count = 0;
   for (Shard& shard : shards_) {
     runtime::MutexLock lock(shard.mutex);
+    count += shard.keys.size();
     for (const auto& [user_key, entries] : shard.keys) {  // least and greatest do not depend on the order
       if (first.empty() || user_key < first) first = user_key;
       if (user_key > last) last = user_key;
     }
   }
   if (first.empty()) return;
-  AddRunOf(first, last, key_count_.load());
+  AddRunOf(first, last, count);
   for (Shard& shard : shards_) {
     runtime::MutexLock lock(shard.mutex);
-    const size_t erased = absl::erase_if(shard.keys, [&](const auto& key) { return key.first >= first && key.first <= last; });
+    size_t erased = 0;
+    absl::erase_if(shard.keys, [&](const auto& key) {
+      const bool is_in_run = key.first >= first && key.first <= last;
+      if (is_in_run) erased += WeightOf(key.first);
+      return is_in_run;
+    });
     ShrinkIfSparse(shard.keys);
-    key_count_.fetch_sub(erased);
+    weight_.fetch_sub(erased);
   }
 }
 
@@ -160,7 +175,7 @@ void KeyIndex::Settle(const Due& due, const std::vector<std::string>& entries) {
   for (const std::string& entry : entries) {
     const std::string_view user_key = UserKeyOf(entry);
     if (user_key.empty() || gone.contains(entry)) continue;
-    AddTo(ShardOf(user_key), user_key, entry, key_count_);
+    AddTo(ShardOf(user_key), user_key, entry);
   }
   runs_.erase(it);
   run_count_.store(runs_.size());
@@ -192,7 +207,7 @@ bool KeyIndex::MayHold(std::string_view prefix) const {
 bool KeyIndex::Narrow(std::string& lower, std::string& upper) const {
   if (!Knob<bool>("engine.indexes_locks")) return true;
   if (empty()) return false;
-  if (key_count_.load() > kNarrowedMax) return true;
+  if (weight_.load() > kNarrowedMax) return true;
   std::string first;
   std::string last;
   const auto take = [&](const std::string& begin, const std::string& end) {

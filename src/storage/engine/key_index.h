@@ -30,7 +30,7 @@ namespace orrery::storage {
 class KeyIndex {
  public:
   struct Limits {
-    size_t keys_max = size_t{1} << 18;  // beyond it all keys become one run
+    size_t keys_max = size_t{1} << 18;  // beyond it all keys become one run; a long key counts as several
     size_t run_min = 1024;              // fewer keys than this are noted one by one
     size_t run_max = 4096;              // more are several runs: a scan steps over what has gone from one
     size_t few = 64;                    // fewer than this, found by a look, are noted one by one
@@ -67,7 +67,7 @@ class KeyIndex {
   // True: there is no entry at all.
   bool empty() const {
     const uint64_t runs_made = runs_made_.load();
-    return run_count_.load() == 0 && key_count_.load() == 0 && runs_made_.load() == runs_made;
+    return run_count_.load() == 0 && weight_.load() == 0 && runs_made_.load() == runs_made;
   }
 
   // An interval of engine keys to be looked at: what was noted of it has probably gone. None while a write is under way,
@@ -101,12 +101,12 @@ class KeyIndex {
   Shard& ShardOf(std::string_view user_key) { return shards_[StringHash{}(user_key) % kShards]; }
   void MakeRunOfAll();
   void AddRunOf(std::string_view first, std::string_view last, size_t count) ABSL_LOCKS_EXCLUDED(runs_mutex_);
-  static void AddTo(Shard& shard, std::string_view user_key, std::string_view engine_key, std::atomic<size_t>& key_count);
+  void AddTo(Shard& shard, std::string_view user_key, std::string_view engine_key);
   void NoteRemoved(std::string_view user_key, std::string_view engine_key);
   bool InRun(std::string_view user_key) const;
 
   const Limits limits_;
-  std::atomic<size_t> key_count_{0};
+  std::atomic<size_t> weight_{0};  // of the keys in the shards
   std::atomic<size_t> run_count_{0};
   // A run stands before the keys that it replaces go, and goes after those that replace it stand. Who has found neither,
   // runs first, has to look again if a run was made meanwhile.

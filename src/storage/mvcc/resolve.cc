@@ -17,8 +17,9 @@ using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
-// A command has a limit on its size. Keys may be long, and an intent that moves is written again with its value.
-constexpr size_t kResolvedBytesMax = size_t{16} << 20;
+// Limits both what a resolution reads and what it writes. Keys may be long, and an intent that moves is written again
+// with its value. Several commands are in memory at a time, each in several copies.
+constexpr size_t kResolvedBytesMax = size_t{4} << 20;
 
 struct HeldLock {
   std::string user_key;
@@ -250,7 +251,7 @@ class Resolver {
   VersionValue provisional_;  // points into provisional_bytes_
 };
 
-// The transaction's locks in the update's span, up to `locks_max`; sets `resume` if there are more.
+// The transaction's locks in the update's span, up to `locks_max` and kResolvedBytesMax; sets `resume` if there are more.
 Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_t locks_max,
                     std::vector<HeldLock>& locks,
                     std::optional<std::pair<std::string, std::string>>& resume) {
@@ -259,6 +260,7 @@ Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_
   std::string txn_id;
   LateRecords records;
   bool is_other = false;
+  size_t bytes = 0;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     HeldLock lock;
     ASSIGN_OR_RETURN(lock.record, records.Read(it->key(), it->value()));
@@ -266,12 +268,14 @@ Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_
     if (is_other) continue;
     if (!DecodeLockKey(it->key(), lock.user_key, lock.strength, txn_id)) return DataLossError("malformed lock key");
     const bool new_key = locks.empty() || locks.back().user_key != lock.user_key;
-    if (locks_max != 0 && locks.size() >= locks_max && new_key) {
+    const bool is_full = (locks_max != 0 && locks.size() >= locks_max) || bytes >= kResolvedBytesMax;
+    if (is_full && new_key) {
       resume.emplace(std::move(lock.user_key), update.end);
       return OkStatus();
     }
     lock.lock_key.assign(it->key());
     lock.bytes = it->value().size();
+    bytes += lock.lock_key.size() + lock.bytes;
     locks.push_back(std::move(lock));
   }
   return it->status();

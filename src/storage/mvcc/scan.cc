@@ -632,7 +632,11 @@ StatusOr<std::vector<LockConflict>> MvccScanLocks(const Reader& reader, std::str
   std::string user_key;
   std::string txn_id;
   LockStrength strength;
-  for (it->SeekToFirst(); it->Valid() && (limit == 0 || locks.size() < limit); it->Next()) {
+  constexpr size_t kSampleBytesMax = size_t{4} << 20;
+  size_t bytes = 0;
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    if (limit != 0 && (locks.size() >= limit || bytes >= kSampleBytesMax)) break;
+    bytes += it->key().size() + it->value().size();
     LockRecord record;
     if (!DecodeLockKey(it->key(), user_key, strength, txn_id)) return DataLossError("malformed lock key");
     RETURN_IF_ERROR(DecodeLockRecord(it->key(), it->value(), record));

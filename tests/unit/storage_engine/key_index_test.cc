@@ -95,6 +95,20 @@ TEST(KeyIndexTest, TooManyKeysBecomeARunUntilTheyHaveGone) {
   EXPECT_FALSE(store.index.MayHold(keys[3]));
 }
 
+TEST(KeyIndexTest, FewLongKeysBecomeARunUntilTheyHaveGone) {
+  IndexedStore store({.keys_max = 100, .run_min = 3, .run_max = 8, .few = 3});
+  std::vector<std::string> keys;
+  for (char letter = 'a'; letter < 'k'; ++letter) keys.push_back(KeyPrefix(std::string(2000, letter)) + '\x01');
+  for (const auto& key : keys) store.Put(key);
+  EXPECT_TRUE(store.index.MayHold(KeyPrefix("b")));  // among them
+  for (const auto& key : keys) {
+    EXPECT_TRUE(store.index.MayHold(key));
+    store.Delete(key);
+    while (store.Look()) continue;
+  }
+  EXPECT_TRUE(store.index.empty());
+}
+
 TEST(KeyIndexTest, ARunIsNotLookedAtWhileAWriteIsUnderWay) {
   IndexedStore store({.keys_max = 100, .run_min = 3, .run_max = 8, .few = 3});
   const auto keys = LockKeys(0, 5);

@@ -67,10 +67,10 @@ TEST_F(Resolve, MovesOnlyAsManyBytesAsFitIntoACommand) {
   const std::string value(10'000, 'v');
   Write(txn, 0, kLockedKeys, 1, value);
   Commit(txn, 20);
-  ASSERT_LT(resolved_count_ * value.size(), 16U << 20);
+  ASSERT_LT(resolved_count_ * value.size(), 4U << 20);
   EXPECT_EQ(resume_, LockedKey(int(resolved_count_)));
   EXPECT_EQ(stats_.lock_count, kLockedKeys - int64_t(resolved_count_));
-  Commit(txn, 20);
+  for (int command = 1; command < 10; ++command) Commit(txn, 20);
   EXPECT_EQ(stats_.lock_count, 0);
   EXPECT_EQ(MvccGet(engine_, LockedKey(kLockedKeys - 1), {20, 0}).value()->value, value);
 }
@@ -100,7 +100,22 @@ TEST_F(Resolve, RemovesOnlyAsManyLongKeysAsFitIntoACommand) {
   OverlayBatch batch(engine_);
   const LockUpdate update{"k", "l", txn.id, txn.epoch, TxnStatus::kAborted, {}, {}};
   EXPECT_TRUE(MvccResolveLocks(batch, update, 0, nullptr).value().resume.has_value());
-  EXPECT_LT(batch.batch().bytes().size(), 18U << 20);
+  EXPECT_LT(batch.batch().bytes().size(), 8U << 20);
+}
+
+TEST_F(Resolve, ReadsOnlyAsManyLongKeysAsFitIntoACommand) {
+  const TxnMeta txn = SomeTxn('t', 10);
+  OverlayBatch batch(engine_);
+  MvccWriteOptions options;
+  options.txn = &txn;
+  for (int i = 0; i < 100; ++i)
+    ASSERT_TRUE(MvccPut(batch, LockedKey(i) + std::string(100'000, 'k'), txn.write_ts, "", options).ok());
+  ASSERT_TRUE(engine_.Write(batch.TakeBatch(), SyncMode::kNoSync).ok());
+  OverlayBatch unchanged(engine_);
+  const LockUpdate needless_push{"k", "l", txn.id, txn.epoch, TxnStatus::kPending, txn.write_ts, {}};
+  const MvccResolveResult result = MvccResolveLocks(unchanged, needless_push, 0, nullptr).value();
+  EXPECT_EQ(result.resolved_count, 0U);
+  EXPECT_LT(result.resume.value_or(std::pair("l", "l")).first, LockedKey(50));
 }
 
 TEST_F(Resolve, OthersLocksBetweenThemStay) {
