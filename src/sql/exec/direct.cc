@@ -194,6 +194,7 @@ class DirectRun {
     if (batch.requests.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const bool may_commit, MayCommit());
     if (may_commit) {
+      RETURN_IF_ERROR(CheckSpaceToSend(batch));
       batch.lock_timeout = env_.lock_timeout;
       if (env_.held_tables != nullptr) env_.txn->LimitCommit(env_.held_tables->CommitDeadline());
       Status status = env_.txn->RunAndCommit(context_, batch);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <optional>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/types/array.h"
 #include "sql/exec/key_space.h"
@@ -214,6 +215,7 @@ StatusOr<std::vector<kv::Span>> SpansOf(const PhysicalScan& scan, ExecState& sta
   std::vector<kv::Span> spans;
   if (!possible) return spans;
   for (std::string& key : keys) {
+    RETURN_IF_ERROR(CheckWork());  // each span repeats the bounds
     key += equal;
     for (const auto& [first, last] : searched) spans.push_back({key + first, ordered::PrefixEnd(key + last)});
     if (!searched.empty()) continue;

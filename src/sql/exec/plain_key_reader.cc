@@ -34,8 +34,7 @@ void PlainKeyReader::SetKey(size_t position, const Datum& value) {
 
 StatusOr<bool> PlainKeyReader::Run(const runtime::Context& context, kv::Database& database, std::vector<bool>& found,
                                    RowSink& sink) {
-  for (const kv::Request& request : batch_.requests)
-    RETURN_IF_ERROR(CheckSpaceForKey(std::get<kv::GetRequest>(request).key.size()));
+  RETURN_IF_ERROR(CheckSpaceToSend(batch_));
   if (const Status status = database.Read(context, batch_); !status.ok()) return ToSqlError(status, &table_);
   StatusOr<bool> is_complete = Decode(found, sink);
   std::ranges::fill(row_, Datum());

@@ -94,6 +94,18 @@ REPEATED_VALUES = (
     ("many included columns", "CREATE INDEX ON keyed (b) INCLUDE (c);" * 32, "'a', NULL, repeat('a', 15000000)"),
     ("an inverted index", GIN, "repeat('a', 1000000), ARRAY(SELECT generate_series(1, 2000))"),
     ("many inverted keys", GIN, "repeat('a', 2000), ARRAY(SELECT generate_series(1, 500000))"))
+MANY_NUMBERS = "ARRAY(SELECT generate_series(1, 300000))"
+MANY_ROWS = "INSERT INTO keyed SELECT i, repeat('a', 1000000) FROM generate_series(1, {}) i ON CONFLICT"
+MANY_KEYS = {
+    "DO NOTHING": MANY_ROWS.format(100) + " DO NOTHING",
+    "DO NOTHING of a whole batch": MANY_ROWS.format(1000) + " DO NOTHING",
+    "DO UPDATE": MANY_ROWS.format(1000) + " (a, b) DO UPDATE SET a = excluded.a, b = excluded.b",
+    "VALUES": "INSERT INTO keyed VALUES " + ", ".join(f"({i}, repeat('a', 1000000 + {i}))" for i in range(80)),
+    "expression indexes": "CREATE INDEX ON keyed (repeat(b, a));" * 50 + "INSERT INTO keyed VALUES (2000000, 'a')",
+    "an array and a value": f"SELECT FROM keyed WHERE a = ANY ({MANY_NUMBERS}) AND b = repeat('a', 8000)",
+    "an array and a bound": f"SELECT FROM keyed WHERE a = ANY ({MANY_NUMBERS}) AND b > repeat('a', 8000)",
+    "a value and an array": "CREATE INDEX ON keyed (b, a); "
+                            f"SELECT FROM keyed WHERE b = repeat('a', 8000) AND a = ANY ({MANY_NUMBERS})"}
 LARGE_STATEMENTS = {
     **{f"wide row in {use}": use.format(WIDE_ROW) for use in (
         "{}", "{} ORDER BY 1", "COPY ({}) TO STDOUT", "COPY ({}) TO STDOUT (FORMAT binary)",
@@ -125,6 +137,8 @@ LARGE_STATEMENTS = {
     **{f"long key in {name}": f"CREATE TEMP TABLE keyed (a text PRIMARY KEY, b int[], c text); {indexes}; "
                               f"INSERT INTO keyed VALUES ({row}); DROP TABLE keyed"
        for name, indexes, row in REPEATED_VALUES},
+    **{f"many long keys in {name}": f"CREATE TEMP TABLE keyed (a int, b text, PRIMARY KEY (a, b)); {text}; "
+                                    "DROP TABLE keyed" for name, text in MANY_KEYS.items()},
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",

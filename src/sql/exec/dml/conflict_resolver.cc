@@ -4,6 +4,7 @@
 #include <set>
 #include <variant>
 
+#include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
@@ -50,6 +51,7 @@ Status ConflictResolver::LookUp(ExecEnv& env, ExprEnv& expr, const std::vector<s
         ASSIGN_OR_RETURN(const IndexEntries::Form form, writer_.entries(index).AppendKey(expr, rows[i], key));
         if (form != IndexEntries::Form::kUnique) continue;
       }
+      RETURN_IF_ERROR(CheckWork());  // the rows may share one long value, which each key copies
       looks_.push_back({.row = i, .index = index, .key = std::move(key), .value = {}, .row_key = {}, .row_value = {}});
     }
   }
@@ -280,6 +282,7 @@ Status ReplaceRows(const TableWriter& writer, ExprEnv& expr, const std::vector<s
                    kv::Batch& batch) {
   std::set<std::string> touched;
   for (const std::vector<Datum>& row : rows) {
+    RETURN_IF_ERROR(CheckWork());
     if (rows.size() > 1 && !touched.insert(writer.Key(row)).second) return AffectedTwice();
     writer.Replace(expr, row, batch);
   }

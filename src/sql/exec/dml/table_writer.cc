@@ -215,7 +215,7 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
 
 Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                                std::span<const Datum> after) const {
-  if (!entries_.empty()) RETURN_IF_ERROR(CheckSpaceForEntries(entries_, after.empty() ? before : after));
+  RETURN_IF_ERROR(CheckSpaceForEntries(entries_, after.empty() ? before : after));
   if (expr.hooks != nullptr) RETURN_IF_ERROR(expr.hooks->AfterChange(table_, key, before, after));
   if (!HasForeignKeys(rules_)) return OkStatus();
   if (expr.foreign_keys == nullptr) return InternalError("nobody looks after the table's foreign keys");

@@ -47,6 +47,7 @@ Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, c
       env.txn->isolation() == kv::IsolationLevel::kSerializable)
     RETURN_IF_ERROR(LockBeforeExclusionEntries(context, env, *table, batch));
   if (env.traffic != nullptr) CountWrites(batch, *env.traffic);
+  if (env.txn == nullptr) RETURN_IF_ERROR(CheckSpaceToSend(batch));
   const Status status = env.txn == nullptr ? ToSqlError(env.database.Read(context, batch), table)
                                            : SendInTxn(context, *env.txn, env.lock_timeout, batch, table);
   if (status.ok() && table != nullptr) RETURN_IF_ERROR(FetchValuesApart(context, env, *table, batch));
@@ -56,6 +57,7 @@ Status SendKv(const runtime::Context& context, ExecEnv& env, kv::Batch& batch, c
 
 Status SendInTxn(const runtime::Context& context, kv::Txn& txn, Duration lock_timeout, kv::Batch& batch,
                  const Table* table) {
+  RETURN_IF_ERROR(CheckSpaceToSend(batch));
   batch.lock_timeout = lock_timeout;
   return ToSqlError(txn.Run(context, batch), table);
 }
