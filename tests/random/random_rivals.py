@@ -39,6 +39,7 @@ WATCH_SECONDS = 1  # after which a statement is taken to wait, although pg_locks
 # Its first results must still be those that PostgreSQL has for one of the two starting times.
 SETTLE_SECONDS = 1.5
 TIMEOUTS = ("57014", "hangs")
+DUPLICATE = re.compile(r'23505 .* "(?P<table>[a-z]+)_\w+" Key \((?P<columns>.*)\)=\((?P<values>.*)\) already')
 CHANGE = re.compile(r"(INSERT 0|UPDATE|DELETE|MERGE) [1-9]|23503 update or delete")  # which is found after the writes
 ROW = re.compile(r"[(\[].*?[)\]]")
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
@@ -350,8 +351,7 @@ class Judge(NamedTuple):
                     and _all_alike([*ours[:waiter], theirs[waiter], *ours[waiter + 1:]], theirs))
         if condition == known.RETRY:
             failed = next(k for k in order if not _alike(ours[k], theirs[k]))
-            retried = self._theirs_in(sorted(order, key=lambda k: self.steps[k].session == self.steps[failed].session))
-            return _alike(ours[failed], retried[failed]) and self._may_refuse(ours, failed)
+            return self._retry_fails_alike(ours[failed], failed) and self._may_refuse(ours, failed)
         if condition == known.DEADLOCK and not any(text.startswith("40P01") for text in theirs):
             return False
         states = ("40001",) if condition == known.SERIAL else ("40001", "40P01", "57014")
@@ -359,6 +359,18 @@ class Judge(NamedTuple):
         if refused:
             return self._may_refuse(ours, refused[0]) and (condition != known.DEPENDENT or self._depends(refused[0]))
         return condition == known.SERIAL and any(_all_alike(ours, serial) for serial in self._serially(order))
+
+    def _retry_fails_alike(self, error: str, failed: int) -> bool:
+        """A row may violate several unique keys. Any of them may be named, if PostgreSQL's table has it too."""
+        order = sorted(range(len(self.steps)), key=lambda k: self.steps[k].session == self.steps[failed].session)
+        retried = self._theirs_in(order)[failed]
+        key = DUPLICATE.match(error)
+        if _alike(error, retried) or not key or not retried.startswith("23505"):
+            return _alike(error, retried)
+        steps = list(self.steps)
+        steps[failed] = steps[failed]._replace(
+            text=f"SELECT 1 FROM {key['table']} WHERE concat_ws(', ', {key['columns']}) = '{key['values']}'")
+        return self._replace(steps=steps)._theirs_in(order)[failed].startswith("SELECT 1")
 
     def _has_serial_rows(self, ours: list[str]) -> bool:
         """An error undoes its whole transaction, unless a rollback to a savepoint follows."""
