@@ -29,7 +29,8 @@ LentRows::Loan* LentRows::CurrentLocked(RangeId range, LentPart part, MonoTime n
 bool LentRows::Read(const BatchRequest& batch, Timestamp ts, MonoTime now, BatchResponse& response) {
   MutexLock lock(mutex_);
   Loan* const loan = CurrentLocked(batch.header.range, LentPartOf(batch), now);
-  if (loan == nullptr || ts > loan->read_max) return false;
+  // A clock that is too far behind has not been advanced by the responses, and the rows may be newer than its time.
+  if (loan == nullptr || ts < loan->read_min || ts > loan->read_max) return false;
   response.responses.reserve(batch.requests.size());
   uint64_t bytes = 0;
   for (const Request& request : batch.requests) {
@@ -99,6 +100,7 @@ void LentRows::Learn(const BatchRequest& batch, const BatchResponse& response, c
     loan.until = until;
   }
   if (before != state || state != loan.state) return;
+  loan.read_min.Forward(response.ts);
   for (size_t i = 0; i < batch.requests.size() && i < response.responses.size(); ++i) {
     const auto* const got = std::get_if<GetResponse>(&response.responses[i]);
     if (got != nullptr) KeepLocked(KeyOf(batch.requests[i]), got->value, batch.header.range, state);

@@ -60,6 +60,7 @@ class LentRows {
  private:
   struct Loan {
     State state;
+    Timestamp read_min;  // of the latest read that a row was learnt from
     Timestamp read_max;
     MonoTime until;
     bool next_is_due = false;  // somebody was told to ask

@@ -30,6 +30,7 @@ struct Gateway {
   void Ask(std::string_view key, std::optional<std::string> value, uint64_t applied, Duration asked_at) {
     BatchResponse response;
     response.responses.emplace_back().emplace<GetResponse>().value = std::move(value);
+    response.ts = {5, 0};
     response.loan = ReadLoan{LeaseSequence(1), RaftIndex(applied), Timestamp{1'000, 0}, uint64_t(kLoanMax.count())};
     rows.Learn(Get(key), response, rows.LastState(Get(key)), At(asked_at));
   }
@@ -55,6 +56,7 @@ TEST(LentRows, AnswerWhatWasReadInTheStateThatIsLent) {
   EXPECT_EQ(gateway.Read("b", 5ms), "-");
   EXPECT_EQ(gateway.Read("c", 5ms), "?");
   EXPECT_EQ(gateway.Read("a", 5ms, Timestamp{1'001, 0}), "?");  // above what was lent
+  EXPECT_EQ(gateway.Read("a", 5ms, Timestamp{4, 0}), "?");      // below what was read
   EXPECT_EQ(gateway.Read("a", 4ms + kLoanMax), "?");            // it is over
 
   gateway.Ask("b", "2", 6, 100ms);  // written meanwhile
