@@ -167,11 +167,11 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
   AppendValue(row, value, code);
   std::string end;
   for (const Table::KeyPart& part : row_parts_) AppendKeyColumn(end, part.type, row[part.ordinal], part.direction);
-  RETURN_IF_ERROR(CheckSpaceForKey(parts.size() * RepeatedBytesOf(row).key, parts.size() * value.size()));
   for (const std::string& part : parts) {
     std::string& key = keys.emplace_back(index_.key_prefix);
     AppendKeyPart(index_.parts[0], Datum::Borrowed(part), key);
     key += end;
+    RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
   }
   return keys;
 }
@@ -201,18 +201,12 @@ StatusOr<IndexEntries::Form> IndexEntries::AppendKey(ExprEnv& env, std::span<con
   if (!is_unique) {
     for (const Table::KeyPart& part : row_parts_) AppendKeyColumn(key, part.type, row[part.ordinal], part.direction);
   }
-  RETURN_IF_ERROR(CheckSpaceForKey(key.size()));
-  return is_unique ? Form::kUnique : Form::kShared;
-}
-
-IndexEntries::RepeatedBytes IndexEntries::RepeatedBytesOf(std::span<const Datum> row) const {
-  RepeatedBytes bytes;
-  for (const Table::KeyPart& part : index_.parts) {
-    if (!is_inverted() && part.ordinal != Table::KeyPart::kExpression) bytes.key += VariableBytesOf(row[part.ordinal]);
+  size_t value_bytes = 0;
+  for (const Stored& stored : stored_) {
+    if (row[stored.ordinal].kind() == Datum::Kind::kBytes) value_bytes += row[stored.ordinal].as_bytes().size();
   }
-  for (const Table::KeyPart& part : row_parts_) bytes.key += VariableBytesOf(row[part.ordinal]);
-  for (const Stored& stored : stored_) bytes.value += VariableBytesOf(row[stored.ordinal]);
-  return bytes;
+  RETURN_IF_ERROR(CheckSpaceForKey(key.size(), value_bytes));
+  return is_unique ? Form::kUnique : Form::kShared;
 }
 
 void IndexEntries::AppendValue(std::span<const Datum> row, std::string& value, std::string_view vector_code) const {

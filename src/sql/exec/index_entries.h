@@ -35,12 +35,6 @@ class IndexEntries {
   StatusOr<std::optional<Datum>> InvertedValue(ExprEnv& env, std::span<const Datum> row) const;
   bool is_inverted() const { return !inverted_.empty(); }
   void AppendValue(std::span<const Datum> row, std::string& value, std::string_view vector_code = {}) const;
-  // How much of the row's long values each entry repeats. Results of expressions are not counted.
-  struct RepeatedBytes {
-    size_t key = 0;
-    size_t value = 0;
-  };
-  RepeatedBytes RepeatedBytesOf(std::span<const Datum> row) const;
   // Whether the entry may be another one when a row changes so.
   bool MayDiffer(std::span<const Datum> before, std::span<const Datum> after) const;
   // Marks the columns that AppendKey and AppendValue look at.

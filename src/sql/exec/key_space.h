@@ -10,14 +10,8 @@
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/api/commands.h"
 #include "orrery/kv/client/database.h"
-#include "orrery/sql/types/datum.h"
 
 namespace orrery::sql {
-
-// 0 for a value whose length is fixed or small.
-inline size_t VariableBytesOf(const Datum& value) {
-  return value.kind() == Datum::Kind::kBytes ? value.as_bytes().size() : 0;
-}
 
 // A key is also copied into latches, locks, intents and the record of its transaction, and each message and log entry
 // repeats those. A key of 20 MB was measured to take 1 GB to write, and 360 MB to look up.
@@ -33,7 +27,7 @@ inline Status CheckSpaceForCopies(size_t bytes) {
   });
 }
 
-// For code that builds keys. The arguments are sums if several keys are written together.
+// For code that builds keys, after each of them. `value_bytes`: what an index entry repeats of its row.
 inline Status CheckSpaceForKey(size_t key_bytes, size_t value_bytes = 0) {
   constexpr size_t kCopiesOfValue = 5;
   constexpr size_t kHarmlessBytes = size_t{16} << 10;
@@ -41,9 +35,13 @@ inline Status CheckSpaceForKey(size_t key_bytes, size_t value_bytes = 0) {
   return CheckSpaceForCopies(kCopiesOfFirstKey * key_bytes + kCopiesOfValue * value_bytes);
 }
 
-// For code that sends a batch. Short keys are not counted, because batches have a limit on their requests.
+// For code that sends a batch. An ordinary batch is not counted: only its long keys, and requests beyond its usual
+// size, which the entries of an inverted index can exceed.
 inline Status CheckSpaceToSend(const kv::Batch& batch) {
   constexpr size_t kShortKeyBytes = size_t{4} << 10;
+  constexpr size_t kUsualRequestsMax = 65'536;
+  constexpr size_t kBytesPerRequest = 500;
+  const bool is_oversized = batch.requests.size() > kUsualRequestsMax;
   size_t sum = 0;
   size_t longest = 0;
   for (const kv::Request& request : batch.requests) {
@@ -53,8 +51,9 @@ inline Status CheckSpaceToSend(const kv::Batch& batch) {
     sum += key->size();
     longest = std::max(longest, key->size());
   }
-  if (sum == 0) return OkStatus();
-  return CheckSpaceForCopies(kCopiesOfFirstKey * longest + kCopiesOfFurtherKey * (sum - longest));
+  if (sum == 0 && !is_oversized) return OkStatus();
+  return CheckSpaceForCopies(kCopiesOfFirstKey * longest + kCopiesOfFurtherKey * (sum - longest) +
+                             kBytesPerRequest * batch.requests.size());
 }
 
 }  // namespace orrery::sql

@@ -102,6 +102,8 @@ MANY_KEYS = {
     "DO UPDATE": MANY_ROWS.format(1000) + " (a, b) DO UPDATE SET a = excluded.a, b = excluded.b",
     "VALUES": "INSERT INTO keyed VALUES " + ", ".join(f"({i}, repeat('a', 1000000 + {i}))" for i in range(80)),
     "expression indexes": "CREATE INDEX ON keyed (repeat(b, a));" * 50 + "INSERT INTO keyed VALUES (2000000, 'a')",
+    "a list and an array": "CREATE INDEX ON keyed (b, a); SELECT FROM keyed WHERE b IN (" +
+                           ", ".join(f"'{i}'" for i in range(100)) + f") AND a = ANY ({MANY_NUMBERS})",
     "an array and a value": f"SELECT FROM keyed WHERE a = ANY ({MANY_NUMBERS}) AND b = repeat('a', 8000)",
     "an array and a bound": f"SELECT FROM keyed WHERE a = ANY ({MANY_NUMBERS}) AND b > repeat('a', 8000)",
     "a value and an array": "CREATE INDEX ON keyed (b, a); "

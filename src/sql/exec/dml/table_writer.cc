@@ -95,17 +95,6 @@ StatusOr<IndexEntries::Form> AppendStoredKey(const IndexEntries& entries, ExprEn
   return OfStoredRow(entries, expr, fate, [&] { return entries.AppendKey(expr, row, key); });
 }
 
-// The entries of a row are written together, and each of them repeats the primary key.
-Status CheckSpaceForEntries(std::span<const IndexEntries> indexes, std::span<const Datum> row) {
-  IndexEntries::RepeatedBytes sum;
-  for (const IndexEntries& entries : indexes) {
-    const IndexEntries::RepeatedBytes bytes = entries.RepeatedBytesOf(row);
-    sum.key += bytes.key;
-    sum.value += bytes.value;
-  }
-  return CheckSpaceForKey(sum.key, sum.value);
-}
-
 Status NotNullViolation(const Table& table, const ColumnDescriptor& column) {
   return Status(Code::kInvalidArgument, "23502",
                 "null value in column \"" + column.name + "\" of relation \"" + table.name() +
@@ -192,7 +181,8 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
   }
   RETURN_IF_ERROR(CheckSpaceToEncode(row));
   size_t key_bytes = 0;
-  for (const Table::KeyPart& part : table_.key()) key_bytes += VariableBytesOf(row[part.ordinal]);
+  for (const Table::KeyPart& part : table_.key())
+    if (row[part.ordinal].kind() == Datum::Kind::kBytes) key_bytes += row[part.ordinal].as_bytes().size();
   RETURN_IF_ERROR(CheckSpaceForKey(key_bytes));
   RETURN_IF_ERROR(CheckPolicies(expr, row, made));
   const RowOrigin origin = made == CheckKind::kInserted ? RowOrigin::kInserted : RowOrigin::kUpdated;
@@ -215,7 +205,7 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
 
 Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                                std::span<const Datum> after) const {
-  RETURN_IF_ERROR(CheckSpaceForEntries(entries_, after.empty() ? before : after));
+  RETURN_IF_ERROR(CheckWork());
   if (expr.hooks != nullptr) RETURN_IF_ERROR(expr.hooks->AfterChange(table_, key, before, after));
   if (!HasForeignKeys(rules_)) return OkStatus();
   if (expr.foreign_keys == nullptr) return InternalError("nobody looks after the table's foreign keys");
@@ -311,6 +301,7 @@ Status TableWriter::UpdateInverted(const IndexEntries& entries, ExprEnv& expr, s
   for (const std::string& key : new_keys) {
     const bool is_there = old_value == new_value && std::binary_search(old_keys.begin(), old_keys.end(), key);
     if (!is_there) batch.PutEntry(key, new_value);
+    RETURN_IF_ERROR(CheckWork());
   }
   return OkStatus();
 }

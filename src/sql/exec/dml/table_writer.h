@@ -98,7 +98,7 @@ class TableWriter {
  private:
   void WriteChunks(std::span<const Datum> before, std::span<const Datum> after, kv::Batch& batch) const;
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
-  // Precedes each write of a row: checks the memory for its index entries, and tells triggers and foreign keys.
+  // Precedes each write of a row: checks the memory that earlier writes hold, and tells triggers and foreign keys.
   // `before` is empty for a new row, `after` for one that is deleted.
   Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                     std::span<const Datum> after) const;
