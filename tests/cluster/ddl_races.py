@@ -30,6 +30,8 @@ SETUP = """
     CREATE TABLE typed OF pair; CREATE TABLE first (id int); CREATE TABLE last (id int);
     INSERT INTO live.t VALUES (1, 1, -1); INSERT INTO stage.r VALUES (1, 'us');
     CREATE INDEX by_y ON live.t (y); CREATE STATISTICS joint ON y, z FROM live.t;
+    CREATE TABLE summed AS SELECT 1 AS id;
+    CREATE MATERIALIZED VIEW summary AS TABLE summed; CREATE UNIQUE INDEX ON summary (id);
     CREATE FUNCTION f() RETURNS int RETURN 1;
     CREATE FUNCTION norm(v int) RETURNS int IMMUTABLE RETURN v;
     CREATE TABLE normed (id int PRIMARY KEY, n int GENERATED ALWAYS AS (norm(id)) STORED);
@@ -39,6 +41,7 @@ SETUP = """
 SWAP = "ALTER SCHEMA live RENAME TO x; ALTER SCHEMA stage RENAME TO live; ALTER SCHEMA x RENAME TO stage"
 NEW_NORM = "CREATE OR REPLACE FUNCTION norm(v int) RETURNS int IMMUTABLE RETURN abs(v); REINDEX INDEX by_norm"
 REVOKE = "INSERT INTO live.t VALUES (3); REVOKE USAGE ON SCHEMA live FROM cyd"
+REFILL = "TRUNCATE summed; INSERT INTO summed VALUES (7)"
 # Records whether LOCK TABLE has locked the table that has the name now.
 LOCK = """LOCK live.t IN {} MODE; INSERT INTO first SELECT count(*) FROM pg_locks
           WHERE pid = pg_backend_pid() AND relation = 'live.t'::regclass HAVING count(*) = 0"""
@@ -70,6 +73,10 @@ FORMER_FAULTS = [
     (f"TRUNCATE live.t; {SWAP}", LOCK.format("ROW EXCLUSIVE")),
     (f"TRUNCATE live.t; {SWAP}", LOCK.format("SHARE")),
     ("DROP TABLE live.t; CREATE TABLE live.t (id int)", LOCK.format("SHARE")),
+    (REFILL, "CREATE TABLE copied AS TABLE summed"),
+    (REFILL, "CREATE MATERIALIZED VIEW copied AS TABLE summed; INSERT INTO first SELECT id FROM copied"),
+    (REFILL, "REFRESH MATERIALIZED VIEW summary; INSERT INTO first TABLE summary"),
+    (REFILL, "REFRESH MATERIALIZED VIEW CONCURRENTLY summary; INSERT INTO first TABLE summary"),
     (NEW_NORM, "INSERT INTO normed VALUES (-1)"),
 ]
 MORE = [
@@ -81,6 +88,7 @@ MORE = [
     "ALTER FUNCTION f SECURITY DEFINER",
     "DROP DOMAIN amount CASCADE",
     "TRUNCATE live.t",
+    "DO $$BEGIN CREATE TABLE done AS TABLE summed; END$$",
 ]
 FIRST, SECOND = (list(dict.fromkeys([*column, *MORE])) for column in zip(*FORMER_FAULTS))
 FIRST += ["ALTER TABLE last SET SCHEMA stage", "ALTER TABLE live.t RENAME TO u", "DROP TABLE live.t"]
@@ -146,6 +154,8 @@ def race(run: Run, sessions: list[Session], first: str, second: str) -> str:
     (first_alone, second_after), forward = in_series(observer, [first, second])
     (second_alone, first_after), backward = in_series(observer, [second, first])
     check(first_alone == "ok", f"{first} fails with {first_alone}")
+    if (first, second) not in FORMER_FAULTS and run.random.random() < 0.5:
+        facts(sessions[1])  # a node that has the tables cached takes another path
     result, found = outcome_behind(run, sessions, first, second), facts(observer)
     # A statement may fail with any error if it then has no effect.
     allowed = [(second_after, forward), *([(second_alone, backward)] if first_after == "ok" else [])]
@@ -189,6 +199,9 @@ def test(run: Run) -> None:
     if run.options.planted:
         os.environ["DBSERVER_TEST_PLANT"] = "keeps-outdated-basis"
     cluster = servers.Cluster(run, 3)
+    for number in 1, 2, 3:  # a commit within the waiter's uncertainty interval would move an outdated snapshot
+        (cluster.folder / f"node{number}").mkdir(parents=True)
+        (cluster.folder / f"node{number}" / "options").write_text("--max-clock-offset=50\n", encoding="ascii")
     cluster.up()
     admin = cluster.session(1, 60)
     admin.query("CREATE ROLE ann; CREATE ROLE bob; CREATE ROLE cyd")

@@ -374,6 +374,7 @@ Status SchemaChangeRunner::RunSchemaChange(const ParsedStatement& written, Resul
     if (tag == "CREATE TABLE AS") options.variables = state_.frames.top().variables();
     ASSIGN_OR_RETURN(const std::optional<BoundDdl> step, online_parts().BindStep(options, statement, steps));
     if (!step) return RunElements(statement, sink);
+    if (step->rows) transaction_.txn->BeginStatement();  // T50: binding may have waited for the query's tables
     if (step->rows && IsConcurrentRefresh(statement.node)) {
       if (deletion) return RefreshTable(*deletion, *step->rows, uses, sink);
       deletion = step->rows;
