@@ -28,6 +28,21 @@ def commit_after_reader(writer: Any, reader: Any, shape: tuple[int, int, int], a
     reader.query("DELETE FROM t")
 
 
+def commit_after_long_key(writer: Any, reader: Any) -> None:
+    """Each intent names a prefix of the first key. A split puts that prefix and the key into different ranges."""
+    key = "repeat('k', 300000)"
+    writer.query("CREATE TABLE keyed (k text PRIMARY KEY, n int); CREATE TABLE small (id int PRIMARY KEY)")
+    writer.query(f"INSERT INTO keyed VALUES ({key}, 0)")
+    for count, split in enumerate(("a", "k" * 600), 1):
+        writer.query(f"ALTER TABLE keyed SPLIT AT VALUES ('{split}')")
+        writer.query(f"BEGIN; UPDATE keyed SET n = n + 1 WHERE k = {key}; SELECT count(*) FROM keyed")
+        writer.query("INSERT INTO small SELECT generate_series(1, 4000); SELECT count(*) FROM small; COMMIT")
+        writer.query(f"BEGIN; UPDATE keyed SET n = n + 1 WHERE k = {key}; COMMIT")
+        writer.query(f"UPDATE keyed SET n = n + 1 WHERE k = {key}")
+        expect(reader, "SELECT n FROM keyed", str(3 * count))
+        expect(reader, "WITH gone AS (DELETE FROM small RETURNING 1) SELECT count(*) FROM gone", "4000")
+
+
 def test(run: Any) -> None:
     cluster = servers.Cluster(run, 1)
     cluster.up()
@@ -36,6 +51,7 @@ def test(run: Any) -> None:
             for anchor in -1, 1:
                 commit_after_reader(writer, reader, shape, anchor)
             run.say(name)
+        commit_after_long_key(writer, reader)
     cluster.down()
 
 

@@ -35,9 +35,11 @@ bool NeedsNewNumbers(const std::vector<Request>& requests) {
   return requests.size() > 1 && std::ranges::any_of(requests, WritesRows) && std::ranges::none_of(requests, backfills);
 }
 
-// R17. Locks on other ranges store the anchor, so it must not contain the values of a strict table.
+// Every lock stores the anchor, so it must be short, and must not contain the values of a strict table (R17).
 std::string_view AnchorFor(std::string_view first_lock, LockScope scope) {
-  return scope == LockScope::kAnyRanges && ResidenceOfData(first_lock) ? IndexOfKey(first_lock) : first_lock;
+  constexpr size_t kAnchorBytesMax = 512;
+  if (scope != LockScope::kAnyRanges) return first_lock;
+  return ResidenceOfData(first_lock) ? IndexOfKey(first_lock) : first_lock.substr(0, kAnchorBytesMax);
 }
 
 Timestamp LockedAt(const Transaction& txn, const BatchResponse& response) {
