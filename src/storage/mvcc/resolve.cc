@@ -17,9 +17,10 @@ using internal::NewestVersion;
 using internal::StatsDelta;
 using internal::VersionBytes;
 
-// Limits both what a resolution reads and what it writes. Keys may be long, and an intent that moves is written again
-// with its value. Several commands are in memory at a time, each in several copies.
-constexpr size_t kResolvedBytesMax = size_t{4} << 20;
+// A command has a limit on its size. Keys may be long, and an intent that moves is written again with its value.
+constexpr size_t kResolvedBytesMax = size_t{16} << 20;
+// The locks that were read are in memory in several forms, and so are those of concurrent resolutions.
+constexpr size_t kCollectedBytesMax = size_t{4} << 20;
 
 struct HeldLock {
   std::string user_key;
@@ -251,7 +252,7 @@ class Resolver {
   VersionValue provisional_;  // points into provisional_bytes_
 };
 
-// The transaction's locks in the update's span, up to `locks_max` and kResolvedBytesMax; sets `resume` if there are more.
+// The transaction's locks in the update's span, up to `locks_max` and kCollectedBytesMax; sets `resume` if there are more.
 Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_t locks_max,
                     std::vector<HeldLock>& locks,
                     std::optional<std::pair<std::string, std::string>>& resume) {
@@ -268,7 +269,7 @@ Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_
     if (is_other) continue;
     if (!DecodeLockKey(it->key(), lock.user_key, lock.strength, txn_id)) return DataLossError("malformed lock key");
     const bool new_key = locks.empty() || locks.back().user_key != lock.user_key;
-    const bool is_full = (locks_max != 0 && locks.size() >= locks_max) || bytes >= kResolvedBytesMax;
+    const bool is_full = (locks_max != 0 && locks.size() >= locks_max) || bytes >= kCollectedBytesMax;
     if (is_full && new_key) {
       resume.emplace(std::move(lock.user_key), update.end);
       return OkStatus();

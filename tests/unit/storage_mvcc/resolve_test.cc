@@ -67,10 +67,10 @@ TEST_F(Resolve, MovesOnlyAsManyBytesAsFitIntoACommand) {
   const std::string value(10'000, 'v');
   Write(txn, 0, kLockedKeys, 1, value);
   Commit(txn, 20);
-  ASSERT_LT(resolved_count_ * value.size(), 4U << 20);
+  ASSERT_LT(resolved_count_ * value.size(), 16U << 20);
   EXPECT_EQ(resume_, LockedKey(int(resolved_count_)));
   EXPECT_EQ(stats_.lock_count, kLockedKeys - int64_t(resolved_count_));
-  for (int command = 1; command < 10; ++command) Commit(txn, 20);
+  Commit(txn, 20);
   EXPECT_EQ(stats_.lock_count, 0);
   EXPECT_EQ(MvccGet(engine_, LockedKey(kLockedKeys - 1), {20, 0}).value()->value, value);
 }
@@ -100,7 +100,7 @@ TEST_F(Resolve, RemovesOnlyAsManyLongKeysAsFitIntoACommand) {
   OverlayBatch batch(engine_);
   const LockUpdate update{"k", "l", txn.id, txn.epoch, TxnStatus::kAborted, {}, {}};
   EXPECT_TRUE(MvccResolveLocks(batch, update, 0, nullptr).value().resume.has_value());
-  EXPECT_LT(batch.batch().bytes().size(), 8U << 20);
+  EXPECT_LT(batch.batch().bytes().size(), 18U << 20);
 }
 
 TEST_F(Resolve, ReadsOnlyAsManyLongKeysAsFitIntoACommand) {
