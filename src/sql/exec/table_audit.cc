@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -17,6 +18,7 @@ namespace {
 
 constexpr uint64_t kAuditedPageBytes = uint64_t{1} << 20;
 constexpr size_t kAuditedEntriesMax = 8192;
+constexpr size_t kFetchedRowsMax = 1024;
 // Computing all keys of a row for each of its entries is quadratic, so a step samples the entries of rows with more.
 constexpr size_t kKeysOfUnsampledRow = 16;
 
@@ -63,6 +65,10 @@ class TableAudit {
     std::string row_key;
     std::string key;
     std::string value;
+  };
+  struct SoughtRow {
+    std::string entry_key;
+    size_t position = 0;  // of the request for the entry's row
   };
 
   bool Skips(uint32_t index) const {
@@ -153,37 +159,54 @@ class TableAudit {
     return CompareWithRows(index, entries);
   }
 
+  // Rows can be far larger than their entries, and an inverted index has many entries for each. So they are fetched in
+  // portions, and once in each.
   Status CompareWithRows(uint32_t index, const KvBlock& page) {
-    const IndexEntries& entries = writer_.entries(index);
+    std::vector<SoughtRow> portion;
+    std::map<std::string, size_t> positions;
     kv::Batch look;
     for (auto at = page.Begin(); at.Next();) {
       std::string row_key;
-      RETURN_IF_ERROR(entries.AppendRowKey(at.key(), at.value(), row_key));
-      look.Get(row_key);
+      RETURN_IF_ERROR(writer_.entries(index).AppendRowKey(at.key(), at.value(), row_key));
+      const auto [found, is_new] = positions.try_emplace(row_key, look.requests.size());
+      if (is_new) look.Get(row_key);
+      portion.push_back({std::string(at.key()), found->second});
+      if (look.requests.size() < kFetchedRowsMax) continue;
+      RETURN_IF_ERROR(ComparePortion(index, std::exchange(portion, {}), look));
+      positions.clear();
+      look.Clear();
     }
-    if (look.requests.empty()) return OkStatus();
+    return portion.empty() ? OkStatus() : ComparePortion(index, std::move(portion), look);
+  }
+
+  Status ComparePortion(uint32_t index, std::vector<SoughtRow> portion, kv::Batch& look) {
+    const IndexEntries& entries = writer_.entries(index);
     RETURN_IF_ERROR(Read(look));
     std::vector<Datum> row(table_.columns().size());
-    size_t i = 0;
     size_t one_in = 1;
-    for (auto at = page.Begin(); at.Next(); ++i) {
+    std::ranges::stable_sort(portion, {}, &SoughtRow::position);
+    std::optional<size_t> computed_for;
+    std::vector<std::string> keys;
+    for (const auto& [entry_key, i] : portion) {
       const auto& stored = std::get<kv::GetResponse>(look.responses[i]).value;
       if (!stored) {
-        if (recomputes_) corrections_.Delete(at.key());
-        RETURN_IF_ERROR(Note(index, at.key(), "entry has no row"));
+        if (recomputes_) corrections_.Delete(entry_key);
+        RETURN_IF_ERROR(Note(index, entry_key, "entry has no row"));
         continue;
       }
-      if (one_in > 1 && context_.runtime().random().Below(one_in) != 0) continue;
-      const std::string& row_key = std::get<kv::GetRequest>(look.requests[i]).key;
-      RETURN_IF_ERROR(ReadRow(row_key, *stored, row));
-      std::string unused;
-      StatusOr<std::vector<std::string>> computed = entries.KeysOf(expr_, row, unused);
-      if (SkipsRow(computed.status())) continue;
-      ASSIGN_OR_RETURN(const std::vector<std::string> keys, std::move(computed));
-      if (is_sampling_) one_in = 1 + keys.size() / kKeysOfUnsampledRow;
-      if (std::find(keys.begin(), keys.end(), at.key()) != keys.end()) continue;
-      if (recomputes_) corrections_.Delete(at.key());
-      RETURN_IF_ERROR(Note(index, at.key(), "entry is not of its row's values"));
+      if (computed_for != i) {
+        if (one_in > 1 && context_.runtime().random().Below(one_in) != 0) continue;
+        RETURN_IF_ERROR(ReadRow(std::get<kv::GetRequest>(look.requests[i]).key, *stored, row));
+        std::string unused;
+        StatusOr<std::vector<std::string>> computed = entries.KeysOf(expr_, row, unused);
+        if (SkipsRow(computed.status())) continue;
+        ASSIGN_OR_RETURN(keys, std::move(computed));
+        computed_for = i;
+        if (is_sampling_) one_in = 1 + keys.size() / kKeysOfUnsampledRow;
+      }
+      if (std::ranges::find(keys, entry_key) != keys.end()) continue;
+      if (recomputes_) corrections_.Delete(entry_key);
+      RETURN_IF_ERROR(Note(index, entry_key, "entry is not of its row's values"));
     }
     return OkStatus();
   }
