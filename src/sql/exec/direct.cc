@@ -207,7 +207,7 @@ class DirectRun {
 
   // The writes before the fault may have one too, which only sending them shows.
   Status FirstFault(kv::Batch& batch, const Status& fault) {
-    if (batch.requests.empty()) return fault;
+    if (batch.requests.empty() || !IsFaultOfRow(fault)) return fault;
     const Status status = SendKv(context_, env_, batch, &plan_.writer->table());
     return status.ok() ? fault : plan_.writer->ConvertError(status, batch, env_);
   }

@@ -167,6 +167,7 @@ StatusOr<std::vector<std::string>> IndexEntries::KeysOf(ExprEnv& env, std::span<
   AppendValue(row, value, code);
   std::string end;
   for (const Table::KeyPart& part : row_parts_) AppendKeyColumn(end, part.type, row[part.ordinal], part.direction);
+  RETURN_IF_ERROR(CheckSpaceForKey(0, parts.size() * value.size()));  // callers copy the value for each key
   for (const std::string& part : parts) {
     std::string& key = keys.emplace_back(index_.key_prefix);
     AppendKeyPart(index_.parts[0], Datum::Borrowed(part), key);

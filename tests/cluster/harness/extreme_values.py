@@ -141,6 +141,13 @@ LARGE_STATEMENTS = {
        for name, indexes, row in REPEATED_VALUES},
     **{f"many long keys in {name}": f"CREATE TEMP TABLE keyed (a int, b text, PRIMARY KEY (a, b)); {text}; "
                                     "DROP TABLE keyed" for name, text in MANY_KEYS.items()},
+    "included column of an inverted index": (
+        "CREATE TEMP TABLE keyed AS SELECT array_to_tsvector(ARRAY(SELECT generate_series(1, 5000)::text)) AS a, "
+        "repeat('a', 1000000) AS b; CREATE INDEX ON keyed USING gist (a) INCLUDE (b); DROP TABLE keyed"),
+    "audit of an inverted index": (
+        "CREATE TABLE audited AS SELECT ARRAY(SELECT generate_series(1, 3000)) AS a, repeat('a', 20000) AS b, "
+        "repeat('a', 20000) AS c FROM generate_series(1, 8); CREATE INDEX ON audited USING gin (a); "
+        "TABLE orrery.index_faults; DROP TABLE audited"),
     "many statements": "SELECT 1;" * 1500000,
     "doubling types": "CREATE TYPE t0 AS (a int);" + "".join(
         f"CREATE TYPE t{i + 1} AS (a t{i}, b t{i});" for i in range(32)) + "CREATE TABLE doubled (a t32)",
