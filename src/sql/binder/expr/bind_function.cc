@@ -242,10 +242,11 @@ StatusOr<std::vector<ExprPtr>> ExpressionBinder::Arguments(const ParsedExpr& exp
 // No user-defined function fits, so schema.name(…) is a cast to a type of that schema, or an error.
 StatusOr<ExprPtr> ExpressionBinder::CallInSchema(const ParsedExpr& expr, const Scope& scope) {
   const std::string& schema = expr.names[expr.names.size() - 2];
-  if (!context_.options().catalog.FindSchema(schema))
+  const bool is_by_id = MarkedRoutine(schema) != 0;  // in a stored definition, after the type of a column has changed
+  if (!is_by_id && !context_.options().catalog.FindSchema(schema))
     return context_.Error("3F000", "schema \"" + schema + "\" does not exist", expr.position);
   ASSIGN_OR_RETURN(const std::vector<ExprPtr> args, Arguments(expr, scope));
-  if (args.size() == 1) {
+  if (args.size() == 1 && !is_by_id) {
     ASSIGN_OR_RETURN(ExprPtr cast, functions_.FunctionStyleCast(expr, args[0]));
     if (cast) return cast;
   }

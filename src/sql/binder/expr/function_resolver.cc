@@ -234,7 +234,8 @@ Status FunctionResolver::NoSuchFunction(const ParsedExpr& expr, std::span<const 
   std::string types;
   for (const ExprPtr& arg : args) types += (types.empty() ? "" : ", ") + std::string(TypeName(arg->type.oid));
   std::string name;
-  for (const std::string& part : expr.names) name += (name.empty() ? "" : ".") + part;
+  for (const std::string& part : expr.names)
+    if (&part == &expr.names.back() || MarkedRoutine(part) == 0) name += (name.empty() ? "" : ".") + part;
   return context_.Error("42883", "function " + name + "(" + types + ") does not exist", expr.position)
       .WithHint("No function matches the given name and argument types. You might need to add explicit type casts.");
 }
