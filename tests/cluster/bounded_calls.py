@@ -33,8 +33,8 @@ FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE pronargs > 0 OR
 class Bench:
     """A node with sessions of an ordinary role. It is restarted after a call has exceeded a bound."""
 
-    def __init__(self, run: Run) -> None:
-        self.run, self.node = run, LoneNode(run, "node")
+    def __init__(self, run: Run, name: str = "node") -> None:
+        self.run, self.node = run, LoneNode(run, name)
         self.faults: list[str] = []
         self.outcomes: collections.Counter[str] = collections.Counter()
         self.start()
@@ -50,6 +50,10 @@ class Bench:
 
     def connect(self) -> None:
         self.session = Session(self.node.port, user="team", timeout=120)
+
+    def kill(self) -> None:
+        self.node.process.kill()
+        self.node.process.wait()
 
     def cpu_seconds(self) -> float:
         fields = pathlib.Path(f"/proc/{self.node.process.pid}/stat").read_text().split()
@@ -76,8 +80,7 @@ class Bench:
                 return True
         self.faults.append(f"{name}: {seconds:.1f} CPU seconds, {mib} MiB")
         self.run.say(self.faults[-1])
-        self.node.process.kill()
-        self.node.process.wait()
+        self.kill()
         self.start()
         self.connect()
         return False
@@ -97,6 +100,12 @@ class Bench:
             self.run.say(self.faults[-1])
             self.connect()
         self.outcomes[state] += 1
+        return state
+
+    def statement(self, name: str, text: str, timeout: str) -> str:
+        self.session.query(f"SET statement_timeout = '{timeout}'")
+        state = self.sql(f"statement {name}", text)
+        check(not state.startswith(("42", "XX")), f"{name} fails with {state}")
         return state
 
 
@@ -138,9 +147,22 @@ def statements(bench: Bench) -> None:
     for timeout, texts in (short, extreme_values.SLOW_STATEMENTS), ("1s", extreme_values.LARGE_STATEMENTS):
         for name, text in texts.items():
             if bench.wants(f"statement {name}"):
-                bench.session.query(f"SET statement_timeout = '{timeout}'")
-                state = bench.sql(f"statement {name}", text)
-                check(not state.startswith(("42", "XX")), f"{name} fails with {state}")
+                bench.statement(name, text, timeout)
+
+
+def isolated_statements(run: Run) -> list[str]:
+    """Runs each statement on a node of its own, and returns the faults."""
+    faults = []
+    texts = extreme_values.LINGERING_STATEMENTS | extreme_values.ACCEPTED_STATEMENTS
+    for number, (name, text) in enumerate(texts.items()):
+        if re.search(run.options.only, f"statement {name}"):
+            must_succeed = name in extreme_values.ACCEPTED_STATEMENTS
+            bench = Bench(run, f"node{number}")
+            state = bench.statement(name, text, "0" if must_succeed else "1s")
+            check(state == "00000" or not must_succeed, f"{name} fails with {state}")
+            faults += bench.faults
+            bench.kill()
+    return faults
 
 
 def retained(bench: Bench) -> None:
@@ -213,7 +235,9 @@ def redis(bench: Bench) -> None:
 
 
 def test(run: Run) -> None:
+    faults = isolated_statements(run)
     bench = Bench(run)
+    bench.faults += faults
     run.on_failure.append(lambda: print("the last call was", getattr(bench, "last", None)))
     for part in statements, api_results, retained, retained_plans, functions, redis:
         part(bench)

@@ -155,6 +155,23 @@ LARGE_STATEMENTS = {
     "xpath defaults": xpath("count(//b)", """'<!DOCTYPE a [<!ATTLIST b xmlns:p CDATA "u:' || repeat('x', 100000) ||
                                              '">]><a>' || repeat('<b/>', 40000) || '</a>'"""),
 }
+MANY_ENTRIES = {"ON CONFLICT": "SELECT generate_series(1, 1000) ON CONFLICT DO NOTHING",
+                "VALUES": "VALUES " + ", ".join(f"({i})" for i in range(1000))}
+# The node goes on working after one of these is cancelled, so the next call would share the memory with that work.
+LINGERING_STATEMENTS = {
+    **{f"many inverted entries in {name}": (
+        "CREATE TEMP TABLE keyed (a int PRIMARY KEY, b int[] DEFAULT '{" + ",".join(map(str, range(10000))) + "}'); "
+        f"{GIN}; INSERT INTO keyed (a) {rows}; DROP TABLE keyed") for name, rows in MANY_ENTRIES.items()},
+    "long default in a backfill": (
+        "CREATE TEMP TABLE keyed AS SELECT generate_series(1, 5000) AS a; "
+        "ALTER TABLE keyed ADD b text DEFAULT repeat('a', 1000000); CREATE INDEX ON keyed (a) INCLUDE (b); "
+        "DROP TABLE keyed")}
+# These need little memory, so a check that overestimates must not refuse them.
+ACCEPTED_STATEMENTS = {
+    "a large row outside a partial index": (
+        "CREATE TEMP TABLE keyed (a int PRIMARY KEY, b int, c text); CREATE INDEX ON keyed (c) WHERE length(c) < 1000; "
+        "INSERT INTO keyed VALUES (1, 1, repeat('a', 10000000)); UPDATE keyed SET b = 2; DELETE FROM keyed; "
+        "DROP TABLE keyed")}
 
 
 def self_applied(form: str) -> str:

@@ -118,6 +118,16 @@ TEST_F(Resolve, ReadsOnlyAsManyLongKeysAsFitIntoACommand) {
   EXPECT_LT(result.resume.value_or(std::pair("l", "l")).first, LockedKey(50));
 }
 
+TEST_F(Resolve, ASampleOfLargeLocksEndsEarly) {
+  TxnMeta txn = SomeTxn('t', 10);
+  txn.anchor_key.assign(100'000, 'a');
+  Write(txn, 0, 100);
+  const size_t sampled = MvccScanLocks(engine_, "k", "l", 100).value().size();
+  EXPECT_GT(sampled, 0U);
+  EXPECT_LT(sampled * txn.anchor_key.size(), 5U << 20);
+  EXPECT_EQ(MvccScanLocks(engine_, "k", "l").value().size(), 100U);
+}
+
 TEST_F(Resolve, OthersLocksBetweenThemStay) {
   const TxnMeta txn = SomeTxn('t', 10);
   const TxnMeta other = SomeTxn('o', 11);
