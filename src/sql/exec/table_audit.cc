@@ -19,7 +19,7 @@ namespace {
 constexpr uint64_t kAuditedPageBytes = uint64_t{1} << 20;
 constexpr size_t kAuditedEntriesMax = 8192;
 constexpr size_t kFetchedRowsMax = 1024;
-// Computing all keys of a row for each of its entries is quadratic, so a step samples the entries of rows with more.
+// All keys of a row are computed for each portion that has one of its entries, so a step samples rows with more.
 constexpr size_t kKeysOfUnsampledRow = 16;
 
 // Rows are compared with their entries, then entries with their rows: what is missing shows in the one, what is left

@@ -252,7 +252,7 @@ class Resolver {
   VersionValue provisional_;  // points into provisional_bytes_
 };
 
-// The transaction's locks in the update's span, up to `locks_max` and kCollectedBytesMax; sets `resume` if there are more.
+// The transaction's locks in the span, up to `locks_max` and kCollectedBytesMax; sets `resume` if there are more.
 Status CollectLocks(const OverlayBatch& batch, const LockUpdate& update, uint64_t locks_max,
                     std::vector<HeldLock>& locks,
                     std::optional<std::pair<std::string, std::string>>& resume) {

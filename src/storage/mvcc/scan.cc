@@ -632,7 +632,7 @@ StatusOr<std::vector<LockConflict>> MvccScanLocks(const Reader& reader, std::str
   std::string user_key;
   std::string txn_id;
   LockStrength strength;
-  constexpr size_t kSampleBytesMax = size_t{4} << 20;
+  constexpr size_t kSampleBytesMax = size_t{4} << 20;  // a limit asks for a sample, which large locks end early
   size_t bytes = 0;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     if (limit != 0 && (locks.size() >= limit || bytes >= kSampleBytesMax)) break;
