@@ -90,7 +90,7 @@ class Run:
 
     def command(self, words, timeout=120, env=None, **more):
         """Runs to the end and returns its output; a failure is a failure of the test."""
-        words = [str(w) for w in words]
+        words, timeout = [str(w) for w in words], timeout * PATIENCE
         try:
             done = subprocess.run(words, capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL,
                                   env={**os.environ, **(env or {})}, check=False, **more)

@@ -5,7 +5,7 @@ import subprocess
 import types
 import urllib.request
 
-from .run import check
+from .run import PATIENCE, check
 from .wire import NotConnected, ServerError, Session, decode_error
 
 
@@ -95,7 +95,7 @@ class ZonedCluster:
         self.run.wait_until(lambda: all(self.http(n, "/readyz") for n in numbers), 60, f"nodes {numbers} are ready")
 
     def session(self, number, user="postgres", database="postgres", **settings):
-        return WarnedSession(self.nodes[number].port, user=user, database=database, timeout=60,
+        return WarnedSession(self.nodes[number].port, user=user, database=database, timeout=60 * PATIENCE,
                              options={f"orrery.{name}": value for name, value in settings.items()})
 
     def accepts(self, number):
