@@ -19,7 +19,9 @@ Retention::Retention(Tables tables, const std::vector<kv::Protection>& protectio
       if (covered.insert(id).second && parents.contains(id))
         std::ranges::copy(parents[id]->children, std::back_inserter(next));
     }
-    protected_.push_back({protection.since, std::move(covered)});
+    // T25: a read at the threshold is refused, so the threshold must stay below the protected moment.
+    const Timestamp threshold_max = protection.since.IsZero() ? Timestamp() : protection.since.Prev();
+    protected_.push_back({threshold_max, std::move(covered)});
   }
 }
 

@@ -98,7 +98,7 @@ class Run {
     Rng garbage(options.seed, "garbage");
     const WorkloadKind kind = options.workload;
     const bool collects = kind == WorkloadKind::kBank || kind == WorkloadKind::kBackup || kind == WorkloadKind::kFeed ||
-                          kind == WorkloadKind::kCounters;
+                          kind == WorkloadKind::kCounters || kind == WorkloadKind::kPublication;
     if (!collects || !garbage.Percent(25)) return;
     store.gc_interval = garbage.Between(100ms, 2s);
     store.gc_ttl = kind == WorkloadKind::kBank ? garbage.Between(200ms, 4s) : garbage.Between(2s, 6s);

@@ -20,6 +20,8 @@ namespace {
 namespace pgoutput = replication::pgoutput;
 
 constexpr std::string_view kPublicationRule = "W32 a publication sends whole transactions in timestamp order";
+constexpr std::string_view kSlotHistoryRule = "T25 a replication slot protects the history that it needs";
+constexpr Duration kSubscriberAbsence = 30s;  // until the slot's protection has followed it, and garbage is collected
 constexpr const char* kPublishedTables[] = {"stock", "twin"};
 
 // What a subscriber stores. Rows are spelled as by SqlAnswer, and found by their first value.
@@ -58,7 +60,9 @@ struct SubscribedTables {
 class PublicationWorkload final : public Workload {
  public:
   explicit PublicationWorkload(SimCluster& cluster)
-      : report_(cluster.report()), writers_(NewMigrationWorkload(cluster)) {}
+      : report_(cluster.report()),
+        writers_(NewMigrationWorkload(cluster)),
+        collects_(cluster.options().store.gc_ttl < kSubscriberAbsence) {}
 
   Status Setup(ClientEnv& env) override {
     RETURN_IF_ERROR(writers_->Setup(env));
@@ -79,13 +83,17 @@ class PublicationWorkload final : public Workload {
     if (!env.rng.Percent(10)) return writers_->Step(env);
     const Status status = Follow(env, env.rng.Between(100ms, 1500ms));
     if (status.ok()) return Compare(env);
-    if (!env.life->fenced) report_.Count("streams that ended with " + std::string(status.sqlstate()));
+    NoteFailure(env, status);
   }
 
   bool Finish(ClientEnv& env) override {
     if (!writers_->Finish(env)) return false;
     if (end_ == 0) end_ = pgoutput::Lsn(env.context.runtime().clock().WallNowNs());
-    if (Follow(env, 2s).ok()) Compare(env);
+    if (collects_ && Duration(env.context.runtime().clock().WallNowNs() - int64_t(end_)) < kSubscriberAbsence)
+      return false;
+    const Status status = Follow(env, 2s);
+    if (status.ok()) Compare(env);
+    else NoteFailure(env, status);
     return compared_ >= end_;
   }
 
@@ -107,6 +115,12 @@ class PublicationWorkload final : public Workload {
     SubscribedTables::Rows rows;
     for (const std::string& row : answer.rows) rows[row.substr(0, row.find(' '))] = row;
     return rows;
+  }
+
+  void NoteFailure(const ClientEnv& env, const Status& status) {
+    if (env.life->fenced) return;
+    report_.Count("streams that ended with " + std::string(status.sqlstate()));
+    if (status.sqlstate() == "72000") report_.Violate(kSlotHistoryRule, status.ToString());
   }
 
   // A stream of a paused node can outlast its lease, so each works on its own copy.
@@ -151,6 +165,7 @@ class PublicationWorkload final : public Workload {
 
   RunReport& report_;
   const std::unique_ptr<Workload> writers_;
+  const bool collects_;
   std::string slot_;
   SubscribedTables stored_;
   pgoutput::Lsn compared_ = 0;

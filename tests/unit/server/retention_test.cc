@@ -37,5 +37,13 @@ TEST(Retention, AProtectionSparesOnlyOtherTables) {
   EXPECT_EQ(KeptFor(StoragesFrom(20'002), {kv::Protection()}), 100h);
 }
 
+TEST(Retention, TheThresholdStaysBelowAProtectedMoment) {
+  const auto tables = std::make_shared<const std::vector<sql::TableHistory>>();
+  for (const Timestamp since : {Timestamp{1000, 0}, Timestamp{1000, 7}}) {
+    const Retention retention(tables, {{.since = since}}, {Duration(100h).count(), 0}, 4h);
+    EXPECT_LT(retention.KeptSince(StoragesFrom(20'000)), since) << "a read at the threshold is refused";
+  }
+}
+
 }  // namespace
 }  // namespace orrery::server
