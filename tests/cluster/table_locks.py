@@ -58,6 +58,11 @@ DDL = [
 PAIRS = [*itertools.product((READ, WRITE), DDL + LOCKS), *itertools.product(DDL + LOCKS, (READ, WRITE)),
          *itertools.product(LOCKS, LOCKS), ("DROP TABLE t", "SELECT 't'::regclass, 't_v'::regclass")]
 LANES = 6
+CIRCLES = list(itertools.product((
+    ("DROP SEQUENCE s", "SELECT nextval('s')"), ("ALTER SEQUENCE s RESTART", "SELECT setval('s', 5)"),
+    ("ALTER SEQUENCE s RESTART", "TABLE s"), ("DROP TABLE u", "SELECT nextval('u_id_seq')"),
+    ("DROP TABLE u", "TABLE u"), ("TRUNCATE u RESTART IDENTITY", "SELECT nextval('u_id_seq')")),
+    ("LOCK held", "DELETE FROM held")))
 
 
 def start(session, statement):
@@ -132,6 +137,29 @@ def deadlocks_are_found(run, first, second, other):
         second.query("ROLLBACK")
 
 
+def deadlocks_through_other_objects(run, cluster):
+    """A session that holds a table or a row waits for an object, whose changer then wants that table or row."""
+    def meet_in_circle(number):
+        (change, use), wanted = CIRCLES[number]
+        user, changer = cluster.session(1 + number % 3, 60), cluster.session(1 + number // 3 % 3, 60)
+        observer, pid = cluster.session(1, 60), user.value("SELECT pg_backend_pid()")
+        changer.query(f"CREATE SCHEMA circle{number}")
+        for session in user, changer:
+            session.query(f"SET search_path = circle{number}")
+        changer.query("CREATE TABLE held AS SELECT 1; CREATE SEQUENCE s; CREATE TABLE u (id serial)")
+        user.query("BEGIN; SET LOCAL statement_timeout = '50s'; SELECT FROM held FOR UPDATE")
+        changer.query(f"BEGIN; {change}")
+        start(user, use)
+        waits = f"SELECT FROM pg_locks WHERE pid = {pid} AND NOT granted"
+        run.wait_until(lambda: observer.rows(waits), 6, f"pg_locks shows that {use} waits for {change}")
+        start(changer, f"{wanted}; ROLLBACK")
+        ends = [outcome(user), outcome(user, "ROLLBACK"), outcome(changer)]
+        check(sorted(ends) == ["40P01", "ok", "ok"], f"{change}, {use} and {wanted} ended with {ends}")
+
+    with concurrent.futures.ThreadPoolExecutor(LANES) as pool:
+        list(pool.map(meet_in_circle, range(len(CIRCLES))))
+
+
 def revoke_reaches_open_transactions(user, owner):
     owner.query("CREATE ROLE clerk; GRANT USAGE ON SCHEMA lane0 TO clerk; GRANT SELECT ON t TO clerk")
     user.query(f"BEGIN; SET LOCAL ROLE clerk; {READ}")
@@ -184,6 +212,7 @@ def test(run):
     waiting_changes_block_nobody(run, *sessions)
     online_changes_take_turns(sessions)
     deadlocks_are_found(run, *sessions)
+    deadlocks_through_other_objects(run, cluster)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])
     automatic_analyze_holds_one_partition(run, cluster.session(1, 60), cluster.session(1, 60))

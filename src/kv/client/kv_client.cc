@@ -11,6 +11,7 @@
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
+#include "orrery/kv/client/retry_txn.h"
 
 namespace orrery::kv {
 namespace {
@@ -96,18 +97,7 @@ class KvClientImpl : public KvClient, public Database {
 
   Status RunTxn(const runtime::Context& context, std::string_view name,
                 const std::function<Status(Txn&)>& body) override {
-    auto txn = Begin({.isolation = IsolationLevel::kSerializable, .name = name});
-    for (int attempt = 0;; ++attempt) {
-      Status status = body(*txn);
-      if (status.ok()) status = txn->Commit(context);
-      if (status.ok()) return status;
-      if (!GetError<TxnRetryError>(status) || attempt >= Knob<int>("client.transaction_attempts_max")) {
-        (void)txn->Rollback(context).ok();
-        return status;
-      }
-      RETURN_IF_ERROR(context.Check());
-      RETURN_IF_ERROR(txn->Restart(context, status));
-    }
+    return RunUntilCommitted(context, *Begin({.isolation = IsolationLevel::kSerializable, .name = name}), body);
   }
 
   StatusOr<uint64_t> AllocateIds(const runtime::Context& context, std::string_view counter,

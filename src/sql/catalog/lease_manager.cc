@@ -183,18 +183,18 @@ StatusOr<Gates> LeaseManager::PassGates(const runtime::Context& context, const T
   return gates;
 }
 
-StatusOr<LeaseManager::Checked> LeaseManager::ReadDescriptor(const runtime::Context& context, DescriptorId id,
-                                                             Gates open) {
+StatusOr<LeaseManager::Checked> LeaseManager::ReadDescriptor(const runtime::Context& context, const TableUser& user,
+                                                             DescriptorId id, TableLockMode mode, Gates open) {
   Checked out{.open = open};
   ASSIGN_OR_RETURN(CommittedValue stored, ReadCommitted(context, db_, DescriptorKey(id)));
   if (!stored.value) return out;
   ASSIGN_OR_RETURN(out.descriptor, DecodeDescriptor(*stored.value));
   const bool is_new_user = (open & GateOf(TableLockMode::kAccessExclusive)) != 0;
   if (is_new_user && !(has_lock_modes() && HasGates(*out.descriptor))) {  // the descriptor itself is the gate
-    RETURN_IF_ERROR(db_.RunTxn(context, "wait for schema change", [&](kv::Txn& txn) {
+    RETURN_IF_ERROR(RunTxnOfSession(context, db_, "wait for schema change", user.pid(), [&](kv::Txn& txn) {
       kv::Batch read;
       read.Get(DescriptorKey(id), kv::LockStrength::kShared);
-      RETURN_IF_ERROR(txn.Run(context, read));
+      RETURN_IF_ERROR(user.LockDescriptor(context, txn, id, mode, read));
       out.is_void = ValueOf(read, 0) != stored.value;
       return OkStatus();
     }));
@@ -232,7 +232,7 @@ StatusOr<std::optional<TableLeasePtr>> LeaseManager::TakeHold(const runtime::Con
   }
   const Gates closed = user.GatesTo(id, wanted.mode) & before.state->closed.load();
   ASSIGN_OR_RETURN(const Gates open, PassGates(context, user, id, wanted.mode, closed));
-  ASSIGN_OR_RETURN(Checked checked, ReadDescriptor(context, id, open));
+  ASSIGN_OR_RETURN(Checked checked, ReadDescriptor(context, user, id, wanted.mode, open));
   if ((closed & ~kVersionGate) != 0) RETURN_IF_ERROR(refresh_names_(context, wanted.database));
   const std::optional<TableDescriptor>& found = checked.descriptor;
   TableLeasePtr lease = before.current;

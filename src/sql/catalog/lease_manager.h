@@ -107,7 +107,8 @@ class LeaseManager {
                                                   const Wanted& wanted);
   StatusOr<Gates> PassGates(const runtime::Context& context, const TableUser& user, DescriptorId id, TableLockMode mode,
                             Gates gates);
-  StatusOr<Checked> ReadDescriptor(const runtime::Context& context, DescriptorId id, Gates open);
+  StatusOr<Checked> ReadDescriptor(const runtime::Context& context, const TableUser& user, DescriptorId id,
+                                   TableLockMode mode, Gates open);
   void RetireLocked(Held& held) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void EndAll();
   StatusOr<bool> ReleaseHolder(const runtime::Context& context, const TableUser& user, const ReleaseRequest& request,

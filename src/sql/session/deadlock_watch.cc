@@ -97,6 +97,16 @@ std::string WaitedFor(const kv::LockReport& wait) {
          std::to_string(lock->key.object_id) + "," + std::to_string(lock->key.form) + "]";
 }
 
+// Whether the session that waits looks for deadlocks itself. One that waits for a sequence reports that separately.
+bool IsWatched(const std::vector<kv::LockReport>& locks, const kv::LockReport& wait) {
+  if (ReadAdvisoryLockKey(wait.key) || TableLockKey::Decode(wait.key)) return true;
+  return std::ranges::any_of(locks, [&](const kv::LockReport& lock) {
+    if (lock.granted != 0 || PidOf(lock) != PidOf(wait) || lock.strength == kv::LockStrength::kNone) return false;
+    const std::optional<TableLockKey> key = TableLockKey::Decode(lock.key);
+    return key && key->kind == TableLockKey::Kind::kWanted;
+  });
+}
+
 // The victim has the greatest rank. A job that has locked one table and waits for another will try again.
 std::pair<bool, uint32_t> RankAsVictim(const std::vector<kv::LockReport>& locks, const kv::LockReport& wait) {
   const std::optional<TableLockKey> wanted = TableLockKey::Decode(wait.key);
@@ -139,8 +149,7 @@ std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>
   for (size_t i = 0; i < circle.size(); ++i) {
     const kv::LockReport& wait = *circle[i];
     const uint32_t waiter = PidOf(wait);
-    const bool is_watched = ReadAdvisoryLockKey(wait.key) || TableLockKey::Decode(wait.key);
-    if (is_watched && RankAsVictim(locks, wait) > own_rank) return std::nullopt;
+    if (IsWatched(locks, wait) && RankAsVictim(locks, wait) > own_rank) return std::nullopt;
     if (i > 0) found.detail += "\n";
     found.detail += "Process " + std::to_string(waiter) + " waits for " + WaitedFor(wait) + "; blocked by process " +
                     std::to_string(PidOf(*circle[(i + 1) % circle.size()])) + ".";

@@ -4,6 +4,7 @@
 
 #include "orrery/base/ignore_error.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/retry_txn.h"
 
 namespace orrery::sql {
 namespace {
@@ -46,6 +47,12 @@ StatusOr<std::optional<TableLockKey>> FindHeldGate(const runtime::Context& conte
 
 Status AwaitGate(const runtime::Context& context, kv::Database& db, const TableLockKey& key, uint32_t pid) {
   return ProbeGates(context, db, {&key, 1}, pid, kv::WaitPolicy::kBlock);
+}
+
+Status RunTxnOfSession(const runtime::Context& context, kv::Database& db, std::string_view name, uint32_t pid,
+                       const std::function<Status(kv::Txn&)>& body) {
+  const auto txn = db.Begin({.isolation = kv::IsolationLevel::kSerializable, .name = name, .owner = pid});
+  return kv::RunUntilCommitted(context, *txn, body);
 }
 
 StatusOr<CommittedValue> ReadCommitted(const runtime::Context& context, kv::Database& db, std::string_view key) {

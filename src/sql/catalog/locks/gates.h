@@ -36,6 +36,10 @@ StatusOr<std::optional<TableLockKey>> FindHeldGate(const runtime::Context& conte
 // Waits until no transaction holds the key.
 Status AwaitGate(const runtime::Context& context, kv::Database& db, const TableLockKey& key, uint32_t pid);
 
+// Like Database::RunTxn, but the locks and waits count as the session's, so that deadlock detection can follow them.
+Status RunTxnOfSession(const runtime::Context& context, kv::Database& db, std::string_view name, uint32_t pid,
+                       const std::function<Status(kv::Txn&)>& body);
+
 struct CommittedValue {
   std::optional<std::string> value;
   bool is_changing = false;  // a live transaction has written the key

@@ -15,6 +15,7 @@
 #include "orrery/sql/catalog/virtual_table.h"
 #include "orrery/sql/types/relation_names.h"
 #include "sql/catalog/catalog_txn.h"
+#include "sql/catalog/locks/gates.h"
 #include "sql/catalog/records.h"
 
 namespace orrery::sql {
@@ -148,17 +149,18 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
   // version, with which the caller's own snapshot would conflict.
   bool is_set = false;
   return scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
-    return scope_.catalog().db().RunTxn(limited, "set sequence", [&](kv::Txn& txn) -> Status {
+    const TableUser& user = pins_.user();
+    return RunTxnOfSession(limited, scope_.catalog().db(), "set sequence", user.pid(), [&](kv::Txn& txn) -> Status {
       kv::Batch read;
       read.Get(DescriptorKey(id), kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
-      RETURN_IF_ERROR(txn.Run(limited, read));
+      RETURN_IF_ERROR(user.LockDescriptor(limited, txn, id, TableLockMode::kRowExclusive, read));
       const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
       if (!bytes) return NoSuchRelation(id);
       ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));
       if (!schemas_.IsOfDatabase(descriptor)) return NoSuchRelation(id);
       const TablePtr table = MakeTable(std::move(descriptor), "");
       RETURN_IF_ERROR(check(*table));
-      RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, pins_.user(), {.table = id}).status());
+      RETURN_IF_ERROR(scope_.catalog().leases().Drain(limited, user, {.table = id}).status());
       // A retry after a lost lock only ends the old blocks. Others may already have drawn values after the new one.
       if (!is_set) RETURN_IF_ERROR(scope_.catalog().sequences().Set(limited, *table, state));
       if (!std::exchange(is_set, true) && ORRERY_BUGGIFY(limited.runtime(), "sequence: setval loses its lock"))

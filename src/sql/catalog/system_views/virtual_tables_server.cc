@@ -190,7 +190,8 @@ void AdvisoryRows(const std::vector<kv::LockReport>& locks, std::vector<Row>& ro
 void RelationLockRows(const CatalogView& view, const std::vector<kv::LockReport>& locks, std::vector<Row>& rows) {
   const Datum null{};
   for (const TableLock& lock : TableLocksIn(locks)) {
-    if (std::ranges::find(view.tables, lock.table, &Table::id) == view.tables.end()) continue;
+    const auto is_locked = [&](const TablePtr& table) { return table->id() == lock.table; };
+    if (std::ranges::none_of(view.tables, is_locked) && std::ranges::none_of(view.sequences, is_locked)) continue;
     rows.push_back({Text("relation"), Datum::Int(int64_t(view.database.value())),
                     Datum::Int(int64_t(lock.table.value())), null, null, null, null, null, null, null,
                     Datum::Bytes(std::to_string(lock.pid) + "/0"), lock.pid == 0 ? null : Datum::Int(int32_t(lock.pid)),
