@@ -91,7 +91,8 @@ Status LocalCluster::Launch() {
   }
   // On an address of its own, a node's ports stay free while it is down.
   runtime::Random& random = context_.runtime().random();
-  const std::string subnet = absl::StrCat("127.", 1 + random.Below(254), ".", random.Below(256), ".");
+  const uint64_t second_byte = 1 + random.Below(254);
+  const std::string subnet = absl::StrCat("127.", second_byte, ".", random.Below(256), ".");
   for (int node = 1; node <= spare(); ++node) RETURN_IF_ERROR(Provision(node, absl::StrCat(subnet, node)));
   for (int node = 1; node <= size(); ++node) RETURN_IF_ERROR(Start(node));
   return Await("the first node",

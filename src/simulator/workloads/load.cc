@@ -29,6 +29,11 @@ std::string Key(uint64_t region, uint64_t i) {
   return Prefix() + std::string(6 - digits.size(), '0') + digits;
 }
 
+std::string AnyKey(Rng& rng, uint64_t regions) {
+  const uint64_t region = rng.Below(regions);
+  return Key(region, rng.Below(kKeysOfRegion));
+}
+
 class LoadWorkload final : public Workload {
  public:
   explicit LoadWorkload(SimCluster& cluster) : report_(cluster.report()) {
@@ -48,7 +53,7 @@ class LoadWorkload final : public Workload {
     return Read(env);
   }
 
-  std::string SplitKey(Rng& rng) const override { return Key(rng.Below(regions_), rng.Below(kKeysOfRegion)); }
+  std::string SplitKey(Rng& rng) const override { return AnyKey(rng, regions_); }
 
   void Check(SimCluster& cluster, const VersionModel& model) override;
 
@@ -161,7 +166,7 @@ void LoadWorkload::LoadInTxn(ClientEnv& env) {
     kv::Batch batch;
     const size_t id = blocks_.size();
     ids.push_back(id);
-    blocks_.emplace_back().keys.push_back(Key(rng.Below(regions_), rng.Below(kKeysOfRegion)));
+    blocks_.emplace_back().keys.push_back(AnyKey(rng, regions_));
     batch.Insert(blocks_[id].keys[0], ValueOf(id));
     status = run(batch);
   }

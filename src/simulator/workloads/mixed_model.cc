@@ -44,7 +44,8 @@ std::string MixedModel::Schema() const {
 }
 
 int64_t MixedModel::AnyId(size_t group, Rng& rng) const {
-  return int64_t(group) * kIdsOfGroup + (rng.Percent(20) ? kSpareIdsFrom : 0) + int64_t(rng.Below(sizes_.at(group)));
+  const int64_t first = int64_t(group) * kIdsOfGroup + (rng.Percent(20) ? kSpareIdsFrom : 0);
+  return first + int64_t(rng.Below(sizes_.at(group)));
 }
 
 std::string MixedModel::Increment(size_t group) {

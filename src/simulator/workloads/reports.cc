@@ -55,7 +55,8 @@ class ReportsWorkload final : public Workload {
 
   void Step(ClientEnv& env) override {
     SqlClient client(env);
-    Status status = client.Run("SET orrery.execution_seed = " + std::to_string(1 + env.rng.Below(1000)) +
+    const uint64_t seed = 1 + env.rng.Below(1000);
+    Status status = client.Run("SET orrery.execution_seed = " + std::to_string(seed) +
                                "; SET orrery.result_cache = " + (env.rng.Percent(50) ? "on" : "off"));
     const uint64_t choice = env.rng.Below(10);
     if (status.ok())

@@ -97,8 +97,9 @@ class SchemaWorkload final : public Workload {
     const std::string item = std::to_string(rng.Below(kItems));
     const std::string slot = Or(rng, kSlots);
     const std::string weight = std::to_string(rng.Below(5));
-    const std::string row =
-        "(" + item + ", " + Or(rng, kOwners) + ", " + Or(rng, kOwners) + ", " + slot + ", " + weight + ")";
+    const std::string first_owner = Or(rng, kOwners);
+    const std::string second_owner = Or(rng, kOwners);
+    const std::string row = "(" + item + ", " + first_owner + ", " + second_owner + ", " + slot + ", " + weight + ")";
     switch (rng.Below(12)) {
       case 0:
       case 1: return "INSERT INTO owners VALUES (" + owner + ", " + Or(rng, kOwners) + ", 'new')";

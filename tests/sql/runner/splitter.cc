@@ -53,7 +53,7 @@ std::string Splitter::RandomKey(uint64_t storage) {
   switch (random_() % 4) {
     case 0: key += '\x80'; break;                                     // 0
     case 1: key += std::string("\x81") + char(1 + below(12)); break;  // a small number
-    case 2: key += std::string("\x82") + char(1 + below(5)) + below(256); break;
+    case 2: key += {'\x82', char(1 + below(5)), below(256)}; break;
     default: key += char('0' + below(75)); break;  // a text
   }
   std::string shown;

@@ -179,7 +179,8 @@ TEST_F(EntriesTest, ARowThatIsHeldIsReadOnceAStatement) {
   auto txn = db_->Begin({});
   EXPECT_EQ(LockingGet(*txn, "a"), "1");
   const size_t before = cluster_.log.size();
-  EXPECT_EQ(Get(*txn, "a") + LockingGet(*txn, "a"), "11");
+  EXPECT_EQ(Get(*txn, "a"), "1");
+  EXPECT_EQ(LockingGet(*txn, "a"), "1");
   EXPECT_EQ(cluster_.log.size(), before);
   ASSERT_TRUE(AutoCommit({{"a", "2"}}).ok());  // the lock is lost: the mini cluster keeps none in memory
   txn->BeginStatement();
