@@ -20,7 +20,7 @@ StatusOr<SocketAddress> ParseUnix(std::string_view path) {
   auto* un = reinterpret_cast<sockaddr_un*>(&result.storage);
   if (path.empty() || path.size() >= sizeof un->sun_path)
     return InvalidArgumentError("the path of a unix socket has 1 to 107 characters: \"" + std::string(path) + "\"");
-  un->sun_family = AF_UNIX;
+  result.storage.ss_family = AF_UNIX;
   std::memcpy(un->sun_path, path.data(), path.size());
   result.length = socklen_t(offsetof(sockaddr_un, sun_path) + path.size() + 1);
   return result;
