@@ -11,27 +11,32 @@ from harness import copies, ranges, run as run_module, servers
 from harness.run import Failure, check
 
 ROWS = 12_000
-STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "log": "engine/*.log",
+STORE_FILES = {"table": "engine/*.sst", "records": "engine/*.sst", "locks": "engine/*.sst", "log": "engine/*.log",
                "manifest": "engine/MANIFEST*",
                "current": "engine/CURRENT", "options": "engine/OPTIONS*", "identity": "engine/IDENTITY",
                "witness": "witness", "events": "events*", "columns": "columns/*", "peers": "known_nodes",
                "metrics": "metrics/*"}
 OUTSIDE_FILES = {"backup manifest": "backups/backups/*", "backup object": "backups/data/**/*"}
+COLUMN_FAMILIES = {"records": rb"name(state|raft)", "locks": rb"namelock"}  # as in the properties of a table file
 FAULTS = ("unopenable", "unreadable", "flipped", "truncated", "missing", "older")
 
 
 def files_of(root, kind):
     pattern = OUTSIDE_FILES.get(kind) or "node1/store/" + STORE_FILES[kind]
     found = sorted(path for path in root.glob(pattern) if path.is_file() and path.stat().st_size > 0)
-    if kind in ("table", "records"):
-        found = [path for path in found
-                 if bool(re.search(rb"name(state|raft|lock)", path.read_bytes())) != (kind == "table")]
-    return found
+    return [path for path in found if path.suffix != ".sst" or kind_of_table_file(path) == kind]
+
+
+def kind_of_table_file(path):
+    content = path.read_bytes()
+    return next((kind for kind, name in COLUMN_FAMILIES.items() if re.search(name, content)), "table")
 
 
 def damage(run, path, fault, older):
     content = path.read_bytes()
     position = run.random.randrange(len(content.rstrip(b"\0")) or 1)
+    if run.options.first_block:
+        position = 0
     if fault in ("unopenable", "unreadable"):
         path.chmod(0o601 if fault == "unopenable" else 0o1600)  # programs/bad_sectors.cc
     elif fault == "missing":
@@ -126,7 +131,9 @@ class Scene:
         shutil.copytree(self.saved, cluster.folder)
         if when == "running":
             check(copies.start(cluster), "a sound store is refused")
-        damage(run, run.random.choice(files_of(cluster.folder, kind)), fault, files_of(self.older, kind))
+        files = files_of(cluster.folder, kind)
+        path = files[0] if run.options.first_block else run.random.choice(files)
+        damage(run, path, fault, files_of(self.older, kind))
         if when != "running":
             self.start_damaged()
         try:
@@ -170,5 +177,9 @@ def test(run):
     check(not failed, f"these cells have failed: {failed}")
 
 
-run_module.main(test, "file_faults", 3000,
-                lambda parser: parser.add_argument("--only", default="", help="a regular expression for the cells"))
+def add_options(parser):
+    parser.add_argument("--only", default="", help="a regular expression for the cells")
+    parser.add_argument("--first-block", action="store_true", help="damage the start of the oldest file of the kind")
+
+
+run_module.main(test, "file_faults", 3000, add_options)

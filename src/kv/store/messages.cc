@@ -113,6 +113,10 @@ ReplicaPtr StoreImpl::MakeUninitialised(const RaftEnvelope& envelope, CycleOutpu
   }
   const auto buried = IsBuried(envelope.range, envelope.to.replica);
   if (buried.ok() && *buried) return nullptr;
+  if (health_.KeepsFailing(envelope.range) && IsStoreDispensable(*this)) {  // B58: an empty store is needed, as below
+    OnUnknownCommand(DataLossError("each new replica of range " + ToString(envelope.range) + " is unreadable"));
+    return nullptr;
+  }
   auto replica = std::make_shared<Replica>(*this, envelope.range, envelope.to.replica);
   const Status loaded = buried.ok() ? replica->Load(raft::StartMode::kFresh, initial_read_promise_) : buried.status();
   // B58: all ranges share the files of these records, and no compaction passes a corrupt block, so the store can never

@@ -22,6 +22,8 @@ void StoreHealth::NoteSyncs(Duration longest, MonoTime now) {
 
 void StoreHealth::NoteFitness(DamagedReplica replica) {
   if (const MutexLock lock(mutex_); MustBeReplaced(replica.health)) {
+    if (replica.health == ReplicaHealth::kUnreadable && unreadable_[replica.range].size() < kUnreadableReplicasMax)
+      unreadable_[replica.range].insert(replica.replica);
     DamagedReplica& known = damaged_[replica.range];
     if (replica.why.empty() && known.replica == replica.replica) replica.why = known.why;
     known = std::move(replica);
@@ -39,6 +41,12 @@ void StoreHealth::Forget(RangeId range) {
 size_t StoreHealth::damaged_count() const {
   const MutexLock lock(mutex_);
   return damaged_.size();
+}
+
+bool StoreHealth::KeepsFailing(RangeId range) const {
+  const MutexLock lock(mutex_);
+  const auto found = unreadable_.find(range);
+  return found != unreadable_.end() && found->second.size() == kUnreadableReplicasMax;
 }
 
 void StoreHealth::TellDamage() {

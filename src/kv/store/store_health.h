@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <map>
+#include <set>
 
 #include "kv/store/sync_watch.h"
 #include "orrery/kv/store/store.h"
@@ -27,8 +28,13 @@ class StoreHealth {
   storage::SpaceLevel disk_space() const { return disk_space_.load(std::memory_order_relaxed); }
   ReplicaHealth of_disk() const { return of_disk_.load(std::memory_order_relaxed); }  // kSound or kSlow
   size_t damaged_count() const;
+  // Whether so many replicas of the range have been unreadable here that another one would be too. The corrupt file
+  // then has outlasted them, as one with the locks of several ranges does.
+  bool KeepsFailing(RangeId range) const;
 
  private:
+  static constexpr size_t kUnreadableReplicasMax = 3;
+
   void TellDamage();
 
   const StoreDeps& deps_;
@@ -38,6 +44,7 @@ class StoreHealth {
   runtime::Mutex damage_mutex_{"store.damage"};  // orders the calls of on_damage; before mutex_
   mutable runtime::Mutex mutex_{"store.health"};
   std::map<RangeId, DamagedReplica> damaged_ ABSL_GUARDED_BY(mutex_);
+  std::map<RangeId, std::set<ReplicaId>> unreadable_ ABSL_GUARDED_BY(mutex_);  // at most kUnreadableReplicasMax each
 };
 
 }  // namespace orrery::kv
