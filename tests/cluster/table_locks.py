@@ -63,6 +63,11 @@ CIRCLES = list(itertools.product((
     ("ALTER SEQUENCE s RESTART", "TABLE s"), ("DROP TABLE u", "SELECT nextval('u_id_seq')"),
     ("DROP TABLE u", "TABLE u"), ("TRUNCATE u RESTART IDENTITY", "SELECT nextval('u_id_seq')")),
     ("LOCK held", "DELETE FROM held")))
+# @ differs between sessions.
+QUEUED = list(itertools.product((
+    "ALTER SEQUENCE s CACHE 3", "ALTER SEQUENCE s OWNED BY u.id", "CREATE TABLE n@ (i int DEFAULT nextval('s'))",
+    "GRANT ALL ON s TO PUBLIC", "TRUNCATE u RESTART IDENTITY", "ALTER TABLE u ADD c@ serial",
+    "CREATE OR REPLACE VIEW v AS SELECT @ AS a"), ("READ COMMITTED", "SERIALIZABLE")))
 
 
 def start(session, statement):
@@ -160,6 +165,30 @@ def deadlocks_through_other_objects(run, cluster):
         list(pool.map(meet_in_circle, range(len(CIRCLES))))
 
 
+def queued_changes_end(run, cluster):
+    """Of the changes that have waited for another, all but the first run again. None may wait for its own lock."""
+    def queue_up(number):
+        change, level = QUEUED[number]
+        holder, *waiters = sessions = [cluster.session(1 + (number + n // 2) % 3, 60) for n in range(4)]
+        holder.query(f"CREATE SCHEMA queue{number}")
+        for session in sessions:
+            session.query(f"SET search_path = queue{number}; SET default_transaction_isolation = '{level}'")
+        holder.query("CREATE SEQUENCE s; CREATE TABLE u (id serial); CREATE VIEW v AS SELECT 0 AS a")
+        pids = ", ".join(waiter.value("SELECT pg_backend_pid()") for waiter in waiters)
+        holder.query("BEGIN; ALTER SEQUENCE s CACHE 2; LOCK u; CREATE OR REPLACE VIEW v AS SELECT 9 AS a")
+        for n, waiter in enumerate(waiters):
+            start(waiter, "SET LOCAL statement_timeout = '50s'; " + change.replace("@", str(n)))
+        observer = cluster.session(1, 60)
+        waits = f"SELECT FROM pg_stat_activity WHERE pid IN ({pids}) AND wait_event_type = 'Lock'"
+        run.wait_until(lambda: len(observer.rows(waits)) == len(waiters), 6, f"each {change} waits")
+        holder.query("COMMIT")
+        ends = [outcome(waiter) for waiter in waiters]
+        check(set(ends) == {"ok"}, f"{change} under {level} ended with {ends}")
+
+    with concurrent.futures.ThreadPoolExecutor(LANES) as pool:
+        list(pool.map(queue_up, range(len(QUEUED))))
+
+
 def revoke_reaches_open_transactions(user, owner):
     owner.query("CREATE ROLE clerk; GRANT USAGE ON SCHEMA lane0 TO clerk; GRANT SELECT ON t TO clerk")
     user.query(f"BEGIN; SET LOCAL ROLE clerk; {READ}")
@@ -213,6 +242,7 @@ def test(run):
     online_changes_take_turns(sessions)
     deadlocks_are_found(run, *sessions)
     deadlocks_through_other_objects(run, cluster)
+    queued_changes_end(run, cluster)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])
     automatic_analyze_holds_one_partition(run, cluster.session(1, 60), cluster.session(1, 60))

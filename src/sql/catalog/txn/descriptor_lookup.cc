@@ -307,7 +307,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadFrom(const runtime::Context& context, s
 
 StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, DescriptorId id) {
   if (std::optional<TablePtr> own = changes_.FindOwn(id)) return std::move(*own);
-  std::optional<TableDescriptor> descriptor;
+  TablePtr table;
   const auto shown = pins_.ShowWait(id, scope_.locking().mode);
   RETURN_IF_ERROR(scope_.WaitForLocks(context, [&](const runtime::Context& limited) -> Status {
     for (kv::Txn& txn = *scope_.txn();;) {
@@ -315,7 +315,7 @@ StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, D
       kv::Batch read;
       read.Get(DescriptorKey(id), load_strength_);
       RETURN_IF_ERROR(txn.Run(limited, read));
-      descriptor.reset();
+      std::optional<TableDescriptor> descriptor;
       if (const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value) {
         ASSIGN_OR_RETURN(descriptor, DecodeDescriptor(*bytes));
       }
@@ -323,15 +323,18 @@ StatusOr<TablePtr> DescriptorLookup::LoadById(const runtime::Context& context, D
       const bool waits = descriptor && descriptor->change && scope_.locking().waits_for_jobs;
       if (waits) RETURN_IF_ERROR(txn.RollbackTo(limited, unlocked, kv::SavepointUse::kClient));
       txn.ReleaseSavepoint(unlocked);
+      if (descriptor && !waits) {
+        std::string schema(schemas_.SchemaNameOf(descriptor->schema));
+        table = MakeTable(std::move(*descriptor), std::move(schema));
+        // The lock remains if the check fails. Without this note, a rerun would wait for its own lock to get a lease.
+        changes_.NoteLoaded(table);
+      }
       if (!waits) return CheckLockedDescriptor(limited, scope_, id, std::get<kv::GetResponse>(read.responses[0]));
       RETURN_IF_ERROR(pins_.AwaitJob(limited, id));
       txn.BeginStatement();
     }
   }));
-  if (!descriptor) return TablePtr();
-  std::string schema(schemas_.SchemaNameOf(descriptor->schema));
-  TablePtr table = MakeTable(std::move(*descriptor), std::move(schema));
-  changes_.NoteLoaded(table);
+  if (!table) return table;
   NoteNameOf(scope_, *table);
   scope_.NoteTemporaryUse(*table);
   return table;
@@ -341,7 +344,7 @@ StatusOr<TablePtr> DescriptorLookup::TakeLoaded(const runtime::Context& context,
   const auto loaded = std::ranges::find(changes_.loaded(), id, &Table::id);
   if (loaded == changes_.loaded().end()) return TablePtr();
   const bool has_gates = HasGates((*loaded)->descriptor) && scope_.catalog().leases().has_lock_modes();
-  changes_.ForgetLoaded(id);
+  if (has_gates) changes_.ForgetLoaded(id);  // otherwise its lock blocks leases even if the rest fails
   TablePtr table;
   for (const TableLockMode mode :
        has_gates ? changes_.TakeDoubtful(id) : std::vector{TableLockMode::kAccessExclusive}) {

@@ -8,6 +8,7 @@
 
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/catalog/routine_text.h"
+#include "orrery/sql/catalog/unlocked_lookup.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/parser/statement_traits.h"
 #include "orrery/sql/types/array.h"
@@ -179,28 +180,32 @@ Status DdlTriggers::RunTruncate(const TruncateTablesCommand& command, StatementH
   if (RoutinesOf(*access).empty()) return truncate();
   CompiledStatement statement;
   std::vector<TriggeredChange>& changes = statement.routines.changes;
-  const auto add = [&](const StatusOr<TableUse>& use) {
-    if (!use.ok() || !use->table || use->table->is_sequence()) return use.status();
-    if ((TablePrivileges(*roles_.known(), roles_.acting(), *use->table).held & privilege::kTruncate) == 0)
-      return PermissionDenied(KindName(*use->table), use->table->name());
-    if (std::ranges::none_of(changes,
-                             [&](const TriggeredChange& other) { return other.table->id() == use->table->id(); }))
-      changes.push_back({use->table, TriggerEvent::kTruncate});
+  // A weaker lock would need an upgrade, in which two TRUNCATE statements would deadlock.
+  const auto add = [&](const StatusOr<TablePtr>& locked) {
+    if (!locked.ok() || !*locked) return locked.status();
+    const auto is_same = [&](const TriggeredChange& other) { return other.table->id() == (*locked)->id(); };
+    if (std::ranges::none_of(changes, is_same)) changes.push_back({*locked, TriggerEvent::kTruncate});
     return OkStatus();
   };
-  for (const TableName& name : command.tables)
-    RETURN_IF_ERROR(add(catalog_.Get().FindTable(state_.context, name.schema, name.name)));
+  CatalogTxn& catalog = catalog_.Get();
+  for (const TableName& name : command.tables) {
+    ASSIGN_OR_RETURN(const TableUse seen, FindUnlocked(state_.context, catalog, name.schema, name.name));
+    if (seen.table && seen.table->is_sequence()) continue;  // the statement reports that it is not a table
+    RETURN_IF_ERROR(add(catalog.LockTable(state_.context, name.schema, name.name, privilege::kTruncate)));
+  }
   for (size_t i = 0; i < changes.size(); ++i) {
     const TablePtr table = changes[i].table;
     const auto is_only = [&](const TableName& name) { return name.only && name.name == table->name(); };
     for (const ChildTable& child : table->descriptor.children) {
       if (std::ranges::any_of(command.tables, is_only)) break;
-      ASSIGN_OR_RETURN(const TableUse use, catalog_.Get().FindTableById(state_.context, child.id));
-      if (use.table) changes.push_back({use.table, TriggerEvent::kTruncate});
+      // The privilege on the parent covers its children.
+      RETURN_IF_ERROR(add(catalog.LockTableById(state_.context, child.id, kRoleOid, privilege::kTruncate)));
     }
     if (!command.cascade) continue;
-    for (const ReferenceDescriptor& reference : changes[i].table->descriptor.referenced_by)
-      RETURN_IF_ERROR(add(catalog_.Get().FindTableById(state_.context, reference.child)));
+    for (const ReferenceDescriptor& reference : table->descriptor.referenced_by) {
+      const RoleId role = roles_.acting();
+      RETURN_IF_ERROR(add(catalog.LockTableById(state_.context, reference.child, role, privilege::kTruncate)));
+    }
   }
   MemoryAccount memory = state_.NewStatementMemory();
   StatementHooks hooks(state_, transaction_, statement, memory);
