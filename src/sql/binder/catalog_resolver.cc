@@ -101,14 +101,14 @@ StatusOr<bool> CatalogResolver::IsTaken(const ParsedTableName& name) {
 }
 
 // nextval('s') is planned once, so the plan depends on the version of the sequence, as it does on those of tables.
-bool CatalogResolver::NamesSequence(std::string_view text) {
+StatusOr<bool> CatalogResolver::NamesSequence(std::string_view text) {
   const auto names = SplitQualifiedName(text);
   if (!names.ok() || names->size() > 2) return false;
-  auto use = FindUnlocked(context_.runtime_context(), context_.options().catalog, names->size() == 2 ? (*names)[0] : "",
-                          names->back());
-  if (!use.ok() || !use->table || !use->table->is_sequence() || !use->lease) return false;
-  use->is_named = true;
-  context_.uses().push_back(std::move(*use));
+  ASSIGN_OR_RETURN(TableUse use, FindUnlocked(context_.runtime_context(), context_.options().catalog,
+                                              names->size() == 2 ? (*names)[0] : "", names->back()));
+  if (!use.table || !use.table->is_sequence() || !use.lease) return false;
+  use.is_named = true;
+  context_.uses().push_back(std::move(use));
   return true;
 }
 

@@ -27,7 +27,7 @@ class CatalogResolver {
   // Whether a relation has this name. Returns 3F000 if the schema does not exist.
   StatusOr<bool> IsTaken(const ParsedTableName& name);
   // Whether the text is the name of a sequence, on which the statement then depends.
-  bool NamesSequence(std::string_view text);
+  StatusOr<bool> NamesSequence(std::string_view text);
   // Returns 0A000 if a three-part name refers to another database.
   Status CheckDatabase(const ParsedTableName& name) const;
   // The error for a schema change whose table does not exist.

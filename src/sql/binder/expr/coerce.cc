@@ -116,8 +116,9 @@ StatusOr<ExprPtr> TypeCoercer::CoerceUnknown(const ExprPtr& expr, Type target, C
     const std::string_view text = expr->value.as_bytes();
     const Oid element = ElementTypeOf(target.oid);
     const Oid scalar = element == oid::kInvalid ? target.oid : element;
-    const bool is_object =
-        IsOidType(scalar) && IsName(text) && !(scalar == oid::kRegclass && catalog_.NamesSequence(text));
+    const StatusOr<bool> is_sequence = scalar == oid::kRegclass && IsName(text) ? catalog_.NamesSequence(text) : false;
+    if (!is_sequence.ok()) return context_.At(is_sequence.status(), expr->position);
+    const bool is_object = IsOidType(scalar) && IsName(text) && !*is_sequence;
     if (IsSearchObjectType(scalar) && text.find('.') != std::string_view::npos && !text.starts_with("pg_catalog.")) {
       context_.MarkNamesTypes();
       context_.policies().made_for = context_.options().role;  // another role may lack USAGE on the schema
