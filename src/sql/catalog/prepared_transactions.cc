@@ -16,23 +16,23 @@ constexpr uint64_t kRecordIndex = 3;  // the first two are of advisory locks and
 constexpr uint64_t kLockIndex = 4;
 constexpr Duration kPreparedWithin = 3min;  // PREPARE gives up a minute after it has written the record
 
-std::string KeyIn(uint64_t index, std::string_view identifier) {
+std::string StartOfIndex(uint64_t index) {
   std::string key(kv::kTableDataStart);
   AppendIndexPrefix(key, kSessionTableId.value(), index);
+  return key;
+}
+std::string KeyIn(uint64_t index, std::string_view identifier) {
+  std::string key = StartOfIndex(index);
   ordered::AppendBytes(key, identifier);
   return key;
 }
-kv::Span AllRecords() {
-  std::string start(kv::kTableDataStart);
-  std::string end = start;
-  AppendIndexPrefix(start, kSessionTableId.value(), kRecordIndex);
-  AppendIndexPrefix(end, kSessionTableId.value(), kRecordIndex + 1);
-  return {std::move(start), std::move(end)};
-}
+kv::Span AllRecords() { return {StartOfIndex(kRecordIndex), StartOfIndex(kRecordIndex + 1)}; }
 
 }  // namespace
 
 std::string PreparedTransactions::LockKey(std::string_view identifier) { return KeyIn(kLockIndex, identifier); }
+
+bool PreparedTransactions::IsLockKey(std::string_view key) { return key.starts_with(StartOfIndex(kLockIndex)); }
 
 Status PreparedTransactions::Put(const runtime::Context& context, const PreparedTransaction& transaction) {
   return database_.RunTxn(context, "note a prepared transaction", [&](kv::Txn& txn) {

@@ -9,6 +9,7 @@
 
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/prepared_transactions.h"
 #include "orrery/sql/catalog/table_locks.h"
 
 namespace orrery::sql {
@@ -31,8 +32,12 @@ uint32_t PidOf(const kv::LockReport& report) { return kv::OwnerOf(report.txn.id)
 class Search {
  public:
   explicit Search(const std::vector<kv::LockReport>& locks) {
+    // A prepared transaction still carries the pid of its session, but can end while that session waits.
+    std::set<std::string_view> prepared;
+    for (const kv::LockReport& lock : locks)
+      if (lock.granted != 0 && PreparedTransactions::IsLockKey(lock.key)) prepared.insert(lock.txn.id);
     for (const kv::LockReport& lock : locks) {
-      if (PidOf(lock) == 0) continue;
+      if (PidOf(lock) == 0 || (lock.granted != 0 && prepared.contains(lock.txn.id))) continue;
       KeyReports& key = keys_[lock.key];
       (lock.granted != 0 ? key.holders : key.waiters).push_back(&lock);
       if (lock.granted == 0) waits_[PidOf(lock)].push_back(&lock);

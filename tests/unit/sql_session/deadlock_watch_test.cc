@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "orrery/sql/catalog/advisory_keys.h"
+#include "orrery/sql/catalog/prepared_transactions.h"
 
 namespace orrery::sql {
 namespace {
@@ -37,6 +38,15 @@ TEST(FindOwnDeadlock, WhoWaitsForARowCannotGiveWay) {
   const std::vector<kv::LockReport> turned = {Report(2, Advisory(1), true), Report(1, "row", true),
                                               Report(1, Advisory(1), false), Report(2, "row", false)};
   EXPECT_TRUE(FindOwnDeadlock(turned, 1)) << "of a larger pid is only who waits for the row";
+}
+
+TEST(FindOwnDeadlock, APreparedTransactionIsNoPartOfItsSession) {
+  std::vector<kv::LockReport> locks = {Report(1, Advisory(1), true), Report(2, "row", true),
+                                       Report(2, Advisory(1), false), Report(1, "row", false)};
+  locks.back().txn.id.back() = '2';  // the session's next transaction
+  EXPECT_TRUE(FindOwnDeadlock(locks, 2));
+  locks.push_back(Report(1, PreparedTransactions::LockKey("p"), true));
+  EXPECT_FALSE(FindOwnDeadlock(locks, 2));
 }
 
 TEST(FindOwnDeadlock, SharedLocksAndChainsAreNone) {

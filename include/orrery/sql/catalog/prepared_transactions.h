@@ -44,6 +44,7 @@ class PreparedTransactions {
 
   // A key that the transaction locks for itself, so that no other one has its identifier.
   static std::string LockKey(std::string_view identifier);
+  static bool IsLockKey(std::string_view key);
 
   Status Put(const runtime::Context& context, const PreparedTransaction& transaction);
   struct Found {
