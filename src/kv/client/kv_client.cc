@@ -8,6 +8,7 @@
 #include "kv/client/past_txn.h"
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
+#include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/wire.h"
 #include "orrery/kv/api/counter.h"
@@ -185,6 +186,20 @@ class KvClientImpl : public KvClient, public Database {
 
 std::unique_ptr<KvClient> KvClient::Create(KvClientOptions options, KvClientDeps deps) {
   return std::make_unique<KvClientImpl>(options, std::move(deps));
+}
+
+Status RunUntilCommitted(const runtime::Context& context, Txn& txn, const std::function<Status(Txn&)>& body) {
+  for (int attempt = 0;; ++attempt) {
+    Status status = body(txn);
+    if (status.ok()) status = txn.Commit(context);
+    if (status.ok()) return status;
+    if (GetError<TxnRetryError>(status) == nullptr || attempt >= Knob<int>("client.transaction_attempts_max")) {
+      IgnoreError(txn.Rollback(context), "an abandoned transaction expires");
+      return status;
+    }
+    RETURN_IF_ERROR(context.Check());
+    RETURN_IF_ERROR(txn.Restart(context, status));
+  }
 }
 
 }  // namespace orrery::kv
