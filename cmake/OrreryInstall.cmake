@@ -11,7 +11,7 @@ endforeach()
 
 install(TARGETS dbserver dbctl RUNTIME_DEPENDENCY_SET orrery_libraries RUNTIME DESTINATION bin)
 install(RUNTIME_DEPENDENCY_SET orrery_libraries
-  PRE_EXCLUDE_REGEXES "^(ld-linux.*|lib(c|m|gcc_s|stdc[+][+]|ssl|crypto|crypt|curl|pq|expat|xml2|z|bz2|lz4|zstd))[.]so"
+  PRE_EXCLUDE_REGEXES "^(ld-linux.*|lib(c|m|gcc_s|ssl|crypto|crypt|curl|pq|expat|xml2|z|bz2|lz4|zstd))[.]so"
   LIBRARY DESTINATION lib/orrery)
 install(FILES README.md LICENSE DESTINATION share/doc/orrery)
 install(DIRECTORY docs/guide DESTINATION share/doc/orrery FILES_MATCHING PATTERN "*.md" PATTERN "*.png")

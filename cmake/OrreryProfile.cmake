@@ -1,6 +1,6 @@
-# Profile-guided and link-time optimisation of the libraries that serve statements (docs/design/build.md).
+# Profile-guided optimisation of the libraries that serve statements (docs/design/build.md).
 # `./dev train` regenerates the profile. A function whose control flow has changed since is compiled without one.
-option(ORRERY_PROFILE "optimise with cmake/profile/release.tar.xz and ThinLTO" OFF)
+option(ORRERY_PROFILE "optimise with cmake/profile/release.tar.xz" OFF)
 option(ORRERY_TRAIN "count branches into <build directory>/profile" OFF)
 
 if(ORRERY_PROFILE)
@@ -27,14 +27,15 @@ endfunction()
 
 # Applies to such a library and to its precompiled header.
 function(orrery_use_profile target)
+  # The counts of an object are in a file that is named after its path in the build directory. Other inlining
+  # than in the default preset causes false warnings.
+  target_compile_options(${target} PRIVATE -fprofile-prefix-path=${CMAKE_BINARY_DIR} -Wno-error)
   if(ORRERY_TRAIN)
     target_compile_options(${target} PRIVATE -fprofile-generate=${CMAKE_BINARY_DIR}/profile -fprofile-update=atomic)
     target_link_options(${target} INTERFACE -fprofile-generate)
   else()
-    target_compile_options(${target} PRIVATE -fprofile-use=${ORRERY_PROFILE_DIR}/release.profdata -flto=thin
-      -Wno-backend-plugin)  # reports the functions that have changed
-    # Hot functions are placed next to each other, on few of the program's pages.
-    target_link_options(${target} INTERFACE -flto=thin
-      LINKER:-z,keep-text-section-prefix,--thinlto-jobs=all,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/thinlto)
+    target_compile_options(${target} PRIVATE -fprofile-use=${CMAKE_BINARY_DIR}/${ORRERY_PROFILE_DIR}
+      -fprofile-correction  # threads still run while a server writes its counts
+      -Wno-missing-profile -Wno-coverage-mismatch)  # these report the functions that have changed
   endif()
 endfunction()

@@ -11,8 +11,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:
-      image: debian:12
-      options: --init --privileged  # the tests create namespaces and mount small disks
+      image: mambaorg/micromamba:debian12-slim
+      options: --user root --init --privileged  # the tests create namespaces and mount small disks
     steps:
       - run: apt-get update && apt-get install -y git ca-certificates
       - uses: actions/checkout@v4

@@ -17,7 +17,7 @@ from harness.wire import ConnectionLost, NotConnected, ServerError, Session
 
 # What Debian 12 and 13 both have under these names. Everything else comes along.
 OF_THE_SYSTEM = re.compile(
-    r"ld-linux.*|lib(c|m|gcc_s|stdc\+\+|ssl|crypto|crypt|curl|pq|expat|xml2|z|bz2|lz4|zstd)\.so.*")
+    r"ld-linux.*|lib(c|m|gcc_s|ssl|crypto|crypt|curl|pq|expat|xml2|z|bz2|lz4|zstd)\.so.*")
 
 
 def answers(port, sql="SELECT 1"):

@@ -1,7 +1,7 @@
 #!/bin/bash
 # usage: tests/fuzz/values.sh [SECONDS [OPTION OF LIBFUZZER…]]
 # Fuzzes the parsers of text search, shapes, xml, extensions and dumps under AddressSanitizer, starting from literals in
-# the SQL logic tests. Only they are instrumented; the rest comes from `./dev build`. Needs libclang-rt-19-dev.
+# the SQL logic tests. Only they are instrumented; the rest comes from `./dev build`. Needs libclang-rt-22-dev.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 out=build/fuzz
@@ -11,7 +11,8 @@ printf '#include "%s"\n' src/sql/types/text_search/ts_{vector,query,match,tokeni
   src/sql/types/extensions/{ltree,boolean_query,extension_intarray}.cc tests/fuzz/values.cc >$out/values.cc
 read -ra libraries <<<"$(pkg-config --libs icu-i18n libcrypto expat libxml-2.0 \
   absl_strings absl_flat_hash_map absl_str_format)"
-clang++-19 -std=c++20 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
+clang++-22 -std=c++23 -O1 -gline-tables-only -fsanitize=address,fuzzer -fclang-abi-compat=17 -D_GLIBCXX_ASSERTIONS \
+  --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" -Wl,-rpath,"$PWD/build/dev/lib/orrery" \
   -I. -Iinclude -Isrc -Ibuild/dev/src/sql/types/stop_words $out/values.cc -Wl,--allow-multiple-definition \
   "$(find build/dev -name liborrery_sql_types.a)" "$(find build/dev -name liborrery_base.a)" -fuse-ld=mold \
   "${libraries[@]}" -lstemmer -lcrypt -lxxhash -o $out/values

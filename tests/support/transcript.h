@@ -10,6 +10,7 @@
 // then read the difference.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>

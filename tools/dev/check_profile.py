@@ -1,38 +1,51 @@
 #!/usr/bin/python3
-"""Checks that an optimisation profile has counts for the functions that serve statements, one or more in each layer."""
+"""Checks that an optimisation profile has counts for each of the libraries that serve statements."""
 
 import argparse
+import collections
 import pathlib
 import re
-import subprocess
+import struct
 import sys
-import tempfile
+import tarfile
+from collections.abc import Iterator
 
 COMMITTED = pathlib.Path(__file__).resolve().parents[2] / "cmake/profile/release.tar.xz"
-HOT_FUNCTIONS = ("MessageSink::Row", "Session::Execute", "sql::Parse", "RowReader::Read", "TxnCoordinator::Send",
-                 "Replica::Send", "eval::EvaluateBatch", "RaftDriver::RunWorker", "Raft::Step", "storage::MvccGet",
-                 "storage::MvccWriteMany")
-COUNT_MIN = 1000  # more than starting and stopping the servers accounts for
+HOT_LIBRARIES = ("sql_pgwire", "sql_session", "sql_parser", "sql_exec", "kv_client", "kv_replica", "kv_store", "raft",
+                 "storage_mvcc", "storage_engine")
+COUNT_MIN = 100_000  # more than starting and stopping the servers accounts for
+GCDA_HEADER_BYTES = 16
+BRANCH_COUNTERS_TAG = 0x01A10000
 
 
-def largest_counts(archive: pathlib.Path) -> dict[str, int]:
-    """Returns the count of the most frequent block of each function, by its demangled name."""
-    with tempfile.TemporaryDirectory() as directory:
-        subprocess.run(["tar", "-C", directory, "-xf", archive], check=True)
-        listing = subprocess.check_output(
-            ["llvm-profdata-19", "show", "--all-functions", "--counts", f"{directory}/release.profdata"], text=True)
-    listing = subprocess.check_output(["c++filt"], input=listing, text=True)
-    functions = re.findall(r"^  (\S.*):\n(?:    .*\n)*?    Block counts: \[(.+)\]", listing, re.M)
-    return {name: max(map(int, counts.split(","))) for name, counts in functions}
+def function_counts(gcda: bytes) -> Iterator[int]:
+    """Yields the count of the most frequent branch of each function that has run."""
+    position = GCDA_HEADER_BYTES
+    while position + 8 <= len(gcda):
+        tag, size = struct.unpack_from("<Ii", gcda, position)
+        position += 8
+        if size > 0:  # a negative size stands for counters that are all zero
+            if tag == BRANCH_COUNTERS_TAG:
+                yield max(struct.unpack_from(f"<{size // 8}Q", gcda, position))
+            position += size
+
+
+def counts_by_library(archive: pathlib.Path) -> dict[str, list[int]]:
+    counts: dict[str, list[int]] = collections.defaultdict(list)
+    with tarfile.open(archive) as files:
+        for member in files:
+            name, content = re.search(r"(\w+)_\d+[.]cc[.]gcda$", member.name), files.extractfile(member)
+            if name and content:
+                counts[name[1]].extend(function_counts(content.read()))
+    return counts
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("archive", nargs="?", type=pathlib.Path, default=COMMITTED, help="default: the committed one")
-    counts = largest_counts(parser.parse_args().archive)
-    missing = [function for function in HOT_FUNCTIONS
-               if not any(f"::{function}(" in name and count >= COUNT_MIN for name, count in counts.items())]
-    print(f"The profile has counts for {len(counts)} functions.")
+    counts = counts_by_library(parser.parse_args().archive)
+    missing = [library for library in HOT_LIBRARIES if max(counts.get(library, []), default=0) < COUNT_MIN]
+    print(f"The profile has counts for {sum(map(len, counts.values()))} functions.")
     if missing:
         print(f"FAILED: fewer than {COUNT_MIN} counts for {', '.join(missing)}", file=sys.stderr)
     return 1 if missing else 0

@@ -14,8 +14,7 @@ import sys
 
 import unity_groups
 
-PRECOMPILED = re.compile(r"-Xclang -include-pch -Xclang \S*orrery_precompiled_(\w+?)(?:_profiled)?\.dir\S* "
-                         r"-Xclang -include -Xclang \S+")
+PRECOMPILED = re.compile(r"-Winvalid-pch -include \S*orrery_precompiled_(\w+?)(?:_profiled|_cold)?\.dir\S*")
 
 
 def changed_files() -> list[str]:
@@ -45,25 +44,26 @@ def is_current(output: pathlib.Path, inputs: list[str]) -> bool:
 
 def precompile(header: str, words: list[str], directory: pathlib.Path) -> list[str]:
     """Updates a separate precompiled header, because the build's may be stale or in use. Returns its options."""
-    output, dependencies = directory / f"{header}.pch", directory / f"{header}.d"
+    stub, output, dependencies = (directory / f"{header}.{suffix}" for suffix in ("hxx", "hxx.gch", "d"))
     if not dependencies.exists() or not is_current(
             output, shlex.split(dependencies.read_text(encoding="utf-8").replace("\\\n", ""))[1:]):
         shared = [word for word in words if not word.startswith("-D") or word.startswith(("-D_GLIBCXX", "-DGTEST"))]
-        command = [*shared, "-x", "c++-header", f"src/precompiled/{header}.h", "-MD", "-MF", str(dependencies)]
+        stub.write_text(f"#include <precompiled/{header}.h>\n", encoding="utf-8")
+        command = [*shared, "-x", "c++-header", str(stub), "-MD", "-MF", str(dependencies)]
         if subprocess.run([*command, "-o", str(output)], capture_output=True).returncode != 0:
             return []  # the files that include the faulty header report its errors
-    return ["-include-pch", str(output)]
+    return ["-include", str(stub)]
 
 
 def checking_command(command: str, directory: pathlib.Path) -> list[str]:
     words = shlex.split(PRECOMPILED.sub("", command))
-    words = [words[0], "-isystem", str(directory), *words[1:words.index("-o")]]
+    words = [words[0], "-isystem", str(directory), *words[1:words.index("-o")], "-O2"]  # for one precompiled header
     header = PRECOMPILED.search(command)
     return [*words, *(precompile(header[1], words, directory) if header else []), "-fsyntax-only", "-x", "c++", "-"]
 
 
 def errors_of(command: list[str], paths: list[str]) -> str:
-    text = "".join(unity_groups.include_directive(pathlib.Path(path), f'"{path}"') for path in paths)
+    text = "".join(f'#include "{path}"\n' for path in paths)
     result = subprocess.run(command, input=text, capture_output=True, text=True)
     if result.returncode == 0:
         return ""

@@ -5,7 +5,6 @@ root=${BASH_SOURCE[0]%/tools/dev/compile.sh}
 output="" dependencies=""
 arguments=("$@")
 for ((i = 0; i < $#; i++)); do
-  # ccache does not rewrite the paths after -Xclang, and a profile identifies a private function by its source's path.
   arguments[i]=${arguments[i]#"$PWD/"}
   case ${arguments[i]} in
     -o) output=${arguments[i + 1]} ;;
@@ -16,7 +15,13 @@ done
 # The compiler is faster with jemalloc and huge pages.
 export LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,dirty_decay_ms:-1
 
-if [[ $output != *.pch ]]; then
+# A profile identifies a private function by its source's path, which must be the same in all checkouts. ccache would
+# not find the profile's files.
+if [[ $* == *" -fprofile-"* ]]; then
+  exec "${arguments[@]/#"-I$root/"/-I../../}"
+fi
+
+if [[ $output != *.gch ]]; then
   # Without the sloppiness, ccache ignores every file that uses a precompiled header. PCH_EXTSUM and DEPEND spare it
   # reading that header and running the preprocessor.
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
@@ -24,7 +29,7 @@ if [[ $output != *.pch ]]; then
   exec ccache "${arguments[@]}"
 fi
 
-# A precompiled header contains absolute paths, so it is not cached. ccache identifies it by FILE.pch.sum, a checksum
+# A precompiled header contains absolute paths, so it is not cached. ccache identifies it by FILE.gch.sum, a checksum
 # of the options and of the contents of its headers.
 "$@" "-fmacro-prefix-map=$root/="
 {

@@ -10,10 +10,11 @@ name=orrery-dev-$(printf %s "$ROOT" | cksum | cut -d' ' -f1)
 echo "dev: this system is not Debian 12, so the command runs in the container $name." >&2
 [ "$1" = shell ] || echo "dev: its process IDs, programs and paths outside the checkout are valid in ./dev shell." >&2
 if ! "$engine" start "$name" >/dev/null 2>&1; then
+  # The image is Debian 12 with micromamba, which toolchain.sh needs.
   # The nodes listen on loopback addresses, which only the host's network makes reachable. Files belong to another user.
   "$engine" run --detach --init --name "$name" --network host --volume "$ROOT:$ROOT" --workdir "$ROOT" \
     --env GIT_CONFIG_COUNT=1 --env GIT_CONFIG_KEY_0=safe.directory --env "GIT_CONFIG_VALUE_0=$ROOT" \
-    --security-opt label=disable debian:12 sleep infinity >/dev/null
+    --security-opt label=disable --user root docker.io/mambaorg/micromamba:debian12-slim sleep infinity >/dev/null
 fi
 options=(--interactive)
 if [ -t 0 ] && [ -t 1 ]; then options+=(--tty); fi

@@ -19,3 +19,6 @@ lock_and_download() {
     "Download $path (SHA-256 $checksum) from any Debian mirror to ${tarball%/*}, and build again." >&2
   exit 1
 }
+
+# The part of a cached library's name that says which compiler has made it.
+compiler_id() { echo "$(uname -m)-gcc$(gcc -dumpversion)"; }

@@ -7,8 +7,11 @@ die() {
   exit 1
 }
 
+# shellcheck source=tools/dev/toolchain.sh
+. "$(dirname "${BASH_SOURCE[0]}")/toolchain.sh"
+
 # The Debian 12 packages for building and running a cluster, and psql for connecting to it.
-PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-config git ca-certificates dpkg-dev
+PACKAGES=(libc6-dev binutils ninja-build ccache mold pkg-config git ca-certificates dpkg-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc libabsl-dev
   zlib1g-dev liblz4-dev libzstd-dev libxxhash-dev libzip-dev liblua5.1-0-dev lua-bitop-dev
   postgresql-server-dev-15 libpq-dev libexpat1-dev libicu-dev libssl-dev libcurl4-openssl-dev libspdlog-dev
@@ -16,20 +19,17 @@ PACKAGES=(clang-19 libstdc++-12-dev binutils cmake ninja-build ccache mold pkg-c
   libxml2-dev libldap-dev postgresql-15 postgresql-client-15 python3 procps tzdata util-linux)
 # What tests/cluster/harness needs, which the benchmarks also use. tests/needs.txt lists the packages of each test.
 HARNESS_PACKAGES=(iproute2)
-LINTERS=(clang-14 clang-format-14 clang-tidy-14 flake8 mypy)
-# For the presets other than the default: the linker, the runtimes of sanitizers and profiles, and their tools.
-LLVM_PACKAGES=(lld-19 libclang-rt-19-dev llvm-19)
+LINTERS=(clang-22 clang-format-14 clang-tidy-22 flake8 mypy)
 
-# Installs whatever is missing of PACKAGES and of the arguments.
+# Installs whatever is missing of the toolchain, of PACKAGES and of the arguments.
 ensure_packages() {
+  ensure_toolchain
   local missing=() p
   local have
   have=$(dpkg-query -W -f='${Status} ${binary:Package}\n' 2>/dev/null | sed -n 's/^install ok installed //p' | sed 's/:.*//')
   for p in "${PACKAGES[@]}" "$@"; do
     grep -qxF -- "$p" <<<"$have" || missing+=("$p")
   done
-  # For the console. A Node.js that is not from Debian brings its own npm.
-  command -v npm >/dev/null || missing+=(npm)
   [ ${#missing[@]} -eq 0 ] && return 0
   local as_root=()
   if [ "$(id -u)" -ne 0 ]; then
@@ -80,7 +80,6 @@ locked() {
 # Configures a preset's build directory, unless that was done with the same presets.
 configure() {
   local directory=$ROOT/build/$1
-  [ "$1" = dev ] || ensure_packages "${LLVM_PACKAGES[@]}"
   [ -f "$directory/build.ninja" ] && cmp -s "$ROOT/CMakePresets.json" "$directory/presets.json" && return 0
   (cd "$ROOT" && cmake --fresh --preset "$1" >&2) || die "configuring failed"
   cp "$ROOT/CMakePresets.json" "$directory/presets.json"

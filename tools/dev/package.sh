@@ -48,7 +48,7 @@ add_system_files() {
   needed=$(ldd "$usr"/libexec/* "${late[@]}")
   awk '$2 == "=>" { print $3 }' <<<"$needed" | grep -vF "$tree" | sort -u | xargs cp -L -t "$usr/lib/orrery" "${late[@]}"
   install -D "$(awk '$1 ~ /^\/.*\/ld-linux/ { print $1; exit }' <<<"$needed")" "$usr/bin/orrery-loader"
-  clang-19 -static -Os -s -Wall -Wextra -Werror -o "$usr/bin/dbserver" "$packaging/tarball/launcher.c"
+  gcc -static -Os -s -Wall -Wextra -Werror -o "$usr/bin/dbserver" "$packaging/tarball/launcher.c"
   cp "$usr/bin/dbserver" "$usr/bin/dbctl"
   mkdir "$usr/libexec/loaders" "$usr/lib/locale"
   for program in dbserver dbctl; do ln -s ../../bin/orrery-loader "$usr/libexec/loaders/$program"; done
@@ -62,11 +62,14 @@ add_system_files() {
 # The libraries that come along bring their licenses, and so do those inside the programs.
 documents=$tree/usr/share/doc/orrery
 install -d "$documents/libraries"
-owners=$(cd "$tree/usr/lib/orrery" && printf "*${system_libraries#/usr}/%s\n" *.so* | xargs dpkg-query -S 2>/dev/null | cut -d: -f1 | sort -u)
+owners=$(cd "$tree/usr/lib/orrery" && printf "*${system_libraries#/usr}/%s\n" *.so* | grep -vF libstdc++ |
+  xargs dpkg-query -S 2>/dev/null | cut -d: -f1 | sort -u)
 owners+=" $("$ROOT/tools/dev/linked_packages.sh") ${tarball:+tzdata}"
 for owner in $owners; do
   gzip -9nc "/usr/share/doc/$owner/copyright" >"$documents/libraries/$owner.gz"
 done
+# The compiler's libstdc++ has the same license as Debian's.
+gzip -9nc /usr/share/doc/libstdc++6/copyright >"$documents/libraries/libstdc++.gz"
 "$ROOT/tools/dev/rocksdb.sh" licenses | gzip -9n >"$documents/libraries/rocksdb.gz"
 "$ROOT/tools/dev/pg_query.sh" licenses | gzip -9n >"$documents/libraries/libpg_query.gz"
 install -m 644 "$packaging/debian/copyright" "$documents/copyright"

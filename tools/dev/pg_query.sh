@@ -10,8 +10,8 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/orrery/pg_query
 tarball=$cache/libpg-query_$version.orig.tar.gz
 top=libpg_query-$version
 
-# PostgreSQL's code requires -fno-strict-aliasing and -fwrapv.
-options=(-O2 -w -pthread -fPIE -ftls-model=initial-exec -fno-omit-frame-pointer -fno-strict-aliasing -fwrapv
+# PostgreSQL 17 requires -fno-strict-aliasing and -fwrapv, and uses names that are keywords in C23.
+options=(-std=gnu17 -O2 -w -pthread -fPIE -ftls-model=initial-exec -fno-omit-frame-pointer -fno-strict-aliasing -fwrapv
   -I. -Isrc/include -Isrc/postgres/include)
 unused='src_pl_plpgsql'
 
@@ -42,13 +42,13 @@ compile() {
   edit src/pg_query.c "$key_edit" 'pthread_once('
   sed -i "$parse_edit" src/pg_query_parse.c
   printf '%s\n' src/pg_query{,_parse}.c src/postgres/*.c | grep -v "$unused" |
-    xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" clang-19 "${options[@]}" -c
+    xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" gcc "${options[@]}" -c
   ar qcs libpg_query.a ./*.o
 }
 
 write_library() {
   local cached edits="$scanner_edit $parse_edit $stack_edit $location_edit $key_edit"
-  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edits" | cut -c 1-12).a
+  cached=$cache/$version-$(compiler_id)-$(sha256sum <<<"${options[*]} $unused $edits" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")
     trap 'rm -rf "$source"' EXIT

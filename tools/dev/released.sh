@@ -15,7 +15,8 @@ if [ ! -d "$cache/$1" ]; then
   trap 'rm -rf "$source"' EXIT
   git clone -q --shared --no-checkout "$root" "$source"
   git -C "$source" checkout -q --detach "$1"
-  "$source/dev" build --preset dev dbserver dbctl >&2
+  # Earlier releases are built with Debian's compilers and CMake.
+  PATH=/usr/bin:$PATH "$source/dev" build --preset dev dbserver dbctl >&2
   mv "$source/build/dev/bin" "$cache/$1"
 fi
 echo "$cache/$1"

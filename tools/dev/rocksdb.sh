@@ -10,7 +10,7 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/orrery/rocksdb
 tarball=$cache/rocksdb_$version.orig.tar.gz
 
 # Stores use no other compression than LZ4. Frame pointers serve stack traces and perf.
-options=(-std=c++17 -O2 -DNDEBUG -w -pthread -fno-omit-frame-pointer -I. -Iinclude -DOS_LINUX -DLZ4
+options=(-std=c++17 -O2 -DNDEBUG -w -pthread -fno-omit-frame-pointer -include cstdint -I. -Iinclude -DOS_LINUX -DLZ4
   -DROCKSDB_{PLATFORM_POSIX,LIB_IO_POSIX,USE_RTTI,PTHREAD_ADAPTIVE_MUTEX,MALLOC_USABLE_SIZE}
   -DROCKSDB_{FALLOCATE,RANGESYNC,SCHED_GETCPU,AUXV_GETAUXVAL}_PRESENT)
 unused='^(db/c[.]|db/repair|port/win/|tools/|table/sst_file_dumper|test_util/transaction'
@@ -39,13 +39,13 @@ compile() {
   split -n "l/$groups" --additional-suffix=.cc sources group_
   # The linker can redirect the calls of CRC-32C only if it is in an object of its own (storage/engine/crc32c.h).
   printf '%s\n' group_*.cc util/crc32c.cc | LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,dirty_decay_ms:-1 \
-    xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" clang++-19 "${options[@]}" -c
+    xargs -n 1 -P "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" g++ "${options[@]}" -c
   ar qcs librocksdb.a ./*.o
 }
 
 write_library() {
   local cached
-  cached=$cache/$version-$(uname -m)-$(sha256sum <<<"${options[*]} $unused $edit $bounds_edit" | cut -c 1-12).a
+  cached=$cache/$version-$(compiler_id)-$(sha256sum <<<"${options[*]} $unused $edit $bounds_edit" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")
     trap 'rm -rf "$source"' EXIT

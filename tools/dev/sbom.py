@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Prints a CycloneDX bill of materials: the given Debian packages, RocksDB, libpg_query and the console's packages."""
+"""Prints a CycloneDX bill of materials: the given Debian packages, the libraries that are not Debian's, and the
+console's packages."""
 
 import argparse
 import json
@@ -32,6 +33,11 @@ def pg_query_component() -> Component:
             "purl": f"pkg:github/pganalyze/libpg_query@{version}"}
 
 
+def libstdcxx_component() -> Component:
+    version = subprocess.check_output(["g++", "-dumpfullversion"], text=True).strip()
+    return {"type": "library", "name": "libstdc++", "version": version, "purl": f"pkg:generic/gcc@{version}"}
+
+
 def npm_components() -> Iterator[Component]:
     lock = json.loads((ROOT / "console/package-lock.json").read_text(encoding="utf-8"))
     for path, package in lock["packages"].items():
@@ -46,7 +52,8 @@ def main() -> None:
     parser.add_argument("version", help="of OrreryDB")
     parser.add_argument("packages", nargs="+", help="installed Debian packages")
     options = parser.parse_args()
-    components = [*debian_components(options.packages), rocksdb_component(), pg_query_component(), *npm_components()]
+    components = [*debian_components(options.packages), rocksdb_component(), pg_query_component(),
+                  libstdcxx_component(), *npm_components()]
     print(json.dumps({"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,
                       "metadata": {"component": {"type": "application", "name": "orrery", "version": options.version}},
                       "components": components}, indent=2))

@@ -65,10 +65,8 @@ needs_redis_libraries=$(grep -x redis-libraries <<<"$packages" || true)
 needs_api_servers=$(grep -x api-servers <<<"$packages" || true)
 later_postgres=$(sed -n 's/^postgresql-\(1[78]\)$/\1/p' <<<"$packages")
 needs_deployment_tools=$(grep -x deployment-tools <<<"$packages" || true)
-packages=$(grep -vx -e deployment-tools -e prisma -e redis-libraries -e api-servers -e 'postgresql-1[78]' \
+packages=$(grep -vx -e npm -e deployment-tools -e prisma -e redis-libraries -e api-servers -e 'postgresql-1[78]' \
   <<<"$packages" || true)
-# Node.js that is not from Debian brings its own npm.
-! command -v npm >/dev/null || packages=$(grep -vx npm <<<"$packages" || true)
 # shellcheck disable=SC2086  # one word for each package
 ensure_packages $packages
 

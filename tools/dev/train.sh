@@ -10,7 +10,7 @@ usage: ./dev train [--base-port P] [--seconds S]
 Builds dbserver with branch counters (build/train), runs the loads of the benchmarks for S seconds each (default 5) on
 one node and on three, and writes the profile by which the release preset is compiled: cmake/profile/release.tar.xz.
 Worth it when the paths of statements have changed much: what has changed since the last time is compiled without a
-profile. It fails, and retains the old profile, unless the functions that serve statements have counts.
+profile. It fails, and retains the old profile, unless the libraries that serve statements have counts.
 TXT
       exit 0 ;;
     --base-port) need_value "$@"; port=$2; shift 2 ;;
@@ -22,8 +22,6 @@ ensure_packages
 build=$ROOT/build/train
 build train dbserver dbctl bench_puts
 rm -rf "$build/profile"
-# One file for each process. The default name can be the same for dbctl and dbserver, whose counts are then refused.
-export LLVM_PROFILE_FILE=$build/profile/%p.profraw
 
 # Code that no load reaches is optimised for size, so each kind of work needs a load.
 # load BENCHMARK OPTIONS…: its load on this server alone. The counts are written when a server ends.
@@ -50,10 +48,7 @@ export ORRERY_TABLE_RANGES=own
 load cluster --seconds "$((2 * seconds))" --scale 5 --clients 8 --gateways all --rows 10000
 load cluster --seconds "$seconds" --scale 2 --clients 8 --gateways all --workloads tpcb-like --schema app
 
-[ -z "$(find "$build/profile" -empty)" ] || die "a server was killed before it wrote its counts"
-llvm-profdata-19 merge --sparse -o "$build/profile/release.profdata" "$build"/profile/*.profraw
-tar -C "$build/profile" --owner=0 --group=0 --numeric-owner --mtime=@0 -cJf "$build/profile/release.tar.xz" \
-  release.profdata
-"$ROOT/tools/dev/check_profile.py" "$build/profile/release.tar.xz" || die "the servers' work was not recorded"
-cp "$build/profile/release.tar.xz" "$ROOT/cmake/profile/"
+tar -C "$build/profile" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cJf "$build/release.tar.xz" .
+"$ROOT/tools/dev/check_profile.py" "$build/release.tar.xz" || die "the servers' work was not recorded"
+cp "$build/release.tar.xz" "$ROOT/cmake/profile/"
 say "Written: cmake/profile/release.tar.xz"

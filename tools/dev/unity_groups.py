@@ -10,7 +10,6 @@ import fnmatch
 import functools
 import json
 import math
-import os
 import pathlib
 import re
 import textwrap
@@ -93,14 +92,6 @@ def is_cold(source: pathlib.Path) -> bool:
     return bool(matching) and not matching[-1].startswith("!")
 
 
-def include_directive(source: pathlib.Path, spelling: str) -> str:
-    """Includes a file, without the analysis of lock annotations if the file predates it."""
-    if os.path.relpath(source, ROOT) not in lines_of("tools/lint/older_files.txt"):
-        return f"#include {spelling}\n"
-    return ('#pragma clang diagnostic push\n#pragma clang diagnostic ignored "-Wthread-safety"\n'
-            f"#include {spelling}\n#pragma clang diagnostic pop\n")
-
-
 def generate(build: pathlib.Path, target: str, sources: Group) -> list[str]:
     units = {}
     for directory in ("merged", "groups"):
@@ -108,7 +99,7 @@ def generate(build: pathlib.Path, target: str, sources: Group) -> list[str]:
     for number, group in enumerate(groups_of(target, sources), 1):
         unit = build / "merged" / f"{target}_{number}.cc"
         # Paths are relative to src/ or tests/, so that the text is the same in every checkout.
-        text = "".join(include_directive(path, f"<{'/'.join(path.relative_to(ROOT).parts[1:])}>") for path in group)
+        text = "".join(f"#include <{'/'.join(path.relative_to(ROOT).parts[1:])}>\n" for path in group)
         if not unit.exists() or unit.read_text(encoding="utf-8") != text:
             unit.write_text(text, encoding="utf-8")
         units[str(unit)] = [str(source) for source in group]

@@ -15,7 +15,7 @@ def main() -> int:
     paths = options.files or [path for path in checks.all_files() if path.startswith(("include/", "src/"))]
     pending = checks.pending((path for path in paths if path.endswith((".cc", ".h"))), b"", records, options)
     print(f"complete: checking {len(pending)} files", flush=True)
-    command = ["clang++-19", "-fsyntax-only", *checks.compiler_flags(options.directory / "complete"), "-x", "c++"]
+    command = ["g++", "-w", "-fsyntax-only", *checks.compiler_flags(options.directory / "complete"), "-x", "c++"]
 
     def compiles(path: str) -> bool:
         result = subprocess.run([*command, "-include", path, "/dev/null"], capture_output=True, text=True)

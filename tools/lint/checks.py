@@ -53,7 +53,8 @@ def compiler_flags(directory: pathlib.Path) -> list[str]:
     postgres = subprocess.check_output(["pg_config", "--includedir", "--includedir-server"], text=True).splitlines()
     libraries = [directory, directory / "rocksdb_headers", directory / "pg_query_headers", *postgres,
                  "/usr/include/libxml2"]
-    return ["-std=c++20", "-Wno-everything", "-Iinclude", "-Isrc", "-Itests", '-DORRERY_VERSION=""',
+    # Debian's Abseil uses <cstdint> without including it.
+    return ["-std=c++23", "-include", "cstdint", "-Iinclude", "-Isrc", "-Itests", '-DORRERY_VERSION=""',
             '-DORRERY_COMMIT=""', *(f"-isystem{path}" for path in libraries)]
 
 

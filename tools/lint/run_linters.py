@@ -16,8 +16,12 @@ import checks
 import unity_groups
 from records import Records
 
-CLANG_TIDY = ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy",
-              "--checks=-bugprone-suspicious-include,clang-diagnostic-thread-safety*"]
+# These settings only relax .clang-tidy, so they do not belong to the checksums of the files that have passed.
+RELAXED_CHECKS = ("-bugprone-suspicious-include,-bugprone-suspicious-stringview-data-usage,"
+                  "-bugprone-throwing-static-initialization,-bugprone-unchecked-optional-access")
+RELAXED_OPTIONS = "  - { key: readability-identifier-naming.VariableIgnoredRegexp, value: 'status_macro_' }\n"
+CLANG_TIDY = ["clang-tidy-22", "--quiet", f"--checks={RELAXED_CHECKS},clang-diagnostic-thread-safety*",
+              f"--config={(checks.ROOT / '.clang-tidy').read_text(encoding='utf-8')}{RELAXED_OPTIONS}"]
 # Their macros or private names conflict with those of other libraries.
 CONFLICTING_HEADERS = ("src/sql/parser/", "src/sql/types/", "tests/")
 FINDING = re.compile(r"^(.+?):\d+:\d+: (?:error|warning): ", re.MULTILINE)
@@ -40,6 +44,13 @@ def groups_of(paths: list[str]) -> list[list[str]]:
     return sorted([*groups, *headers.values()], key=len, reverse=True)
 
 
+def clang_flags(directory: pathlib.Path) -> list[str]:
+    """clang-tidy reads the standard library of the compiler that builds the programs."""
+    libgcc = pathlib.Path(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True).strip())
+    return [*checks.compiler_flags(directory), f"--gcc-install-dir={libgcc.parent}", "-Wno-everything",
+            "-Wthread-safety"]
+
+
 def check_group(group: list[str], flags: list[str], records: Records) -> bool:
     # A generated file includes the group, so clang-tidy also regards the sources as headers.
     command = [*CLANG_TIDY, f"--header-filter=[.]{group[0].rpartition('.')[2]}$",
@@ -47,7 +58,7 @@ def check_group(group: list[str], flags: list[str], records: Records) -> bool:
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as unit:
         unit.writelines(f'#include "{checks.ROOT / path}"\n' for path in group)
         unit.flush()
-        result = subprocess.run([*command, unit.name, "--", *flags, "-Wthread-safety"], capture_output=True, text=True)
+        result = subprocess.run([*command, unit.name, "--", *flags], capture_output=True, text=True)
     output = result.stdout.replace(f"{checks.ROOT}/", "")
     if "[clang-diagnostic-error]" in output and len(group) > 1:
         # The sources may conflict only with each other, as two programs do.
@@ -76,7 +87,7 @@ def is_formatted(path: str) -> bool:
 def check_cpp(paths: list[str], options: argparse.Namespace, records: Records) -> bool:
     pending = checks.pending(paths, pathlib.Path(".clang-tidy").read_bytes(), records, options)
     print(f"lint: checking {len(pending)} C++ files", flush=True)
-    flags = checks.compiler_flags(options.directory / "proto") if pending else []
+    flags = clang_flags(options.directory / "proto") if pending else []
     formatted = list(filter(is_formatted, pending))
     passed = checks.all_pass(lambda group: check_group(group, flags, records), groups_of(formatted))
     return passed and formatted == pending

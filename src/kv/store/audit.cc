@@ -189,7 +189,8 @@ bool ConsistencyQueue::IsClearedByAudit(const runtime::Context& context, Replica
   IgnoreError(AuditUnlessProven(context, replica.shared_from_this(), INT64_MAX).status(), "the next census decides");
   const auto later = deps().engine.NewSnapshot();
   const StatusOr<RangeDescriptor> now = InstalledDescriptor(*later, replica.range());
-  return now.ok() && CheckCountsAround(context, *later, *now, {{now->start, now->end}}).ok();
+  if (!now.ok()) return false;
+  return CheckCountsAround(context, *later, *now, {{now->start, now->end}}).ok();
 }
 
 StatusOr<RangeCheckResponse> ConsistencyQueue::Count(const runtime::Context& context, Replica& replica,

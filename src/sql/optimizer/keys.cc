@@ -149,7 +149,7 @@ class PartMatcher {
     if (!OrderedAsKeys(comparison->value->type.oid, type_)) {
       if (!IsDateOrTimestamp(type_) || !IsDateOrTimestamp(BaseTypeOf(comparison->value->type.oid))) return false;
       (lower ? bounds.lower : bounds.upper) = comparison->value;
-      (lower ? bounds.lower_by : bounds.upper_by) = {e->function, comparison->value == e->args[0]};
+      (lower ? bounds.lower_by : bounds.upper_by) = KeyBounds::Comparison{e->function, comparison->value == e->args[0]};
       return false;
     }
     (lower ? bounds.lower : bounds.upper) = comparison->value;

@@ -235,8 +235,9 @@ StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfT
     }
     const auto* const conflict = kv::GetError<kv::LockConflictError>(status);
     // Even after a conflict, a delayed copy of the request could be granted unless the lock is released.
+    const auto give_back = [&] { return txn_->GiveBack(state_.context, {{key, before}}); };
     if (held_.empty()) Drop();
-    else if (!conflict || !txn_->GiveBack(state_.context, {{key, before}}).ok()) unclean_ = before;
+    else if (!conflict || !give_back().ok()) unclean_ = before;
     if (conflict && conflict->timed_out == 0) return false;
     const auto* const retry = kv::GetError<kv::TxnRetryError>(status);
     const bool is_deadlock = deadlock || (retry && retry->reason == kv::RetryReason::kDeadlock);

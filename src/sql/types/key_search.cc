@@ -150,9 +150,9 @@ std::vector<KeyInterval> SearchedKeys(KeySearch search, const Datum& operand) {
   if (search == KeySearch::kAncestor) return AncestorsOfPath(operand.as_bytes());
   if (search == KeySearch::kDescendant) return {DescendantsOfPath(operand.as_bytes())};
   if (search == KeySearch::kMatchesLquery) return {DescendantsOfPath(FixedLabelsOf(operand.as_bytes()))};
-  const RangeList ranges = search == KeySearch::kContainsElement
-                               ? RangeList{Range{{operand, true, true}, {operand, true, false}}}
-                               : UnpackRange(operand.as_bytes()).ranges;
+  if (search == KeySearch::kContainsElement)
+    return SearchByLength(search, RangeList{Range{{operand, true, true}, {operand, true, false}}});
+  const RangeList ranges = UnpackRange(operand.as_bytes()).ranges;
   if (ranges.empty() && search == KeySearch::kContainsRange) return {AllKeysButNull()};
   return SearchByLength(search, ranges);
 }

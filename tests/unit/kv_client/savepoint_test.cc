@@ -141,7 +141,9 @@ TEST_F(SavepointTest, AReusedBufferRollsBackToAnySavepoint) {
       if (step == seed % 20) txn->ExpectManyWrites();
       const size_t i = random() % (seed % 2 ? 3 : model.size()), action = random() % 12;
       if (action < 6) {
-        if (action > 0) ASSERT_EQ(LockingGet(*txn, key(i)), model.substr(i, 1));
+        if (action > 0) {
+          ASSERT_EQ(LockingGet(*txn, key(i)), model.substr(i, 1));
+        }
         model[i] = char('A' + step % 26);
         ASSERT_TRUE(Put(*txn, key(i), model.substr(i, 1)).ok());
       } else if (action < 8) {

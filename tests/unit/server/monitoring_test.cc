@@ -81,7 +81,9 @@ TEST(MetricHistory, KeepsAMonthInBoundedSpaceAcrossRestarts) {
   monitoring::MetricHistory before(files, directory);
   for (int64_t now = kStart; now < kEnd; now += 100) {
     before.Record(now, readings(now));
-    if (now == kStart + kDay) ASSERT_TRUE(before.Save().ok());
+    if (now == kStart + kDay) {
+      ASSERT_TRUE(before.Save().ok());
+    }
   }
   ASSERT_TRUE(before.Save().ok());
   EXPECT_LE(files.List(directory)->size(), 39U);

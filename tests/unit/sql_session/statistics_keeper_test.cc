@@ -33,7 +33,9 @@ constexpr std::string_view kAnalyzedTables =
 Status CheckOwners(const runtime::Context& context, SqlServices services) {
   bool is_slow = false;
   services.range_sizes = [&](const runtime::Context& c) {
-    if (std::exchange(is_slow, false)) EXPECT_TRUE(c.runtime().scheduler().SleepFor(c, 10min).ok());
+    if (std::exchange(is_slow, false)) {
+      EXPECT_TRUE(c.runtime().scheduler().SleepFor(c, 10min).ok());
+    }
     return std::vector<RangeSize>();
   };
   const auto sessions = NewSessionManager(services);

@@ -261,7 +261,8 @@ VectorPtr BatchEvaluator::TryBranches(const BatchExpr& e, ColumnBatch batch) {
     taken.resize(count);
     rest.resize(batch.size - count);
     const bool has_then = is_case && !is_last;
-    ColumnBatch chosen = (has_then ? batch : ColumnBatch{batch.size, {{tested}}}).Take(std::move(taken));
+    const auto only_tested = [&] { return ColumnBatch{batch.size, {{tested}}}; };
+    ColumnBatch chosen = (has_then ? batch : only_tested()).Take(std::move(taken));
     const VectorPtr values = has_then ? TryArgument(e, arg + 1, chosen) : chosen.Values(0);
     if (!values) return nullptr;
     results.AppendAll(*values);

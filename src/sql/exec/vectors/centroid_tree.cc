@@ -219,7 +219,6 @@ CentroidTree::Rounded CentroidTree::Round(Point vector, Ranking::By by) const {
 // A score is the squared distance without the vector's own squares.
 void CentroidTree::Score(const Rounded& vector, const char* codes, std::pair<uint32_t, uint32_t> numbers,
                          std::vector<Scored>& out) const {
-#pragma clang fp contract(off)
   for (uint32_t number = numbers.first; number < numbers.second; ++number) {
     const char* const code = codes + number * (kCentroidHeaderBytes + dimensions());
     const auto* const steps = reinterpret_cast<const int8_t*>(code + kCentroidHeaderBytes);

@@ -16,7 +16,6 @@ constexpr double kMiddleLevel = 7.5;  // of the levels 0 to 15
 
 // Flips signs by a fixed pattern, and applies the orthonormal Walsh-Hadamard transform. The size is a power of two.
 void MixValues(std::span<float> block, uint64_t pattern) {
-#pragma clang fp contract(off)
   float* const values = block.data();
   const auto scale = float(1 / std::sqrt(block.size()));
   for (size_t i = 0; i < block.size(); ++i) {
@@ -41,7 +40,6 @@ struct RotatedDifference {
 
 // An empty `origin` stands for zeros.
 RotatedDifference RotateDifference(std::span<const float> vector, std::span<const float> origin) {
-#pragma clang fp contract(off)
   const auto difference = [&](size_t i) { return double{vector[i]} - (origin.empty() ? 0 : origin[i]); };
   RotatedDifference out{0, std::vector<float>(vector.size() + vector.size() % 2)};
   for (size_t i = 0; i < vector.size(); ++i) out.length += difference(i) * difference(i);
@@ -75,7 +73,6 @@ bool HasResidualCodes(VectorMetric metric, size_t dimensions) {
 }
 
 std::string ResidualCode(std::span<const float> vector, std::span<const float> centroid) {
-#pragma clang fp contract(off)
   constexpr double kLevelsPerDeviation = 3;  // about the best for normally distributed values
   const RotatedDifference residual = RotateDifference(vector, centroid);
   const size_t half = residual.unit.size() / 2;

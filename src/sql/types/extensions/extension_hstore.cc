@@ -22,7 +22,7 @@ using Pairs = std::vector<HstorePair>;
 // Those of an array of text that are not NULL.
 std::vector<Datum> KeysOf(const Datum& array) {
   std::vector<Datum> keys = Array::Unpack(array).elements;
-  std::erase_if(keys, &Datum::is_null);
+  std::erase_if(keys, [](const Datum& key) { return key.is_null(); });
   return keys;
 }
 Datum TextOf(const HstoreValue& value) { return value ? Datum::Bytes(*value) : Datum(); }

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <numeric>
 
+#include "orrery/sql/types/extension_types.h"
+
 namespace orrery::sql {
 namespace {
 
@@ -69,13 +71,11 @@ void AppendVectorCode(float step, double length, std::span<const int8_t> steps, 
 
 template <class Term>
 double SumOverCode(std::span<const float> values, std::string_view code, Term term) {
-#pragma clang fp reassociate(on)
-
-#include "orrery/sql/types/extension_types.h"
   const auto step = NumberAt<float>(code, 0);
   const char* const steps = code.data() + kCodeHeaderBytes;
   const float* const own = values.data();
   float sum = 0;
+#pragma omp simd reduction(+ : sum)
   for (size_t i = 0; i < values.size(); ++i) sum += term(own[i], step * float(int8_t(steps[i])));
   return sum;
 }
