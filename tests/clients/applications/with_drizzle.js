@@ -102,7 +102,8 @@ async function main() {
   const pool = new (require('pg').Pool)(place);
   await use(require('drizzle-orm/node-postgres').drizzle(pool, { schema }),
     require('drizzle-orm/node-postgres/migrator').migrate).finally(() => pool.end());
-  const client = require('postgres')({ ...place, onnotice: ({ code, message }) => show({ code, message }) });
+  const { default: postgres } = require('postgres');
+  const client = postgres({ ...place, onnotice: ({ code, message }) => show({ code, message }) });
   await use(require('drizzle-orm/postgres-js').drizzle(client, { schema }),
     require('drizzle-orm/postgres-js/migrator').migrate).finally(() => client.end());
 }

@@ -3,7 +3,7 @@
 const { Readable } = require('stream');
 const { pipeline } = require('stream/promises');
 
-const postgres = require('postgres');
+const { default: postgres } = require('postgres');
 
 const options = {
   host: '127.0.0.1', port: Number(process.argv[2]), username: 'postgres', database: 'postgres', max: 3,

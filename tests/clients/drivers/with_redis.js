@@ -1,4 +1,4 @@
-// ioredis and node-redis, unchanged, against the port for Redis clients: PORT [cluster].
+// ioredis and node-redis, unchanged, against the port for Redis clients, with RESP2 and RESP3: PORT [cluster].
 'use strict';
 const assert = require('assert');
 
@@ -8,9 +8,11 @@ const redis = require('redis');
 const port = Number(process.argv[2]);
 const isCluster = process.argv[3] === 'cluster';
 
-async function withIoredis() {
+async function withIoredis(protocol) {
   const node = { host: '127.0.0.1', port };
-  const client = isCluster ? new Redis.Cluster([node]) : new Redis(node);
+  const client = isCluster ? new Redis.Cluster([node], { redisOptions: { protocol } })
+    : new Redis({ ...node, protocol });
+  await client.del('{io}n');
   assert.equal(await client.set('io', 'x', 'EX', 100), 'OK');
   assert.equal(await client.get('io'), 'x');
   assert.equal(await client.incrby('{io}n', 5), 5);
@@ -23,11 +25,12 @@ async function withIoredis() {
   await client.quit();
 }
 
-async function withNodeRedis() {
+async function withNodeRedis(RESP) {
   const url = `redis://127.0.0.1:${port}`;
-  const client = isCluster ? redis.createCluster({ rootNodes: [{ url }] }) : redis.createClient({ url, name: 'node' });
+  const client = isCluster ? redis.createCluster({ rootNodes: [{ url }], RESP })
+    : redis.createClient({ url, name: 'node', RESP });
   await client.connect();
-  assert.equal(await client.set('node', 'x', { PX: 100000 }), 'OK');
+  assert.equal(await client.set('node', 'x', { expiration: { type: 'PX', value: 100000 } }), 'OK');
   assert.equal(await client.get('node'), 'x');
   assert.deepEqual({ ...await client.hGetAll('public.users:2') }, { id: '2', name: 'bob' });
   assert.deepEqual(await client.multi().set('{node}n', 1).incr('{node}n').exec(), ['OK', 2]);
@@ -36,13 +39,21 @@ async function withNodeRedis() {
   assert.deepEqual(await Promise.all(keys.map((key) => client.get(key))), keys.map((_, i) => String(i)));
   if (!isCluster) {
     const found = [];
-    for await (const key of client.scanIterator({ MATCH: 'node*' })) found.push(key);
+    for await (const page of client.scanIterator({ MATCH: 'node*' })) found.push(...page);
     assert.ok(keys.every((key) => found.includes(key)));
   }
   await client.quit();
 }
 
-withIoredis().then(withNodeRedis).then(() => console.log('ok')).catch((error) => {
+async function main() {
+  for (const protocol of [2, 3]) {
+    await withIoredis(protocol);
+    await withNodeRedis(protocol);
+  }
+  console.log('ok');
+}
+
+main().catch((error) => {
   console.error(error);
   process.exit(1);
 });
