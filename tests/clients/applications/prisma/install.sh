@@ -1,13 +1,13 @@
 #!/bin/bash
-# Installs Prisma and generates its client in build/prisma, from npm's packages alone. The engine for migrations is not
-# in them; generating does not need it, and must not download it.
+# Installs Prisma in build/prisma, and compiles contract.prisma to contract.json there.
 set -euo pipefail
 from=$(cd "$(dirname "$0")" && pwd)
 to=$from/../../../../build/prisma
 mkdir -p "$to"
 cd "$to"
-cat "$from"/{package-lock.json,schema.prisma} | cmp -s - installed && exit 0
-cp "$from"/{package.json,package-lock.json,schema.prisma} .
+cat "$from"/{package-lock.json,contract.prisma,prisma.config.ts} | cmp -s - installed && exit 0
+cp "$from"/{package.json,package-lock.json,contract.prisma,prisma.config.ts} .
 npm ci --ignore-scripts --no-audit --no-fund --loglevel error
-CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/false node_modules/.bin/prisma generate
-cat package-lock.json schema.prisma >installed
+# By default, Prisma's command reports its use and checks for updates over the network.
+PRISMA_DISABLE_TELEMETRY=1 NO_UPDATE_NOTIFIER=1 PRISMA_SKILLS_CHECK=0 node_modules/.bin/prisma contract emit --quiet
+cat package-lock.json contract.prisma prisma.config.ts >installed
