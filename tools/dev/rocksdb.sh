@@ -26,9 +26,15 @@ for (auto* file : vstorage_->LevelFiles(0)) if (file->fd.smallest_seqno == file-
 bounds_edit='s/^    PutLengthPrefixedSlice(dst, \(meta[.][a-z]*[.]Encode()\));$/{\
 std::string bound = \1.ToString(); char\& type = bound[bound.size() - kNumInternalBytes];\
 if (type == kTypeMaxValid) type = kTypeWideColumnEntity; PutLengthPrefixedSlice(dst, bound); }/'
+# The reader of logs and manifests loops for ever at a corrupt record that has the type of a recycled log's records,
+# because it does not advance. This edit treats that record as any other corrupt one.
+reader_edit='/^unsigned int Reader::ReadPhysicalRecord(/,/^ *recycled_ = true;$/s/return kBadRecord;/\
+*drop_size = buffer_.size(); buffer_.clear(); return kBadRecordChecksum;/'
 
 compile() {
-  local picker=db/compaction/compaction_picker_level.cc manifest=db/version_edit.cc
+  local picker=db/compaction/compaction_picker_level.cc manifest=db/version_edit.cc reader=db/log_reader.cc
+  sed -i "$reader_edit" $reader
+  [ "$(grep -c '^[*]drop_size' $reader)" = 1 ] || { echo "error: could not edit $reader" >&2; exit 1; }
   sed -i "$bounds_edit" $manifest
   [ "$(grep -c kTypeMaxValid $manifest)" = 2 ] || { echo "error: could not edit $manifest" >&2; exit 1; }
   sed -i "$edit" $picker
@@ -44,8 +50,8 @@ compile() {
 }
 
 write_library() {
-  local cached
-  cached=$cache/$version-$(compiler_id)-$(sha256sum <<<"${options[*]} $unused $edit $bounds_edit" | cut -c 1-12).a
+  local cached edits="$edit $bounds_edit $reader_edit"
+  cached=$cache/$version-$(compiler_id)-$(sha256sum <<<"${options[*]} $unused $edits" | cut -c 1-12).a
   if [ ! -f "$cached" ]; then
     source=$(mktemp -d "$cache/source.XXXXXX")
     trap 'rm -rf "$source"' EXIT

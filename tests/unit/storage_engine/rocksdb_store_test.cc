@@ -448,6 +448,27 @@ TEST(RocksDbCrashTest, RecordsBehindLostOnesAreGone) {
   EXPECT_EQ(*recovered->Get(ColumnFamily::kState, "key109"), std::nullopt);
 }
 
+// A torn sector of an encrypted log decrypts to random bytes, which can have any record type.
+TEST(RocksDbCrashTest, RecoveryEndsAtARecordOfAnyWrongType) {
+  constexpr size_t kTypeOffset = 6;
+  constexpr char kFullType = 1;
+  std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+  const auto store = MustOpen(env.get(), SmallStore());
+  ASSERT_TRUE(store->Write(OnePut("first", "v"), SyncMode::kSync).ok());
+  const size_t second = LogBytes(FilesOf(env.get(), *store));
+  ASSERT_TRUE(store->Write(OnePut("second", "v"), SyncMode::kSync).ok());
+  auto files = FilesOf(env.get(), *store);
+  char& type = files.at(NewestLog(files))[second + kTypeOffset];
+  ASSERT_EQ(type, kFullType);
+  for (type = kFullType + 1; type < 16; ++type) {
+    const auto crashed_env = EnvWith(files);
+    const auto recovered = MustOpen(crashed_env.get(), SmallStore());
+    ASSERT_NE(recovered, nullptr) << int(type);
+    EXPECT_EQ(*recovered->Get(ColumnFamily::kState, "first"), "v") << int(type);
+    EXPECT_EQ(*recovered->Get(ColumnFamily::kState, "second"), std::nullopt) << int(type);
+  }
+}
+
 // A log that is no longer appended to, and whose end nobody has synced, is on the disk before anything of the next one is.
 TEST(RocksDbCrashTest, NoRecordsOfALogWithoutTheOneBefore) {
   FaultyEnv env;
