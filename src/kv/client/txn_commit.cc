@@ -58,11 +58,6 @@ Status LostLockError(const TxnMeta& txn) {
   return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
 }
 
-Status TxnCoordinator::CheckDeadline() const {
-  if (txn().meta.write_ts < deadline_) return OkStatus();
-  return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
-}
-
 // Others abort a record only kAbandonedAfter its last heartbeat, by a clock that is past our time of sending.
 StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context) {
   if (env_.Planted(PlantedBug::kIgnoresLostLocks) || !left_locks_) return Timestamp::Max();
@@ -87,7 +82,7 @@ StatusOr<Timestamp> TxnCoordinator::ConfirmLocks(const runtime::Context& context
 EndTxnRequest TxnCoordinator::EndRequest() {
   return {.outcome = TxnStatus::kCommitted,
           .lock_spans = locks_.Normalised(),
-          .deadline = std::min(deadline_, checks_.confirmed_until())};
+          .deadline = std::min(deadline_.Current(), checks_.confirmed_until())};
 }
 
 bool FitsOnePhase(const Batch& batch) {
@@ -116,7 +111,7 @@ Status TxnCoordinator::CommitInOnePhase(const runtime::Context& context, Batch& 
   batch.responses.clear();
   EndTxnRequest end{.outcome = TxnStatus::kCommitted,
                     .lock_spans = WrittenKeys(batch.requests, request_.header),
-                    .deadline = deadline_};
+                    .deadline = deadline_.Current()};
   end.lock_spans.insert(end.lock_spans.end(), lock_spans.begin(), lock_spans.end());
   const size_t request_count = batch.requests.size();
   request_.requests.swap(batch.requests);
@@ -232,7 +227,7 @@ Status TxnCoordinator::CommitBuffered(const runtime::Context& context) {
     request_.requests.pop_back();
     return commit_on_many_ranges();
   }
-  if (checks_.HaveExpired(status)) {
+  if (deadline_.AllowsRefused(status)) {
     VoidRequests();
     return CommitInTwoPhases(context);
   }
@@ -284,7 +279,7 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
   // As on the other paths, the commit must not appear in a snapshot that was taken before it.
   if (isolation_ != IsolationLevel::kSerializable && rows_sent_ <= kRedatedRowsMax) {
-    if (const Timestamp now = env_.clock.Now(); now < deadline_) txn().meta.write_ts.Forward(now);
+    if (const Timestamp now = env_.clock.Now(); now < deadline_.Current()) txn().meta.write_ts.Forward(now);
   }
   RETURN_IF_ERROR(KeepChecks(context, Checks::kConfirm));
   request_.requests.clear();
@@ -297,7 +292,8 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
   bool may_have_committed = false;
   for (int attempt = 0;; ++attempt) {
     RETURN_IF_ERROR(ReadWhereWritten(context));
-    RETURN_IF_ERROR(CheckDeadline());
+    if (txn().meta.write_ts >= deadline_.Current())
+      return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
     BeginCommit();
     const BatchResponse response = env_.sender.Route(context, request_, DistSender::Pieces::kOne);
     if (!response.error) return FinishCommit(context, response);
@@ -317,9 +313,10 @@ Status TxnCoordinator::CommitWrites(const runtime::Context& context) {
       NumberRequests();
       continue;
     }
-    if (checks_.HaveExpired(error)) {
+    if (deadline_.AllowsRefused(error)) {
+      // Locked checks cannot expire, so each further repetition needs an attempt that outlasts a renewal of the lease.
       RETURN_IF_ERROR(KeepChecks(context, Checks::kLock));
-      return CommitWrites(context);  // once: no check is left that could expire
+      return CommitWrites(context);
     }
     if (retry && retry->aborted()) state_ = State::kAborted;
     if (!retry) state_ = State::kFailed;

@@ -140,7 +140,7 @@ void TxnCoordinator::Reset() {
   statement_has_read_ = false;
   newer_ = {};
   latest_response_ = {};
-  deadline_ = Timestamp::Max();
+  deadline_ = {};
 }
 
 std::string TxnCoordinator::id() const { return HexEncode(txn().meta.id); }
@@ -618,7 +618,7 @@ Status TxnCoordinator::Restart(const runtime::Context& context, const Status& re
   txn_has_read_ = false;
   statement_has_read_ = false;
   newer_.EndStatement();
-  deadline_ = Timestamp::Max();
+  deadline_ = {};
   MoveTo(std::max(retry->retry_ts, env_.clock.Now()));
   if (is_certain_) txn().uncertainty_limit = txn().read_ts;
   if (heartbeat_) {

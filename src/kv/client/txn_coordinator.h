@@ -25,6 +25,7 @@
 #include "kv/client/background.h"
 #include "kv/client/clock_survey.h"
 #include "kv/client/concurrent_blocks.h"
+#include "kv/client/locks/commit_deadline.h"
 #include "kv/client/locks/local_checks.h"
 #include "kv/client/locks/lock_times.h"
 #include "kv/client/newer_versions.h"
@@ -126,7 +127,8 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   bool MayReadOutside() const override {
     return state_ == State::kOpen && isolation_ == IsolationLevel::kReadCommitted && locks_.empty() && !has_writes();
   }
-  void LimitCommit(Timestamp deadline) override { deadline_ = std::min(deadline_, deadline); }
+  void LimitCommit(Timestamp deadline) override { deadline_.Limit(deadline); }
+  void LimitCommitToLease(const CommitLimit& limit) override { deadline_.LimitToLease(limit); }
 
  private:
   enum class State : uint8_t {
@@ -208,7 +210,6 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Status CommitInOnePhase(const runtime::Context& context, Batch& batch);
   Status ReadWhereWritten(const runtime::Context& context);
   Status CommitWrites(const runtime::Context& context);
-  Status CheckDeadline() const;
   void BeginCommit();
   bool WithdrawCommit(const runtime::Context& context);
   Status CommitInTwoPhases(const runtime::Context& context);
@@ -257,7 +258,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Timestamp latest_response_;  // the highest clock reading that a certain statement has received
   std::shared_ptr<Heartbeat> heartbeat_;
   Timestamp confirmed_at_;  // the record has a heartbeat of this time or later
-  Timestamp deadline_ = Timestamp::Max();
+  CommitDeadline deadline_;
   Timestamp commit_ts_;
 
   ConcurrentBlocks blocks_{*this, env_.sender, env_.options.routing.planted};

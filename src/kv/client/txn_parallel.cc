@@ -109,7 +109,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   Status failure = response.error ? ToStatus(*response.error) : OkStatus();
   const bool is_blocked = GetError<LockConflictError>(failure) != nullptr && env_.Has(Feature::kLockRecovery);
   const bool may_pass =
-      !failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || checks_.HaveExpired(failure));
+      !failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || deadline_.AllowsRefused(failure));
   if ((is_blocked || may_pass) && WithdrawCommit(context)) {
     VoidRequests();
     return buffer_.has_unsent() ? CommitInTwoPhases(context) : failure;

@@ -58,7 +58,8 @@ Status TxnCoordinator::Prepare(const runtime::Context& context, const NotePrepar
   }
   RETURN_IF_ERROR(CheckUnwrittenLocks(buffer_, txn().meta));
   if (!left_locks_) return FailedPreconditionError("a transaction without locks cannot be prepared");
-  if (env_.clock.Now() >= deadline_)  // what the commit relied on is held by locks now, but may have changed before
+  // What the commit relied on is held by locks now, but may have changed before.
+  if (env_.clock.Now() >= deadline_.Current())
     return RetryError(RetryReason::kDeadlineExceeded, txn().meta, txn().meta.write_ts);
   if (heartbeat_) {
     const runtime::MutexLock lock(heartbeat_->mutex);

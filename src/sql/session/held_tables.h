@@ -7,6 +7,11 @@
 
 namespace orrery::sql {
 
+// A commit can wait, for a lock or for a leaseholder, until the node has renewed its descriptor lease several times.
+inline void LimitCommitToTables(kv::Txn& txn, const CatalogTxn& catalog) {
+  txn.LimitCommitToLease([&catalog] { return catalog.CommitDeadline(); });
+}
+
 // `catalog`: of the statement that has read; null: it used no table.
 inline Status CheckStillHeld(const CatalogTxn* catalog, kv::Database& database) {
   if (catalog == nullptr) return OkStatus();

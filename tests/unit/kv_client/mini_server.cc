@@ -333,6 +333,11 @@ std::optional<KvError> MiniCluster::Do(Evaluation& e, const EndTxnRequest& r, Re
   return std::nullopt;
 }
 
+void MiniCluster::Push(const TxnMeta& txn, Timestamp to) {
+  if (const auto record = records_.find(txn.id); record != records_.end()) record->second.meta.write_ts.Forward(to);
+  else reads_.MarkPushed(txn.id, to, txn.min_ts);
+}
+
 std::optional<KvError> MiniCluster::Do(Evaluation&, const PushTxnRequest& r, Response& out) {
   auto it = records_.find(r.pushee.id);
   const auto record = it == records_.end() ? std::nullopt : std::optional<TxnRecord>(it->second);

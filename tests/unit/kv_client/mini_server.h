@@ -80,6 +80,8 @@ class MiniCluster : public NodeSender {
   RangeDescriptor FirstRange() const { return ranges_.at(0); }
   std::optional<std::string> Committed(const std::string& key) const;
   void ReadAt(const std::string& key, Timestamp ts) { reads_.AddRead(key, ts, {}); }  // by somebody
+  // Moves the transaction's commit to `to` or later, as a reader does that meets one of its locks.
+  void Push(const TxnMeta& txn, Timestamp to);
   size_t intent_count() const { return intents_.size(); }
   size_t record_count() const { return records_.size(); }
 

@@ -20,6 +20,9 @@ namespace orrery::kv {
 
 class BlockPipeline;
 
+// Returns the timestamp that a commit must lie below, which is the current end of a lease.
+using CommitLimit = std::function<Timestamp()>;
+
 // Whether others may be about to write a key that is inserted.
 enum class InsertedKey : uint8_t {
   kAnyones,  // a transaction that buffers such a write looks and locks first
@@ -206,8 +209,11 @@ class Txn {
   // Whether a read outside of it (Database::Read) gives what a statement of it would read: under READ COMMITTED, while
   // it has written and locked nothing.
   virtual bool MayReadOutside() const { return false; }
-  // T28: the commit timestamp must be below this (the earliest end of the descriptor leases used).
+  // The commit timestamp must be below this.
   virtual void LimitCommit(Timestamp deadline) = 0;
+  // T28: the same for the end of a lease that is renewed while a commit waits. Commit and Prepare call `limit`, so it
+  // must be valid whenever they run, until the transaction restarts.
+  virtual void LimitCommitToLease(const CommitLimit& limit) { LimitCommit(limit()); }
 };
 
 class Database {

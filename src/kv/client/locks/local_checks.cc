@@ -54,9 +54,4 @@ void LocalChecks::NoteLocked(uint32_t sequence) {
   confirmed_until_ = Timestamp::Max();
 }
 
-bool LocalChecks::HaveExpired(const Status& error) const {
-  const auto* const retry = GetError<TxnRetryError>(error);
-  return retry != nullptr && retry->reason == RetryReason::kDeadlineExceeded && retry->retry_ts >= confirmed_until_;
-}
-
 }  // namespace orrery::kv

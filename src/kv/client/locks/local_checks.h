@@ -45,8 +45,6 @@ class LocalChecks {
 
   // The commit timestamp must be below this.
   Timestamp confirmed_until() const { return confirmed_until_; }
-  // Whether a commit has failed for that reason.
-  bool HaveExpired(const Status& error) const;
 
  private:
   struct Check {

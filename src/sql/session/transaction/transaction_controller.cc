@@ -361,7 +361,7 @@ Status TransactionController::CommitKv(kv::Txn& txn) {
     RETURN_IF_ERROR(
         ToSqlError(transaction_.deferred.journal.Write(state_.context, txn, state_.shared.services.database.Now())));
   RETURN_IF_ERROR(locks_.Fence(txn));
-  if (transaction_.catalog) txn.LimitCommit(transaction_.catalog->CommitDeadline());
+  if (transaction_.catalog) LimitCommitToTables(txn, *transaction_.catalog);
   transaction_.commit_tried = true;
   if (transaction_.id) return transaction_.id->Commit(state_.context, txn);
   return ToSqlError(txn.Commit(state_.context));

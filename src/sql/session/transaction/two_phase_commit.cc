@@ -16,6 +16,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "orrery/sql/parser/parsed_statement.h"
 #include "orrery/sql/session/client_session.h"
+#include "sql/session/held_tables.h"
 #include "sql/session/portals/portal.h"
 #include "sql/session/portals/portal_set.h"
 #include "sql/session/runner/session_foreign_keys.h"
@@ -120,10 +121,9 @@ Status TwoPhaseCommit::TryPrepare(const std::string& identifier) {
                              .database = catalog_.Get().database(),
                              .prepared = state_.WallNow()};
   if (transaction.catalog) {
-    const Timestamp deadline = transaction.catalog->CommitDeadline();
     RETURN_IF_ERROR(ToSqlError(controller_.WithRetries(
         Commit::kLater, nullptr, [&](kv::Txn&) { return transaction.catalog->HoldTablesForGood(state_.context); })));
-    transaction.txn->LimitCommit(deadline);
+    LimitCommitToTables(*transaction.txn, *transaction.catalog);
     ASSIGN_OR_RETURN(record.changes, transaction.catalog->DescribeChanges());
   }
   if (transaction.id) RETURN_IF_ERROR(transaction.id->Record(state_.context, *transaction.txn));
