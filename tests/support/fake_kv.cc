@@ -329,6 +329,7 @@ class FakeTxn : public Txn {
     SpinGuard guard(store_.busy);
     ReleaseLocks();
     Reset();
+    deadline_ = Timestamp::Max();
     return OkStatus();
   }
   Status RestartStatement(const runtime::Context&, const Status& retry_error) override {

@@ -64,11 +64,15 @@ Status LeaseManager::Renew(const runtime::Context& context) {
     renewing_ = true;
   }
   const Timestamp old_expiration = expiration();
-  const bool lapsed = old_expiration <= db_.Now();
-  if (lapsed) EndAll();
+  bool lapsed = false;
   uint64_t epoch = 0;
   Timestamp until;
   Status status = db_.RunTxn(context, "renew descriptor lease", [&](kv::Txn& txn) {
+    // Each attempt decides again, because none could prolong a lease that has ended during an earlier one.
+    if (!lapsed && old_expiration <= db_.Now()) {
+      lapsed = true;
+      EndAll();
+    }
     kv::Batch read;
     read.Get(NodeLeaseKey(options_.node), kv::LockStrength::kExclusive);
     RETURN_IF_ERROR(txn.Run(context, read));

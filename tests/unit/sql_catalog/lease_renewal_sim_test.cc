@@ -1,6 +1,8 @@
 // Descriptor leases and time (T28): under the simulator, so that minutes pass at once.
 #include <gtest/gtest.h>
 
+#include <vector>
+
 #include "orrery/runtime/sim/simulator.h"
 #include "orrery/sql/catalog/catalog.h"
 #include "support/fake_kv.h"
@@ -119,13 +121,11 @@ TEST_F(LeaseRenewal, TheLeaseIsRenewedAmongOtherWork) {
   });
 }
 
-class SlowSplits final : public kv::Database {
+class WrappedDatabase : public kv::Database {
  public:
-  explicit SlowSplits(std::unique_ptr<kv::Database> real) : real_(std::move(real)) {}
+  explicit WrappedDatabase(std::unique_ptr<kv::Database> real) : real_(std::move(real)) {}
 
-  Status Split(const Context& context, std::string_view /*key*/) override {
-    return context.runtime().scheduler().SleepFor(context, 3 * kLease);
-  }
+  Status Split(const Context& context, std::string_view key) override { return real_->Split(context, key); }
   Status Read(const Context& context, kv::Batch& batch, Timestamp* read_ts) override {
     return real_->Read(context, batch, read_ts);
   }
@@ -145,6 +145,56 @@ class SlowSplits final : public kv::Database {
  private:
   const std::unique_ptr<kv::Database> real_;
 };
+
+class SlowSplits final : public WrappedDatabase {
+ public:
+  using WrappedDatabase::WrappedDatabase;
+
+  Status Split(const Context& context, std::string_view /*key*/) override {
+    return context.runtime().scheduler().SleepFor(context, 3 * kLease);
+  }
+};
+
+// Counts the attempts of each renewal, and lets the first attempt of the second renewal outlast the lease.
+class SlowRenewal final : public WrappedDatabase {
+ public:
+  SlowRenewal(std::unique_ptr<kv::Database> real, std::vector<int>& attempts)
+      : WrappedDatabase(std::move(real)), attempts_(attempts) {}
+
+  Status RunTxn(const Context& context, std::string_view name, const std::function<Status(kv::Txn&)>& body) override {
+    if (name != "renew descriptor lease") return WrappedDatabase::RunTxn(context, name, body);
+    attempts_.push_back(0);
+    return WrappedDatabase::RunTxn(context, name, [&](kv::Txn& txn) {
+      RETURN_IF_ERROR(body(txn));
+      const bool stalls = ++attempts_.back() == 1 && attempts_.size() == 2;
+      return stalls ? context.runtime().scheduler().SleepFor(context, kLease) : OkStatus();
+    });
+  }
+
+ private:
+  std::vector<int>& attempts_;
+};
+
+// All statements of the node wait for that renewal, and each attempt costs them round trips to the catalog.
+TEST_F(LeaseRenewal, ARenewalThatComesTooLateTakesANewLease) {
+  std::vector<int> attempts;
+  Run([&](const Context& context) -> Status {
+    db_ = std::make_unique<SlowRenewal>(std::move(db_), attempts);
+    const auto catalog = StartCatalog(context, 1);
+    RETURN_IF_ERROR(RunDdl(context, *catalog, CreateT()));
+    ASSIGN_OR_RETURN(Session old, Use(context, *catalog));
+    Sleep(context, 2 * kLease);
+    EXPECT_FALSE(Commit(context, old).ok()) << "T28: the lease had a gap";
+    old.catalog->OnRolledBack();
+    RETURN_IF_ERROR(old.txn->Rollback(context));
+    ASSIGN_OR_RETURN(Session fresh, Use(context, *catalog));
+    EXPECT_TRUE(Commit(context, fresh).ok());
+    catalog->Stop();
+    return OkStatus();
+  });
+  ASSERT_GE(attempts.size(), 2U);
+  EXPECT_EQ(attempts[1], 2);
+}
 
 TEST_F(LeaseRenewal, TheLeaseIsRenewedWhileASplitWaits) {
   Run([&](const Context& context) -> Status {
