@@ -362,6 +362,7 @@ Status Cluster::CheckReplicasAgree(const Context& context) {
 }
 
 PlacementAction FixedPlacement::Decide(const PlacementQuestion& question) {
+  if (cluster_.options().on_question) cluster_.options().on_question(question);
   PlacementAction action;
   if (!question.damaged.empty()) {
     action.remove = *question.descriptor.FindNode(question.damaged.front());

@@ -75,6 +75,7 @@ struct ClusterOptions {
   std::function<double(NodeId)> backlog = {};
   uint64_t disk_bytes_per_second = 0;  // of synced writes; 0: unlimited
   std::function<void(StoreOptions&, StoreDeps&)> adjust = {};
+  std::function<void(const PlacementQuestion&)> on_question = {};  // each one that a leaseholder asks the policy
 };
 
 class Cluster {

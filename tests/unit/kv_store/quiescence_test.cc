@@ -357,5 +357,25 @@ TEST(Quiescence, QuietRangesAreAdministered) {
   });
 }
 
+// B57. Only Raft messages carry a replica's health, and both placement and lease transfers avoid a slow replica.
+TEST(Quiescence, TheLeaderLearnsThatASlowDiskHasRecovered) {
+  size_t active_voters = 0;
+  Quiescence q({.on_question = [&](const PlacementQuestion& question) {
+    if (question.descriptor.ContainsKey(kKey)) active_voters = question.active_voters.size();
+  }});
+  Expect(q, [&](const Context& context) -> Status {
+    RETURN_IF_ERROR(q.FallQuiet(context));
+    const NodeId slow = q.cluster.LeaseholderOf(kKey);
+    q.cluster.SlowDown(slow, 1100ms);
+    RETURN_IF_ERROR(q.cluster.Put(context, kKey, "1"));
+    q.cluster.SlowDown(slow, Duration(0));
+    CLUSTER_CHECK(q.cluster.Eventually(context, 5s, [&] { return active_voters == 2; }));
+    RETURN_IF_ERROR(Sleep(context, 1min));
+    CLUSTER_CHECK(q.cluster.AllQuiet());
+    CLUSTER_CHECK(active_voters == 3);
+    return OkStatus();
+  });
+}
+
 }  // namespace
 }  // namespace orrery::kv

@@ -112,7 +112,10 @@ void Quiescence::MaybeQuiesce(Duties duties, MonoTime now) {
     if (MustBeReplaced(r.replica == group_.id() ? fitness_.own() : fitness_.Of(r.replica))) return;
     if (r.replica == group_.id()) continue;
     lives.emplace_back(r.node, host_.LifeOf(r.node));
-    if (!lives.back().second.live) absent.push_back(r.replica);
+    const bool is_live = lives.back().second.live;
+    // Only the replica's own messages can report that its disk has recovered, and placement waits for that.
+    if (is_live && fitness_.Of(r.replica) == ReplicaHealth::kSlow) return;
+    if (!is_live) absent.push_back(r.replica);
   }
   if (group_.raft()->Quiesce(absent, now)) {
     lives_ = std::move(lives);
