@@ -48,7 +48,7 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(drivers 180 drivers)
   cluster_test(applications 300 applications)
   cluster_test(applications_large 300 applications --against 3
-    --only mediawiki --only hibernate --only prisma --only pg-boss-10 --only django-postgres)
+    --only mediawiki --only hibernate --only prisma --only pg-boss-9 --only django-postgres)
   cluster_test(catalog_tools 300 applications --against 3 --only api-servers --only pgtap)
   cluster_test(vector_index 240 vector_index)
   cluster_test(vector_formats 240 vector_formats)

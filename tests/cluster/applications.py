@@ -25,7 +25,7 @@ PROGRAMS = {
     "drizzle": ("node", "with_drizzle.js"),
     "node-pg-migrate": ("node", "with_node_pg_migrate.js"),
     "pg-boss": ("node", "with_pg_boss.js"),
-    "pg-boss-10": ("node", "with_pg_boss_10.js"),
+    "pg-boss-9": ("node", "with_pg_boss_9.js"),
     "django-postgres": ("/usr/bin/python3", "with_django_postgres.py"),
     "graphile-worker": ("node", "with_graphile_worker.js"),
     "sqitch": ("/usr/bin/python3", "with_sqitch.py"),

@@ -1,5 +1,6 @@
 // Expressions: dispatch, literals, and the constructs that are not functions.
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -271,7 +272,36 @@ StatusOr<ExprPtr> ExpressionBinder::Keyword(const ParsedExpr& expr) {
   return context_.At(UnsupportedError(expr.text), expr.position);
 }
 
+namespace {
+// The system catalogs have text where PostgreSQL's have pg_node_tree or anyarray. Tools cast such a column to the type
+// that they expect, which must leave it unchanged.
+enum class TextOrigin : uint8_t { kCatalog, kSubquery, kOther };
+
+TextOrigin OriginOfText(const Expr& arg, const Scope& scope) {
+  if (arg.kind != Expr::Kind::kColumn || arg.type.oid != oid::kText) return TextOrigin::kOther;
+  for (const Scope* level = &scope; level != nullptr; level = level->parent) {
+    const auto column = std::ranges::find(level->columns, arg.column, &ScopeColumn::id);
+    if (column == level->columns.end()) continue;
+    if (column->table_oid == 0) return TextOrigin::kSubquery;
+    return column->table_oid < kFirstUserOid ? TextOrigin::kCatalog : TextOrigin::kOther;
+  }
+  return TextOrigin::kOther;
+}
+
+bool IsNodeTree(const ParsedTypeName& type) {
+  return type.names.back() == "pg_node_tree" && (type.names.size() == 1 || type.names[0] == "pg_catalog") &&
+         type.array_dimensions == 0 && type.modifiers.empty();
+}
+}  // namespace
+
 StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& scope) {
+  if (IsNodeTree(expr.type)) {
+    context_.NeedVersion26();
+    ASSIGN_OR_RETURN(ExprPtr tree, Bind(*expr.args[0], scope));
+    if (IsConstant(*tree) && tree->value.is_null()) return MakeConstant({oid::kText}, Datum::Null());
+    if (OriginOfText(*tree, scope) != TextOrigin::kOther) return tree;  // a subquery may have made the cast above
+    return context_.Error("0A000", "cannot accept a value of type pg_node_tree", tree->position);
+  }
   ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(expr.type));
   if (auto value = StoredLabels(expr, type)) {
     ExprPtr constant = MakeConstant(type, std::move(*value));
@@ -287,6 +317,10 @@ StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& sc
     return context_.Error("42846", "cannot cast type unknown to internal", position);
   if (is_open && type.oid == oid::kTrigger)
     return context_.Error("0A000", "cannot accept a value of type trigger", arg->position);
+  if (type.oid == oid::kAnyarray && OriginOfText(*arg, scope) == TextOrigin::kCatalog) {
+    context_.NeedVersion26();
+    return arg;
+  }
   if (!is_open && type.oid != oid::kAny) {
     const auto path = FindCast(context_.options().functions, arg->type.oid, type, CastContext::kExplicit);
     if (!path.ok()) return context_.At(path.status(), position);
