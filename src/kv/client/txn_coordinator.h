@@ -197,10 +197,10 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   Status KeepChecks(const runtime::Context& context, Checks how);
 
   // txn_parallel.cc
-  EndTxnRequest StagingOf(const std::vector<Request>& requests);
   Status CommitInParallel(const runtime::Context& context, BatchResponse& response);
   Status CommitInParallel(const runtime::Context& context, Batch& batch);
   void SendStaged(const runtime::Context& context, BatchResponse& response);
+  Status FinishStaged(const runtime::Context& context, const BatchResponse& response, const Status& failure);
 
   // txn_prepared.cc
   Status MakePrepared(const runtime::Context& context);

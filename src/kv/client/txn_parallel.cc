@@ -28,6 +28,15 @@ bool MayPassAsIntents(const Status& error) {
   return retry ? !retry->aborted() && retry->reason != RetryReason::kDeadlineExceeded : !ProvesNoCommit(error);
 }
 
+// Names all that is written or locked: the record's range knows which of that it has itself.
+EndTxnRequest StagingOf(EndTxnRequest end, const BatchRequest& writes, uint32_t sequence) {
+  end.outcome = TxnStatus::kStaging;
+  for (const Request& request : writes.requests) {
+    if (IsWrite(request)) end.staged.push_back({std::string(KeySpanOf(request, writes.header).start), sequence});
+  }
+  return end;
+}
+
 }  // namespace
 
 bool CoordinatorEnv::MayStage(const BatchHeader& header, const std::vector<Request>& requests) const {
@@ -41,17 +50,6 @@ bool CoordinatorEnv::MayStage(const BatchHeader& header, const std::vector<Reque
     if (anchor.empty() && LocksRows(request)) anchor = key;
     return !ResidenceOfData(key) || ResidenceOfData(key) == ResidenceAround(anchor);
   });
-}
-
-// Names all that is written or locked: the record's range knows which of that it has itself.
-EndTxnRequest TxnCoordinator::StagingOf(const std::vector<Request>& requests) {
-  EndTxnRequest end = EndRequest();
-  end.outcome = TxnStatus::kStaging;
-  for (const Request& request : requests) {
-    if (IsWrite(request))
-      end.staged.push_back({std::string(KeySpanOf(request, request_.header).start), last_sequence_ + 1});
-  }
-  return end;
 }
 
 // Each part is sent once, and not again if it may have arrived.
@@ -84,7 +82,7 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   left_locks_ = true;
   left_only_row_locks_ = false;
   write_sequences_.push_back(last_sequence_ + 1);
-  request_.requests.emplace_back(StagingOf(request_.requests));
+  request_.requests.emplace_back(StagingOf(EndRequest(), request_, last_sequence_ + 1));
   request_.header.wait = WaitPolicy::kBlock;
   request_.header.max_keys = 0;
   request_.header.max_bytes = 0;
@@ -108,13 +106,28 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   }
   Status failure = response.error ? ToStatus(*response.error) : OkStatus();
   const bool is_blocked = GetError<LockConflictError>(failure) != nullptr && env_.Has(Feature::kLockRecovery);
-  const bool may_pass =
-      !failure.ok() && buffer_.has_unsent() && (MayPassAsIntents(failure) || deadline_.AllowsRefused(failure));
+  const bool was_late = buffer_.has_unsent() && deadline_.AllowsRefused(failure);
+  const bool may_pass = was_late || (!failure.ok() && buffer_.has_unsent() && MayPassAsIntents(failure));
   if ((is_blocked || may_pass) && WithdrawCommit(context)) {
     VoidRequests();
     return buffer_.has_unsent() ? CommitInTwoPhases(context) : failure;
   }
+  // The record was refused, so the old ID can never commit, even if a new leaseholder cannot record the withdrawal.
+  if (was_late && nothing_left && !buffer_.HoldsUnwritten()) {
+    ORRERY_PROBE(context.runtime(), "client: a late commit is repeated under another ID");
+    VoidRequests();
+    Rename();
+    left_locks_ = false;
+    return CommitInTwoPhases(context);
+  }
+  if (was_late) failure = AmbiguousError("a late commit could not be repeated");
   if (is_blocked) failure = AmbiguousError("a staged commit has met a lock");
+  return FinishStaged(context, response, failure);
+}
+
+// Ends a staged commit that is not repeated. `failure` is what the response's error, if it has one, stands for.
+Status TxnCoordinator::FinishStaged(const runtime::Context& context, const BatchResponse& response,
+                                    const Status& failure) {
   std::vector<Request> sent;
   sent.swap(request_.requests);
   sent.pop_back();

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -44,6 +45,8 @@ class CommitDeadlineTest : public KvClientTest, public testing::WithParamInterfa
         runtime_.Advance(kStall);
         if (lease == Lease::kRenewed) lease_end_ = LeaseFromNow();
         cluster_.Push(batch.header.txn.value_or(Transaction()).meta, clock_.Now());
+      } else if (has_stalled_ && std::holds_alternative<HeartbeatTxnRequest>(batch.requests.back())) {
+        if (std::exchange(fails_over_, false)) cluster_.ForgetMarks();
       }
       return MiniCluster::Fate::kDeliver;
     };
@@ -54,6 +57,7 @@ class CommitDeadlineTest : public KvClientTest, public testing::WithParamInterfa
   const std::vector<std::string> keys_ = {"a", GetParam() == Path::kOnePhase ? "b" : "x"};
   Timestamp lease_end_;
   bool has_stalled_ = false;
+  bool fails_over_ = false;  // after the stall, and before the transaction's record is created
 };
 
 TEST_P(CommitDeadlineTest, T28ARenewedLeaseAllowsALateCommit) {
@@ -65,6 +69,17 @@ TEST_P(CommitDeadlineTest, T28ARenewedLeaseAllowsALateCommit) {
   EXPECT_GT(txn->commit_timestamp(), first_end);
   EXPECT_LT(txn->commit_timestamp(), lease_end_);
   EXPECT_EQ(CommittedRows(), "11");
+}
+
+TEST_P(CommitDeadlineTest, T16AFailoverDoesNotEndALateCommit) {
+  const auto txn = WriteRows();
+  fails_over_ = true;
+  StallCommit(Lease::kRenewed);
+  const Status status = txn->Commit(context_);
+  ASSERT_TRUE(status.ok()) << status.ToString();
+  EXPECT_EQ(fails_over_, GetParam() == Path::kTwoPhases) << "only that path has its record before the stall";
+  EXPECT_EQ(CommittedRows(), "11");
+  EXPECT_EQ(cluster_.intent_count(), 0U);
 }
 
 TEST_P(CommitDeadlineTest, T28AnExpiredLeaseRefusesIt) {

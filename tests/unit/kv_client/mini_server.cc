@@ -152,7 +152,16 @@ BatchResponse MiniCluster::Execute(const RangeDescriptor&, const BatchRequest& r
   return response;
 }
 
+void MiniCluster::RemoveOrphanedIntent(const Evaluation& e, const std::string& key) {
+  const auto intent = intents_.find(key);
+  if (intent == intents_.end()) return;
+  const TxnMeta& holder = intent->second.txn;
+  if (holder.id == e.txn.meta.id || records_.contains(holder.id)) return;
+  if (!CanCreateRecord(holder, reads_.GetRecordMark(holder.id))) intents_.erase(intent);
+}
+
 std::optional<KvError> MiniCluster::Read(Evaluation& e, const std::string& key, std::optional<std::string>& value) {
+  RemoveOrphanedIntent(e, key);
   reads_.AddRead(key, e.read_ts, e.txn.meta.id);
   if (auto it = intents_.find(key); it != intents_.end()) {
     const Intent& intent = it->second;
@@ -180,6 +189,7 @@ std::optional<KvError> MiniCluster::Read(Evaluation& e, const std::string& key, 
 }
 
 std::optional<KvError> MiniCluster::Write(Evaluation& e, const std::string& key, std::optional<std::string> value) {
+  RemoveOrphanedIntent(e, key);
   Intent& intent = intents_[key];
   if (!intent.txn.id.empty() && intent.txn.id != e.txn.meta.id) {
     return KvError{LockConflictError{{{key, intent.txn}}}, std::nullopt};

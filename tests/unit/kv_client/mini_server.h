@@ -121,6 +121,8 @@ class MiniCluster : public NodeSender {
   std::optional<KvError> Do(Evaluation&, const R&, Response&) {
     return KvError{OtherError{uint8_t(Code::kUnimplemented), "", "not in the mini cluster"}, std::nullopt};
   }
+  // As a push would find, a transaction that has no record and cannot get one never commits (T16).
+  void RemoveOrphanedIntent(const Evaluation& e, const std::string& key);
   std::optional<KvError> Read(Evaluation& e, const std::string& key, std::optional<std::string>& value);
   std::optional<KvError> Write(Evaluation& e, const std::string& key, std::optional<std::string> value);
   // Where it had to stop for `locks_max`.
