@@ -88,7 +88,9 @@ bool Quiescence::AdmitWhileQuiet(RaftEnvelope& envelope, MonoTime now) {
   if (message.quiesce && message.type == raft::MessageType::kHeartbeat && !leads) {
     const NodeLife life = host_.LifeOf(envelope.from.node);
     lives_ = {{envelope.from.node, life}};
-    if (!life.live || activity_.has_requests() || MustBeReplaced(fitness_.own()))
+    // Only this replica's messages can report that its disk has recovered, and the leader's placement waits for that.
+    const bool is_slow = host_.store_health() == ReplicaHealth::kSlow;
+    if (!life.live || activity_.has_requests() || MustBeReplaced(fitness_.own()) || is_slow)
       message.quiesce = false;  // as any other
   }
   if (message.type != raft::MessageType::kPreVote || !group_.raft()->IsQuiet() || leads) return true;
@@ -112,10 +114,7 @@ void Quiescence::MaybeQuiesce(Duties duties, MonoTime now) {
     if (MustBeReplaced(r.replica == group_.id() ? fitness_.own() : fitness_.Of(r.replica))) return;
     if (r.replica == group_.id()) continue;
     lives.emplace_back(r.node, host_.LifeOf(r.node));
-    const bool is_live = lives.back().second.live;
-    // Only the replica's own messages can report that its disk has recovered, and placement waits for that.
-    if (is_live && fitness_.Of(r.replica) == ReplicaHealth::kSlow) return;
-    if (!is_live) absent.push_back(r.replica);
+    if (!lives.back().second.live) absent.push_back(r.replica);
   }
   if (group_.raft()->Quiesce(absent, now)) {
     lives_ = std::move(lives);
