@@ -289,20 +289,22 @@ TextOrigin OriginOfText(const Expr& arg, const Scope& scope) {
 }
 
 bool IsNodeTree(const ParsedTypeName& type) {
-  return type.names.back() == "pg_node_tree" && (type.names.size() == 1 || type.names[0] == "pg_catalog") &&
+  const size_t count = type.names.size();
+  return type.names.back() == "pg_node_tree" && (count == 1 || type.names[count - 2] == "pg_catalog") &&
          type.array_dimensions == 0 && type.modifiers.empty();
 }
 }  // namespace
 
 StatusOr<ExprPtr> ExpressionBinder::Cast(const ParsedExpr& expr, const Scope& scope) {
-  if (IsNodeTree(expr.type)) {
+  StatusOr<Type> resolved = catalog_.ResolveType(expr.type);
+  if (resolved.status().sqlstate() == "42704" && IsNodeTree(expr.type)) {
     context_.NeedVersion26();
     ASSIGN_OR_RETURN(ExprPtr tree, Bind(*expr.args[0], scope));
-    if (IsConstant(*tree) && tree->value.is_null()) return MakeConstant({oid::kText}, Datum::Null());
+    if (expr.args[0]->kind == ParsedExpr::Kind::kNull) return MakeConstant({oid::kText}, Datum::Null());
     if (OriginOfText(*tree, scope) != TextOrigin::kOther) return tree;  // a subquery may have made the cast above
     return context_.Error("0A000", "cannot accept a value of type pg_node_tree", tree->position);
   }
-  ASSIGN_OR_RETURN(const Type type, catalog_.ResolveType(expr.type));
+  ASSIGN_OR_RETURN(const Type type, std::move(resolved));
   if (auto value = StoredLabels(expr, type)) {
     ExprPtr constant = MakeConstant(type, std::move(*value));
     return HoldsComposite(type.oid) ? coercer_.Ruled(std::move(constant)) : StatusOr<ExprPtr>(std::move(constant));
