@@ -102,7 +102,9 @@ function(orrery_annotate_grpc program)
   endif()
   target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tools/sanitizers/grpc_annotations.cc)
   foreach(symbol grpc_call_start_batch grpc_completion_queue_next gpr_mu_lock gpr_mu_unlock gpr_cv_wait
-      _ZN4absl7debian35Mutex4LockEv _ZN4absl7debian35Mutex6UnlockEv)
+      _ZN4absl7debian35Mutex4LockEv _ZN4absl7debian35Mutex6UnlockEv
+      _ZN4absl7debian319ReleasableMutexLock7ReleaseEv _ZN4absl7debian37CondVar4WaitEPNS0_5MutexE
+      _ZN4absl7debian37CondVar15WaitWithTimeoutEPNS0_5MutexENS0_8DurationE)
     target_link_options(${program} PRIVATE LINKER:--wrap=${symbol})
   endforeach()
 endfunction()

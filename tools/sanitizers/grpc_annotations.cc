@@ -1,6 +1,7 @@
 // Debian's gRPC is not instrumented. These wrappers (the linker's --wrap) show ThreadSanitizer how it orders its
 // callbacks, so that reports about them need not be suppressed.
 #if __has_feature(thread_sanitizer)
+#include <absl/time/time.h>
 #include <grpc/grpc.h>
 #include <grpc/support/sync.h>
 #include <sanitizer/tsan_interface.h>
@@ -51,6 +52,30 @@ void __real__ZN4absl7debian35Mutex6UnlockEv(void* mutex);
 void __wrap__ZN4absl7debian35Mutex6UnlockEv(void* mutex) {
   __tsan_release(mutex);
   __real__ZN4absl7debian35Mutex6UnlockEv(mutex);
+}
+
+// absl::ReleasableMutexLock::Release and the waits of absl::CondVar, which unlock and lock without the calls above.
+void __real__ZN4absl7debian319ReleasableMutexLock7ReleaseEv(void** lock);
+void __wrap__ZN4absl7debian319ReleasableMutexLock7ReleaseEv(void** lock) {
+  __tsan_release(*lock);  // the lock's only member points to its mutex
+  __real__ZN4absl7debian319ReleasableMutexLock7ReleaseEv(lock);
+}
+
+void __real__ZN4absl7debian37CondVar4WaitEPNS0_5MutexE(void* condition, void* mutex);
+void __wrap__ZN4absl7debian37CondVar4WaitEPNS0_5MutexE(void* condition, void* mutex) {
+  __tsan_release(mutex);
+  __real__ZN4absl7debian37CondVar4WaitEPNS0_5MutexE(condition, mutex);
+  __tsan_acquire(mutex);
+}
+
+bool __real__ZN4absl7debian37CondVar15WaitWithTimeoutEPNS0_5MutexENS0_8DurationE(void*, void*, absl::Duration);
+bool __wrap__ZN4absl7debian37CondVar15WaitWithTimeoutEPNS0_5MutexENS0_8DurationE(void* condition, void* mutex,
+                                                                                 absl::Duration timeout) {
+  __tsan_release(mutex);
+  const bool timed_out =
+      __real__ZN4absl7debian37CondVar15WaitWithTimeoutEPNS0_5MutexENS0_8DurationE(condition, mutex, timeout);
+  __tsan_acquire(mutex);
+  return timed_out;
 }
 
 }  // extern "C"
