@@ -1,6 +1,8 @@
 // Commits over several ranges in one round (docs/design/commits.md, "Parallel commit"): all writes leave at once, and
 // with them the STAGING record that names them. T14, T15.
 #include <algorithm>
+#include <cstdint>
+#include <utility>
 
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
@@ -20,6 +22,17 @@ constexpr Duration kStagedLockWait = 100ms;
 bool Dies(const runtime::Context& context, std::string_view when) {
   auto& probes = context.runtime().probes();
   return probes.enabled() && probes.Buggify(when, 40);
+}
+
+// Simulations make some staged commits miss their deadline, because their faults rarely do. kInFailover also acts as
+// if the withdrawal had failed.
+enum class Lateness : uint8_t { kNone, kLate, kInFailover };
+
+Lateness SimulatedLateness(const runtime::Context& context) {
+  auto& probes = context.runtime().probes();
+  if (!probes.enabled()) return Lateness::kNone;
+  if (probes.Buggify("client: a staged commit is late in a failover", 300)) return Lateness::kInFailover;
+  return probes.Buggify("client: a staged commit is late", 300) ? Lateness::kLate : Lateness::kNone;
 }
 
 // Whether staged writes that failed with this error may succeed when they are sent again.
@@ -82,7 +95,10 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   left_locks_ = true;
   left_only_row_locks_ = false;
   write_sequences_.push_back(last_sequence_ + 1);
-  request_.requests.emplace_back(StagingOf(EndRequest(), request_, last_sequence_ + 1));
+  EndTxnRequest staging = StagingOf(EndRequest(), request_, last_sequence_ + 1);
+  const Lateness lateness = buffer_.has_unsent() ? SimulatedLateness(context) : Lateness::kNone;
+  if (lateness != Lateness::kNone) staging.deadline = txn().meta.write_ts;
+  request_.requests.emplace_back(std::move(staging));
   request_.header.wait = WaitPolicy::kBlock;
   request_.header.max_keys = 0;
   request_.header.max_bytes = 0;
@@ -108,12 +124,14 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   const bool is_blocked = GetError<LockConflictError>(failure) != nullptr && env_.Has(Feature::kLockRecovery);
   const bool was_late = buffer_.has_unsent() && deadline_.AllowsRefused(failure);
   const bool may_pass = was_late || (!failure.ok() && buffer_.has_unsent() && MayPassAsIntents(failure));
-  if ((is_blocked || may_pass) && WithdrawCommit(context)) {
+  // T41. The record was refused, so the old ID can never commit, even if a new leaseholder cannot record a withdrawal.
+  const bool may_rename = was_late && nothing_left && !buffer_.HoldsUnwritten();
+  const bool skips_withdrawal = may_rename && lateness == Lateness::kInFailover;
+  if ((is_blocked || may_pass) && !skips_withdrawal && WithdrawCommit(context)) {
     VoidRequests();
     return buffer_.has_unsent() ? CommitInTwoPhases(context) : failure;
   }
-  // The record was refused, so the old ID can never commit, even if a new leaseholder cannot record the withdrawal.
-  if (was_late && nothing_left && !buffer_.HoldsUnwritten()) {
+  if (may_rename) {
     ORRERY_PROBE(context.runtime(), "client: a late commit is repeated under another ID");
     VoidRequests();
     Rename();
