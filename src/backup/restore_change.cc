@@ -53,7 +53,7 @@ Status RestoreChange::Try(const std::function<Status()>& body, Status& failure) 
 }
 
 Status RestoreChange::Commit() {
-  txn_->LimitCommit(catalog_->CommitDeadline());
+  txn_->LimitCommitToLease([this] { return catalog_->CommitDeadline(); });
   const Status status = txn_->Commit(context_);
   if (kv::GetError<kv::TxnRetryError>(status) != nullptr) return status;  // certainly not committed
   if (status.ok()) catalog_->OnCommitted(context_);

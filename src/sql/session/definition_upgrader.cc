@@ -61,7 +61,7 @@ Status InUpgradeTransaction(const runtime::Context& context, const SqlServices& 
     catalog->SetLockTimeout(kUpgradeLockTimeout);
     catalog->SetTxn(&txn);
     Status done = body(*catalog);
-    txn.LimitCommit(catalog->CommitDeadline());
+    txn.LimitCommitToLease([&catalog] { return catalog->CommitDeadline(); });
     return done;
   });
   if (catalog && status.ok()) catalog->OnCommitted(context);
