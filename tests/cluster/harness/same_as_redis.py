@@ -91,9 +91,10 @@ def start_redis(run):
     port = run.free_port_block()
     folder = run.folder / "redis"
     folder.mkdir()
+    # Redis scans a small hash in one step, unless a long value makes it a hash table, whose cursors are random.
     with open(folder / "log", "wb") as log:
         subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
-                          "--set-proc-title", "no", "--dir", str(folder)],
+                          "--set-proc-title", "no", "--hash-max-listpack-value", "8192", "--dir", str(folder)],
                          stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def answers():
