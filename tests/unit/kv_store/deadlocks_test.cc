@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "orrery/base/knobs.h"
 #include "unit/kv_store/cluster.h"
@@ -70,6 +72,63 @@ TEST_P(Deadlocks, TheTransactionThatHasLostItsLockIsTheVictim) {
 TEST_P(Deadlocks, AReadOfASerializableWriteHasNoVictim) { EXPECT_EQ(RunCycle(GetRequest{kSecondKey}), ""); }
 
 INSTANTIATE_TEST_SUITE_P(Polls, Deadlocks, testing::Values("", "locks.push_wait_max=low,replica.deadlock_poll=high"));
+
+constexpr const char* kLostKey = "\x10k";
+constexpr Timestamp kLostAt{1, 0};
+
+// Sends `request` while a rival holds `held` on its key, and returns the SQLSTATE. A wait ends with 55P03.
+std::string MeetRival(const Request& request, LockStrength held, bool has_same_owner = false,
+                      const std::vector<Request>& earlier = {}) {
+  std::string state;
+  Cluster cluster({});
+  const Status status = cluster.Run([&](const runtime::Context& context) -> Status {
+    RETURN_IF_ERROR(cluster.Put(context, kLostKey, "x"));
+    BatchRequest rival;
+    rival.header.txn = cluster.NewTxn(kLostKey);
+    if (!has_same_owner) rival.header.txn->meta.id[0] = 'r';
+    rival.requests = {GetRequest{kLostKey, held, LockDurability::kUnreplicated}};
+    BatchRequest own;
+    own.header.txn = cluster.NewTxn(kLostKey);
+    own.requests = earlier;
+    for (const BatchRequest* batch : {&own, &rival}) {
+      if (batch->requests.empty()) continue;
+      const BatchResponse response = cluster.Send(context, *batch);
+      if (response.error) return ToStatus(*response.error);
+    }
+    own.header.txn->meta.sequence = 3;
+    own.header.lock_timeout_ns = uint64_t(Duration(1s).count());
+    own.requests = {request};
+    const BatchResponse response = cluster.Send(context, own);
+    if (response.error) state = ToStatus(*response.error).sqlstate();
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+  return state;
+}
+
+TEST(LostLockWaits, AWriteLeavesTheRowToAnotherSession) {
+  EXPECT_EQ(MeetRival(PutRequest{.key = kLostKey, .value = "y", .locked_at = kLostAt}, LockStrength::kExclusive),
+            "40001");
+  EXPECT_EQ(MeetRival(PutRequest{.key = kLostKey, .value = "y"}, LockStrength::kExclusive), "55P03");
+}
+
+TEST(LostLockWaits, AWriteWaitsForItsFormerId) {
+  EXPECT_EQ(MeetRival(PutRequest{.key = kLostKey, .value = "y", .locked_at = kLostAt}, LockStrength::kExclusive, true),
+            "55P03");
+}
+
+TEST(LostLockWaits, AForeignKeyCheckWaits) {
+  GetRequest check{kLostKey, LockStrength::kKeyShared, LockDurability::kReplicated};
+  check.locked_at = kLostAt;
+  EXPECT_EQ(MeetRival(check, LockStrength::kExclusive), "55P03");
+}
+
+TEST(LostLockWaits, AReplicatedLockIsNotLost) {
+  const GetRequest replicates{kLostKey, LockStrength::kShared, LockDurability::kReplicated};
+  GetRequest stronger{kLostKey, LockStrength::kExclusive, LockDurability::kReplicated};
+  stronger.locked_at = kLostAt;
+  EXPECT_EQ(MeetRival(stronger, LockStrength::kKeyShared, false, {replicates}), "55P03");
+}
 
 }  // namespace
 }  // namespace orrery::kv

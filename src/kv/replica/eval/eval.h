@@ -179,6 +179,7 @@ StatusOr<storage::MvccStats> Count(Evaluation& e, const Span& span, const storag
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status);
 // T33, for the `locked_at` of a request: fails if the lock was lost, and another transaction may have held it since.
 Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength strength, Timestamp locked_at);
+Status LostLockError(const TxnMeta& txn);
 // The part of a span that lies in the range; nullopt if none does.
 std::optional<Span> Clip(const Span& span, const RangeDescriptor& descriptor);
 

@@ -2,6 +2,11 @@
 
 namespace orrery::kv::eval {
 
+Status LostLockError(const TxnMeta& txn) {
+  const TxnRetryError lost{RetryReason::kWriteTooOld, txn.id, txn.write_ts.Next(), std::string(kLostLockDetail)};
+  return ToStatus(KvError{lost, std::nullopt});
+}
+
 Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength strength, Timestamp locked_at) {
   // A lock in memory ends early only with a lease, or when its transaction has to continue under a new ID (T16).
   if (locked_at.IsZero() || e.txn == nullptr || locked_at > std::max(e.view.lease_start, e.txn->min_ts))
@@ -23,8 +28,7 @@ Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength stre
     if (changed == nullptr) return unchanged;
     if (changed->intent) return OkStatus();
   }
-  const TxnRetryError lost{RetryReason::kWriteTooOld, e.txn->id, e.txn->write_ts.Next(), std::string(kLostLockDetail)};
-  return ToStatus(KvError{lost, std::nullopt});
+  return LostLockError(*e.txn);
 }
 
 }  // namespace orrery::kv::eval

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "kv/replica/eval/eval.h"
 #include "kv/replica/eval/late_requests.h"
 #include "kv/replica/own_requests.h"
 #include "orrery/base/hash.h"
@@ -307,6 +308,23 @@ bool RequestSequencer::HasLostLock(const PendingRequest& request, std::string_vi
   return std::ranges::any_of(request.sent->requests, [&](const Request& one) { return std::visit(has_lost, one); });
 }
 
+// Whether a request that has lost its lock fails instead of waiting for the holder (T21). The wait would be in vain if
+// the holder writes the row. It could also close a cycle through an advisory or table lock, whose victim would be the
+// session that waits for that lock.
+StatusOr<bool> RequestSequencer::YieldsLostLock(const PendingRequest& request, const LockWait& target) const {
+  const TxnMeta& txn = request.sent->header.txn->meta;
+  // A holder with the same owner is this transaction's former ID (T16), whose locks are being released.
+  if (target.is_claim || target.push != PushType::kAbort || OwnerOf(target.holder.id) == OwnerOf(txn.id)) return false;
+  const auto checks_reference = [&](const Request& one) {  // which survives the holder's updates (T23)
+    const auto* const get = std::get_if<GetRequest>(&one);
+    return get != nullptr && get->key == target.key && get->lock == LockStrength::kKeyShared;
+  };
+  if (std::ranges::any_of(request.sent->requests, checks_reference)) return false;
+  // An earlier request may have replicated the lock, which the lock table then need not know.
+  ASSIGN_OR_RETURN(const auto stored, storage::MvccScanLocks(host_.engine(), target.key, ""));
+  return std::ranges::none_of(stored, [&](const storage::LockConflict& lock) { return lock.txn.id == txn.id; });
+}
+
 // Pushes beside the request: the queue moves on meanwhile (a claim ends when its statement starts anew), and who
 // seems to wait for a transaction that waits for him in truth would pass for a deadlock. OK: look again.
 Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target) {
@@ -314,8 +332,12 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   push.pushee = target.holder;
   if (request.spec().txn) push.pusher = *request.spec().txn;
   // T21: such a wait breaks the order in which the client took its locks, so no other client may pay for a deadlock.
-  if (push.pusher && HasLostLock(request, target.key)) push.pusher->priority = std::min(push.pusher->priority, -1);
-  push.type = target.fail_if_pending ? PushType::kQuery : target.push;
+  bool yields = false;
+  if (push.pusher && HasLostLock(request, target.key)) {
+    push.pusher->priority = std::min(push.pusher->priority, -1);
+    ASSIGN_OR_RETURN(yields, YieldsLostLock(request, target));
+  }
+  push.type = target.fail_if_pending || yields ? PushType::kQuery : target.push;
   push.push_to = target.push_to;
   const BatchHeader header = OwnHeader(host_);
   std::optional<StatusOr<TxnRecord>> pushee;
@@ -343,6 +365,10 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   // Out of time: that is certain for the request, whatever became of the push.
   RETURN_IF_ERROR(context.Check());
   if (!pushee->ok()) return outdated ? OkStatus() : pushee->status();
+  if (yields && !outdated && (*pushee)->status == TxnStatus::kPending) {
+    ORRERY_PROBE(context.runtime(), "replica: a lost lock is left to its new holder");
+    return eval::LostLockError(*push.pusher);
+  }
   return NotePushed(request, target, **pushee);
 }
 

@@ -83,6 +83,7 @@ class RequestSequencer {
   Status WaitForLock(const runtime::Context& context, PendingRequest& request, const LockWait& wait);
   bool IsOutdated(const StateLock& lock, const PendingRequest& request, const LockWait& target) const;
   bool HasLostLock(const PendingRequest& request, std::string_view key) const;
+  StatusOr<bool> YieldsLostLock(const PendingRequest& request, const LockWait& target) const;
   Status PushHolder(const runtime::Context& context, PendingRequest& request, const LockWait& target);
   Status NotePushed(PendingRequest& request, const LockWait& target, const TxnRecord& record);
   Status ResolveLocks(const runtime::Context& context, std::vector<ResolveIntentRequest> requests);
