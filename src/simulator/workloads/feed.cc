@@ -1,8 +1,10 @@
 // Feed: the migration workload with a change feed of its tables into an object store that fails. The feed's output,
-// replayed, must equal the tables at each resolved timestamp.
+// replayed, must equal the tables at each resolved timestamp. The table `late` gets the rows of transactions that began
+// before the feed's last export.
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_split.h"
 #include "orrery/base/json_dump.h"
@@ -27,7 +29,8 @@ class FeedWorkload final : public Workload {
   Status Setup(ClientEnv& env) override {
     RETURN_IF_ERROR(writers_->Setup(env));
     SqlAnswer job;
-    const std::string arguments = "'{stock,twin}', '" + std::string(kFeedUrl) + "', every => '200ms'";
+    RETURN_IF_ERROR(SqlClient(env).Run("DROP TABLE IF EXISTS late; CREATE TABLE late (id bigint PRIMARY KEY)"));
+    const std::string arguments = "'{stock,twin,late}', '" + std::string(kFeedUrl) + "', every => '200ms'";
     RETURN_IF_ERROR(SqlClient(env).Run("SELECT orrery.create_change_feed(" + arguments + ")::text", job));
     job_ = job.rows.at(0);
     return OkStatus();
@@ -35,6 +38,11 @@ class FeedWorkload final : public Workload {
 
   void Step(ClientEnv& env) override {
     if (env.rng.Percent(1)) return outages_.Once(env, 3s);
+    if (env.rng.Percent(2) && !std::exchange(is_inserting_late_, true)) {  // the other clients keep writing
+      report_.Count(InsertLate(env).ok() ? "late rows committed" : "late rows that failed");
+      is_inserting_late_ = false;
+      return;
+    }
     if (!env.rng.Percent(10)) return writers_->Step(env);
     if (Replay(env).ok()) Compare(env);
   }
@@ -58,6 +66,14 @@ class FeedWorkload final : public Workload {
  private:
   using Json = nlohmann::json;
   using Tables = std::map<std::string, std::map<Json, Json>>;
+
+  // Such a transaction commits at the time of its first statement, unless a read of its key has come later.
+  Status InsertLate(ClientEnv& env) {
+    SqlClient client(env);
+    RETURN_IF_ERROR(client.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT id::text FROM late WHERE id = 0"));
+    RETURN_IF_ERROR(env.context.runtime().scheduler().SleepFor(env.context, env.rng.Between(500ms, 1500ms)));
+    return client.Run("INSERT INTO late VALUES (" + std::to_string(++late_rows_) + "); COMMIT");
+  }
 
   Status Replay(ClientEnv& env) {
     ASSIGN_OR_RETURN(const auto store, env.context.runtime().OpenObjectStore({.url = kFeedUrl}));
@@ -89,7 +105,8 @@ class FeedWorkload final : public Workload {
 
   void Compare(ClientEnv& env) {
     for (auto& [ts, tables] : std::exchange(resolved_, {})) {
-      for (const std::string table : {"stock", "twin"}) {
+      for (const std::string table : {"stock", "twin", "late"}) {
+        if (table == "late" && end_.empty()) continue;  // a read would move its writers, which the export has to do
         SqlAnswer answer;
         const bool is_read =
             SqlClient(env)
@@ -117,6 +134,8 @@ class FeedWorkload final : public Workload {
   std::map<std::string, Tables> resolved_;  // and not yet compared
   std::string compared_;
   std::string end_;
+  uint64_t late_rows_ = 0;
+  bool is_inserting_late_ = false;
 };
 
 }  // namespace
