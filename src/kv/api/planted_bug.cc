@@ -102,6 +102,8 @@ constexpr PlantedBugName kNames[] = {
     {PlantedBug::kStaleGlobalReads, "stale-global-reads"},
     {PlantedBug::kTrustsLocalChecks, "trusts-local-checks"},
     {PlantedBug::kAnchorsOnValues, "anchors-on-values"},
+    {PlantedBug::kAwaitsLostLocks, "awaits-lost-locks"},
+    {PlantedBug::kRenamesUnrefused, "renames-unrefused"},
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "kv/client/routing.h"
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/lost_lock.h"
 #include "orrery/kv/api/seen_rows.h"
 
 namespace orrery::kv {

@@ -7,6 +7,7 @@
 #include "kv/client/txn_coordinator.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/lost_lock.h"
 
 namespace orrery::kv {
 namespace {
@@ -52,10 +53,6 @@ Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::str
 
 Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn) {
   return buffer.HasLostUnwritten() ? LostLockError(txn) : OkStatus();
-}
-
-Status LostLockError(const TxnMeta& txn) {
-  return RetryError(RetryReason::kWriteTooOld, txn, txn.write_ts.Next(), std::string(kLostLockDetail));
 }
 
 // Others abort a record only kAbandonedAfter its last heartbeat, by a clock that is past our time of sending.

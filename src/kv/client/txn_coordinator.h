@@ -71,7 +71,6 @@ Status RetryError(RetryReason reason, const TxnMeta& txn, Timestamp ts, std::str
 inline constexpr int kRenamesMax = 8;  // of a transaction whose record is gone
 // Whether another transaction may have found it abandoned by now.
 bool HasMissedHeartbeats(Heartbeat& heartbeat, Timestamp now);
-Status LostLockError(const TxnMeta& txn);
 // T33: fails if the transaction has given up the lock of a row that it has not written.
 Status CheckUnwrittenLocks(const WriteBuffer& buffer, const TxnMeta& txn);
 // A condition that fails at the end says that the lock was lost with its lease and somebody else wrote (B44).

@@ -125,7 +125,9 @@ Status TxnCoordinator::CommitInParallel(const runtime::Context& context, BatchRe
   const bool was_late = buffer_.has_unsent() && deadline_.AllowsRefused(failure);
   const bool may_pass = was_late || (!failure.ok() && buffer_.has_unsent() && MayPassAsIntents(failure));
   // T41. The record was refused, so the old ID can never commit, even if a new leaseholder cannot record a withdrawal.
-  const bool may_rename = was_late && nothing_left && !buffer_.HoldsUnwritten();
+  const bool is_refused = was_late || (env_.Planted(PlantedBug::kRenamesUnrefused) && buffer_.has_unsent() &&
+                                       failure.code() == Code::kAmbiguous);
+  const bool may_rename = is_refused && nothing_left && !buffer_.HoldsUnwritten();
   const bool skips_withdrawal = may_rename && lateness == Lateness::kInFailover;
   if ((is_blocked || may_pass) && !skips_withdrawal && WithdrawCommit(context)) {
     VoidRequests();

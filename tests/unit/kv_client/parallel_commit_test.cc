@@ -1,5 +1,6 @@
 // Commits over two ranges in one round, as their coordinator drives them (docs/design/commits.md).
 #include <algorithm>
+#include <set>
 
 #include "orrery/kv/api/errors.h"
 #include "unit/kv_client/fixture.h"
@@ -77,6 +78,31 @@ TEST_F(ParallelCommitTest, T41AfterALossTheCommitIsWithdrawnAndRepeated) {
       cluster_.fate = {};
       ASSERT_TRUE(AutoCommit({{"a", "0"}, {"x", "0"}}).ok());
     }
+  }
+}
+
+// The old ID has committed here, although the coordinator cannot know that.
+TEST_F(ParallelCommitTest, T41AnUnknownOutcomeIsNotRepeatedUnderANewId) {
+  for (const PlantedBug bug : {PlantedBug::kNone, PlantedBug::kRenamesUnrefused}) {
+    planted_ = bug;
+    Reset(1 << 20, true);
+    const auto txn = WriteBoth();
+    std::set<std::string> writers;
+    cluster_.fate = [&](const BatchRequest& batch) {
+      const auto* heartbeat = std::get_if<HeartbeatTxnRequest>(&batch.requests[0]);
+      if (heartbeat && heartbeat->withdraws != 0) return Fate::kLoseRequest;
+      const auto* cput = std::get_if<ConditionalPutRequest>(&batch.requests[0]);
+      if (!cput) return Fate::kDeliver;
+      writers.insert(batch.header.txn->meta.id);
+      return cput->key == K("x") && writers.size() == 1 ? Fate::kLoseAnswer : Fate::kDeliver;
+    };
+    const Status status = txn->Commit(context_);
+    cluster_.fate = {};
+    EXPECT_EQ(writers.size(), bug == PlantedBug::kNone ? 1u : 2u);
+    if (bug != PlantedBug::kNone) continue;
+    EXPECT_TRUE(status.ok()) << status.ToString();
+    EXPECT_EQ(Committed("a") + Committed("x"), "11");
+    ASSERT_TRUE(AutoCommit({{"a", "0"}, {"x", "0"}}).ok());
   }
 }
 

@@ -131,6 +131,9 @@ enum class PlantedBug : uint8_t {
   kAnchorsOnValues,    // R17: the anchor of a transaction is a key of a strict table
   // The catalog.
   kKeepsOutdatedBasis,  // T50: a schema change acts on what it has read before it waited for a lock
+  // Lost locks and late commits.
+  kAwaitsLostLocks,   // T21: a transaction waits for the new holder of a lock that it has lost
+  kRenamesUnrefused,  // T41: a staged commit whose outcome is unknown is repeated under a new ID
 };
 
 struct PlantedBugName {

@@ -179,7 +179,9 @@ StatusOr<storage::MvccStats> Count(Evaluation& e, const Span& span, const storag
 Status TellIfTaken(const Evaluation& e, std::string_view key, const Status& status);
 // T33, for the `locked_at` of a request: fails if the lock was lost, and another transaction may have held it since.
 Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength strength, Timestamp locked_at);
-Status LostLockError(const TxnMeta& txn);
+// Whether the transaction has a replicated lock on the key that continues one of this strength.
+StatusOr<bool> HasStoredLock(const storage::Reader& reader, const TxnMeta& txn, std::string_view key,
+                             LockStrength strength);
 // The part of a span that lies in the range; nullopt if none does.
 std::optional<Span> Clip(const Span& span, const RangeDescriptor& descriptor);
 

@@ -1,10 +1,14 @@
 #include "kv/replica/eval/eval.h"
+#include "orrery/kv/api/lost_lock.h"
 
 namespace orrery::kv::eval {
 
-Status LostLockError(const TxnMeta& txn) {
-  const TxnRetryError lost{RetryReason::kWriteTooOld, txn.id, txn.write_ts.Next(), std::string(kLostLockDetail)};
-  return ToStatus(KvError{lost, std::nullopt});
+StatusOr<bool> HasStoredLock(const storage::Reader& reader, const TxnMeta& txn, std::string_view key,
+                             LockStrength strength) {
+  ASSIGN_OR_RETURN(const auto stored, storage::MvccScanLocks(reader, key, ""));
+  return std::ranges::any_of(stored, [&](const storage::LockConflict& lock) {
+    return lock.txn.id == txn.id && Continues(strength, lock.strength);
+  });
 }
 
 Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength strength, Timestamp locked_at) {
@@ -15,11 +19,8 @@ Status CheckNotLost(const Evaluation& e, std::string_view key, LockStrength stre
   const LockFate fate = e.view.fate_of_lock(key, strength, locked_at);
   if (fate == LockFate::kHeld) return OkStatus();
   // An earlier request has passed this check and replicated the lock.
-  ASSIGN_OR_RETURN(const auto stored, storage::MvccScanLocks(e.reader, key, ""));
-  const auto is_own = [&](const storage::LockConflict& lock) {
-    return lock.txn.id == e.txn->id && Continues(strength, lock.strength);
-  };
-  if (std::ranges::any_of(stored, is_own)) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_stored, HasStoredLock(e.reader, *e.txn, key, strength));
+  if (is_stored) return OkStatus();
   if (fate == LockFate::kLost) {
     if (strength == LockStrength::kKeyShared) return OkStatus();  // it allows updates, and a deletion shows (T23)
     // The request itself waits for an intent, and is then evaluated again.

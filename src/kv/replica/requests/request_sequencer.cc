@@ -10,6 +10,7 @@
 #include "kv/replica/own_requests.h"
 #include "orrery/base/hash.h"
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/lost_lock.h"
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/runtime/activity.h"
 #include "orrery/runtime/runtime.h"
@@ -321,8 +322,9 @@ StatusOr<bool> RequestSequencer::YieldsLostLock(const PendingRequest& request, c
   };
   if (std::ranges::any_of(request.sent->requests, checks_reference)) return false;
   // An earlier request may have replicated the lock, which the lock table then need not know.
-  ASSIGN_OR_RETURN(const auto stored, storage::MvccScanLocks(host_.engine(), target.key, ""));
-  return std::ranges::none_of(stored, [&](const storage::LockConflict& lock) { return lock.txn.id == txn.id; });
+  ASSIGN_OR_RETURN(const bool is_stored,
+                   eval::HasStoredLock(host_.engine(), txn, target.key, LockStrength::kKeyShared));
+  return !is_stored && !Planted(host_, PlantedBug::kAwaitsLostLocks);
 }
 
 // Pushes beside the request: the queue moves on meanwhile (a claim ends when its statement starts anew), and who
@@ -367,7 +369,7 @@ Status RequestSequencer::PushHolder(const runtime::Context& context, PendingRequ
   if (!pushee->ok()) return outdated ? OkStatus() : pushee->status();
   if (yields && !outdated && (*pushee)->status == TxnStatus::kPending) {
     ORRERY_PROBE(context.runtime(), "replica: a lost lock is left to its new holder");
-    return eval::LostLockError(*push.pusher);
+    return LostLockError(*push.pusher);
   }
   return NotePushed(request, target, **pushee);
 }
