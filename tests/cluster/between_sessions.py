@@ -72,6 +72,33 @@ def deadlocks(run, server, last):
         second.query("ROLLBACK")
 
 
+def deadlock_through_a_claim(run, server, last):
+    """A statement that waits for its second row keeps its place in the queue of the first, which nobody holds."""
+    with (server.session(1) as owner, server.session(1) as batch, server.session(last) as first,
+          server.session(last) as second):
+        owner.query("CREATE TABLE claimed (id int PRIMARY KEY, v int); INSERT INTO claimed VALUES (1, 0), (2, 0)")
+        owner.query("BEGIN; SELECT pg_advisory_xact_lock(2)")
+        first.query("BEGIN; UPDATE claimed SET v = 1 WHERE id = 1")
+        second.query("BEGIN; UPDATE claimed SET v = 1 WHERE id = 2")
+
+        def wait_behind(waiter, blocker):
+            query = f"SELECT {blocker.backend_key[0]} = ANY (pg_blocking_pids({waiter.backend_key[0]}))"
+            run.wait_until(lambda: first.value(query) == "t", 8, "pg_blocking_pids() names the blocker")
+
+        updating = later(batch, "UPDATE claimed SET v = 2 WHERE id IN (1, 2)")
+        wait_behind(batch, first)
+        first.query("ROLLBACK")
+        wait_behind(batch, second)
+        outcomes = [updating, later(owner, "UPDATE claimed SET v = 3 WHERE id = 1; COMMIT")]
+        wait_behind(owner, batch)
+        state = error_of(second, "SELECT pg_advisory_xact_lock(2)")
+        second.query("ROLLBACK")
+        for _, thread in outcomes:
+            thread.join()
+        states = [state] + [done[0][0] for done, _ in outcomes]
+        check(states == ["40P01", "", ""], f"the session that waits for the advisory lock gives way: {states}")
+
+
 def ends(run, server, last):
     with server.session(1) as first, server.session(last) as second, server.session(last) as third:
         pid = second.backend_key[0]
@@ -190,6 +217,7 @@ def test(run):
     last = len(server.nodes)
     locks_end_with_connections(run, server, last)
     deadlocks(run, server, last)
+    deadlock_through_a_claim(run, server, last)
     ends(run, server, last)
     told_of_end(server, last)
     notifications(run, server, last)

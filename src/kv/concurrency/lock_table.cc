@@ -1,6 +1,7 @@
 #include "orrery/kv/concurrency/lock_table.h"
 
 #include <algorithm>
+#include <set>
 
 #include "orrery/base/assert.h"
 #include "orrery/kv/api/keys.h"
@@ -550,8 +551,17 @@ void LockTable::Report(std::vector<LockReport>& reports, size_t reports_max) con
     for (const LockHolder& holder : key->holders) {
       if (holder.durability == LockDurability::kUnreplicated) add(&holder.txn, holder.strength, 1);
     }
+    // A batch that waits at another key counts as waiting here too if its claim is in somebody's way. Without that
+    // edge, a deadlock through an advisory or table lock would never be found (T21).
+    std::set<std::string> awaited_claims;
     for (const QueuedLocker& q : key->queue) {
-      if (q.request->waits_at_ == key.get()) add(q.request->spec().txn, q.strength, 0);
+      const auto wait = q.request->waits_at_ == key.get() ? Obstacle(*q.request, *key, q.strength) : std::nullopt;
+      if (wait && wait->is_claim) awaited_claims.insert(wait->holder.id);
+    }
+    for (const QueuedLocker& q : key->queue) {
+      const TxnMeta* const txn = q.request->spec().txn;
+      const bool is_in_the_way = q.request->waits_at_ != nullptr && txn && awaited_claims.contains(txn->id);
+      if (q.request->waits_at_ == key.get() || is_in_the_way) add(txn, q.strength, 0);
     }
     for (const Admission* reader : key->readers) {
       if (reader->waits_at_ == key.get()) add(reader->spec().txn, LockStrength::kNone, 0);
