@@ -5,6 +5,8 @@
 // also when the list of locks has outgrown its limit. Pure, and not thread-safe.
 #pragma once
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,7 +40,15 @@ class Savepoints {
   // For a transaction that starts again. Its client may still return to a savepoint that preceded all its work.
   void Restart() {
     all_.clear();
+    lost_lock_restart_.reset();
     ForgetLocks();
+  }
+  // Notes that the statement of the last savepoint is to run again because of a lost lock (T33). False if it, or a
+  // statement that contains it, has done so before: the lock then precedes the savepoint, and no rollback helps.
+  bool NoteRestartForLostLock() {
+    if (lost_lock_restart_ && std::ranges::binary_search(all_, *lost_lock_restart_)) return false;
+    if (!all_.empty()) lost_lock_restart_ = all_.back();
+    return true;
   }
 
   // To be called before the request is sent.
@@ -74,6 +84,7 @@ class Savepoints {
 
   const size_t bytes_max_;
   std::vector<uint32_t> all_;
+  std::optional<uint32_t> lost_lock_restart_;  // the savepoint
   bool has_client_ = false;
   size_t first_client_ = 0;  // its position in all_
   std::vector<Locked> locked_;

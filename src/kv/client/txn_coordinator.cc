@@ -579,6 +579,7 @@ Status TxnCoordinator::RestartStatement(const runtime::Context&, const Status& r
   if (isolation_ != IsolationLevel::kReadCommitted) return retry_error;
   RETURN_IF_ERROR(CheckUsable());
   if (retry->aborted()) return retry_error;
+  if (retry->detail == kLostLockDetail && !savepoints_.NoteRestartForLostLock()) return retry_error;
   statement_has_read_ = false;
   MoveTo(std::max({retry->retry_ts, env_.clock.Now(), newer_.newest(), latest_response_}));
   if (is_certain_) txn().uncertainty_limit = txn().read_ts;

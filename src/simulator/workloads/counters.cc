@@ -161,7 +161,10 @@ class CountersWorkload final : public Workload {
     std::vector<Increment> increments{{env.rng.Below(kCount)}};
     if (!replays && env.rng.Percent(30)) {
       const std::string id = std::to_string(increments[0].id);
-      return Commit(env, client, "UPDATE counters SET n = n + 1 WHERE id = " + id, increments, kLockedValueRule);
+      std::string statement = "UPDATE counters SET n = n + 1 WHERE id = " + id;
+      if (env.rng.Percent(20))
+        statement = "WITH u AS (" + statement + " RETURNING id) SELECT FROM u, pg_advisory_xact_lock(u.id)";
+      return Commit(env, client, statement, increments, kLockedValueRule);
     }
     // In ascending order, so that there are no deadlocks.
     if (const size_t second = env.rng.Below(kCount); second > increments[0].id) increments.push_back({second});
@@ -172,6 +175,8 @@ class CountersWorkload final : public Workload {
       RETURN_IF_ERROR(Apply(env, client, replays, increment));
       RETURN_IF_ERROR(UseOtherFeature(env, client, std::to_string(increment.id)));
       RETURN_IF_ERROR(Think(env));
+      if (env.rng.Percent(20))  // a statement that finds the lock lost is run again, unlike a commit
+        RETURN_IF_ERROR(client.Run("SELECT FROM counters WHERE id = " + std::to_string(increment.id) + " FOR UPDATE"));
     }
     return Commit(env, client, "COMMIT", increments, replays ? kReplayedValueRule : kLockedValueRule);
   }

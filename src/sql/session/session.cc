@@ -635,7 +635,7 @@ StatusOr<bool> Session::ReadRows(Prepared& prepared, const BindParameters& param
     const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
     if (!again || !sink.Rewind(mark)) return status;
     state_.recorder.NoteRetry();
-    locks_.OnRerun();
+    locks_.OnRerun(status);
   }
   if (const Status held = CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database); !held.ok()) {
     if (sink.Rewind(mark)) return false;

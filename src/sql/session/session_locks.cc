@@ -11,6 +11,7 @@
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/api/lost_lock.h"
 #include "orrery/kv/client/database.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/exec/kv_errors.h"
@@ -249,7 +250,7 @@ StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfT
   }
 }
 
-void SessionLocks::OnRerun() {
+void SessionLocks::OnRerun(const Status& cause) {
   for (const auto& [place, balance] : balance_) {
     const auto& [key, mode] = place;
     if (balance > 0) Decrease(key, held_[key].session.Of(mode), uint32_t(balance));
@@ -261,6 +262,9 @@ void SessionLocks::OnRerun() {
     Decrease(key, held_[key].transaction.Of(mode), 1);
     of_transaction_.pop_back();
   }
+  // If they were kept, the next run would wait for its rows out of the order in which the statement locks (T21).
+  const auto* const retry = kv::GetError<kv::TxnRetryError>(cause);
+  if (retry != nullptr && kv::HasLostLocks(*retry)) IgnoreError(Settle(), "the next request retries");
 }
 
 SessionLocks::Statement::Statement(SessionLocks& locks) : locks_(locks) {

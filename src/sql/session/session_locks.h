@@ -59,7 +59,7 @@ class SessionLocks final : public AdvisoryLocks {
    private:
     SessionLocks& locks_;
   };
-  void OnRerun();
+  void OnRerun(const Status& cause);
 
  private:
   struct Counts {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "orrery/kv/api/lost_lock.h"
 #include "unit/kv_client/fixture.h"
 
 namespace orrery::kv {
@@ -110,6 +111,30 @@ TEST_F(LostLocksTest, AResultNeedsAResponseToTheHeartbeatThatConfirmsIt) {
   EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << status.ToString();
   cluster_.fate = nullptr;
   EXPECT_FALSE(txn->Commit(context_).ok());
+}
+
+TEST_F(LostLocksTest, AStatementRunsAgainOnlyOnce) {
+  const auto txn = db_->Begin({});
+  const auto may_run_again = [&](uint32_t savepoint) {
+    EXPECT_TRUE(txn->RollbackTo(context_, savepoint, SavepointUse::kStatement).ok());
+    return txn->RestartStatement(context_, LostLockError({})).ok();
+  };
+  const auto count_nested_runs = [&] {  // as of a routine's second statement
+    EXPECT_TRUE(Put(*txn, "a", "1").ok());
+    const uint32_t savepoint = txn->CreateSavepoint(SavepointUse::kStatement);
+    int runs = 1;
+    while (runs < 10 && may_run_again(savepoint)) ++runs;
+    txn->ReleaseSavepoint(savepoint);
+    return runs;
+  };
+  for (int statement = 0; statement < 2; ++statement) {
+    const uint32_t savepoint = txn->CreateSavepoint(SavepointUse::kStatement);
+    EXPECT_EQ(count_nested_runs(), 2);
+    EXPECT_TRUE(may_run_again(savepoint));
+    EXPECT_EQ(count_nested_runs(), 1);
+    EXPECT_FALSE(may_run_again(savepoint));
+    txn->ReleaseSavepoint(savepoint);
+  }
 }
 
 }  // namespace

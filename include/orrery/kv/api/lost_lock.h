@@ -15,4 +15,7 @@ inline Status LostLockError(const TxnMeta& txn) {
   return ToStatus(KvError{lost, std::nullopt});
 }
 
+// Whether a repetition after this error has to take the transaction's row locks again.
+inline bool HasLostLocks(const TxnRetryError& error) { return error.aborted() || error.detail == kLostLockDetail; }
+
 }  // namespace orrery::kv

@@ -315,7 +315,7 @@ Status StatementDispatcher::RunWithoutTransaction(const CompiledStatement& compi
     const bool again = IsRetryable(status) && attempt < state_.shared.limits.retries_max && state_.context.Check().ok();
     if (!again || !sink.Rewind(mark)) return status;
     state_.recorder.NoteRetry();
-    locks_.OnRerun();
+    locks_.OnRerun(status);
     sequences_.OnRerun();
   }
 }

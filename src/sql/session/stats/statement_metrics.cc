@@ -4,6 +4,7 @@
 
 #include "orrery/base/containment.h"
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/api/lost_lock.h"
 
 namespace orrery::sql {
 
@@ -29,7 +30,7 @@ RetryCause CauseOfRetry(const Status& error) {
   if (error.sqlstate() == "40003") return RetryCause::kUnknownOutcome;
   const auto* retry = kv::GetError<kv::TxnRetryError>(error);
   if (retry == nullptr) return RetryCause::kOther;
-  if (retry->aborted() || retry->detail == kv::kLostLockDetail) return RetryCause::kLockLost;
+  if (kv::HasLostLocks(*retry)) return RetryCause::kLockLost;
   switch (retry->reason) {
     case kv::RetryReason::kWriteTooOld: return RetryCause::kWriteConflict;
     case kv::RetryReason::kSerializable: return RetryCause::kReadConflict;

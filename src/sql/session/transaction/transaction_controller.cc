@@ -231,7 +231,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     settings.Undo();
     state_.AdoptFormat();
     state_.recorder.NoteRetry();
-    locks_.OnRerun();
+    locks_.OnRerun(status);
     sequences_.OnRerun();
     if (has_left_locks && !retry->aborted()) {  // the snapshot is still valid
       RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
