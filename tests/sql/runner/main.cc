@@ -41,7 +41,13 @@ class FileRun {
     sessions_.DropTables();
     postgres_ = IsPostgres();
     auto records = Parse(path_);
-    for (Record& record : records) Step(record);
+    for (Record& record : records) {
+      try {
+        Step(record);
+      } catch (const std::runtime_error& error) {
+        throw std::runtime_error("line " + std::to_string(record.line) + ": " + error.what());
+      }
+    }
     if (options_.rewrite) std::ofstream(path_) << Format(records);
     FinishOpenTransactions();
     if (!postgres_) AuditIndexes();
@@ -72,7 +78,7 @@ class FileRun {
       case Kind::kDisconnect: sessions_.Disconnect(record.argument); break;
       case Kind::kAwait: {
         const auto pending = pending_.find(record.argument);
-        if (pending == pending_.end()) throw std::runtime_error(path_ + ": nothing to await on " + record.argument);
+        if (pending == pending_.end()) throw std::runtime_error("nothing to await on " + record.argument);
         Judge(*pending->second, sessions_.Await(record.argument));
         pending_.erase(pending);
         break;

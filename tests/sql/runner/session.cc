@@ -65,6 +65,18 @@ void AddResult(const PGresult* result, Answer& answer) {
   }
 }
 
+// Has a time limit, so that a statement that hangs is reported with its file and line.
+Result NextResult(PGconn* connection) {
+  constexpr int kSilenceSecondsMax = 240;
+  while (PQisBusy(connection)) {
+    pollfd answer{.fd = PQsocket(connection), .events = POLLIN, .revents = 0};
+    if (poll(&answer, 1, kSilenceSecondsMax * 1000) == 0)
+      throw std::runtime_error("no response within " + std::to_string(kSilenceSecondsMax) + " seconds");
+    if (!PQconsumeInput(connection)) break;  // the result has the error
+  }
+  return Result(PQgetResult(connection));
+}
+
 }  // namespace
 
 void Sessions::Connect(const std::string& url, const std::string& name, Connection& connection) {
@@ -116,7 +128,7 @@ void Sessions::Send(const std::string& name, const std::string& sql, bool extend
 Answer Sessions::Await(const std::string& name) {
   PGconn* connection = Get(name);
   Answer answer;
-  while (Result result{PQgetResult(connection)}) {
+  while (const Result result = NextResult(connection)) {
     const auto status = PQresultStatus(result.get());
     if (status == PGRES_COPY_IN) throw std::runtime_error("COPY FROM is not for SQL logic files");
     if (status == PGRES_COPY_OUT) {  // only its effects and its command tag are compared
