@@ -1,6 +1,7 @@
 #include "orrery/kv/concurrency/lock_table.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "orrery/base/assert.h"
@@ -551,17 +552,21 @@ void LockTable::Report(std::vector<LockReport>& reports, size_t reports_max) con
     for (const LockHolder& holder : key->holders) {
       if (holder.durability == LockDurability::kUnreplicated) add(&holder.txn, holder.strength, 1);
     }
-    // A batch that waits at another key counts as waiting here too if its claim is in somebody's way. Without that
-    // edge, a deadlock through an advisory or table lock would never be found (T21).
+    // A batch that waits at another key is reported here too if its claim blocks another request. Without that edge,
+    // a deadlock through an advisory or table lock would never be found (T21).
+    const auto waits_elsewhere = [&](const QueuedLocker& q) {
+      return q.request->waits_at_ != nullptr && q.request->waits_at_ != key.get();
+    };
     std::set<std::string> awaited_claims;
-    for (const QueuedLocker& q : key->queue) {
+    const auto first_claim = std::ranges::find_if(key->queue, waits_elsewhere);
+    for (const QueuedLocker& q : std::ranges::subrange(first_claim, key->queue.end())) {
       const auto wait = q.request->waits_at_ == key.get() ? Obstacle(*q.request, *key, q.strength) : std::nullopt;
       if (wait && wait->is_claim) awaited_claims.insert(wait->holder.id);
     }
     for (const QueuedLocker& q : key->queue) {
       const TxnMeta* const txn = q.request->spec().txn;
-      const bool is_in_the_way = q.request->waits_at_ != nullptr && txn && awaited_claims.contains(txn->id);
-      if (q.request->waits_at_ == key.get() || is_in_the_way) add(txn, q.strength, 0);
+      const bool blocks_another = waits_elsewhere(q) && txn && awaited_claims.contains(txn->id);
+      if (q.request->waits_at_ == key.get() || blocks_another) add(txn, q.strength, 0);
     }
     for (const Admission* reader : key->readers) {
       if (reader->waits_at_ == key.get()) add(reader->spec().txn, LockStrength::kNone, 0);

@@ -155,7 +155,8 @@ class Txn {
   // timestamp). All earlier reads and writes are void. Precondition: nothing of it was shown to a client.
   virtual Status Restart(const runtime::Context& context, const Status& retry_error) = 0;
   // After TxnRetryError of a statement under READ COMMITTED, once its savepoint has been rolled back: moves
-  // the read timestamp up so that the statement can run again. Fails if the transaction was aborted.
+  // the read timestamp up so that the statement can run again. Fails if the transaction was aborted, or if the
+  // statement has already run again because of a lost lock (T33).
   virtual Status RestartStatement(const runtime::Context& context, const Status& retry_error) = 0;
 
   // Savepoints by sequence number (T30). Rolling back hides later writes. `use` is the same in both calls; a client's
