@@ -72,6 +72,22 @@ def deadlocks(run, server, last):
         second.query("ROLLBACK")
 
 
+def younger_is_the_victim(run, server, last):
+    """KV pushes only the first of two holders, so it is DeadlockWatch that finds this cycle."""
+    with server.session(1) as first_holder, server.session(1) as younger, server.session(last) as older:
+        first_holder.query("SELECT pg_advisory_lock_shared(30)")
+        older.query("SELECT pg_advisory_lock_shared(30)")
+        younger.query("DO $$ BEGIN END $$")  # takes a certain snapshot, in case its node's clock lags
+        younger.query("BEGIN; SELECT pg_advisory_xact_lock(31)")
+        outcome, thread = later(older, "SELECT pg_advisory_lock(31)")
+        wait_blocked(run, first_holder, older.backend_key[0])
+        younger.query("SET LOCAL lock_timeout = '30s'")
+        state = error_of(younger, "SELECT pg_advisory_lock(30)")
+        younger.query("ROLLBACK")
+        thread.join()
+        check((state, outcome[0][0]) == ("40P01", ""), f"the younger session is the victim: {state}, {outcome}")
+
+
 def deadlock_through_a_claim(run, server, last):
     """A statement that waits for its second row keeps its place in the queue of the first, which nobody holds."""
     with (server.session(1) as owner, server.session(1) as batch, server.session(last) as first,
@@ -217,6 +233,7 @@ def test(run):
     last = len(server.nodes)
     locks_end_with_connections(run, server, last)
     deadlocks(run, server, last)
+    younger_is_the_victim(run, server, last)
     deadlock_through_a_claim(run, server, last)
     ends(run, server, last)
     told_of_end(server, last)

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <tuple>
 
 #include "orrery/base/assert.h"
+#include "orrery/kv/api/deadlock_victim.h"
 
 namespace orrery::kv {
 namespace {
@@ -36,11 +36,6 @@ std::vector<const WaitEdge*> FindPath(const std::vector<WaitEdge>& edges, const 
 }
 
 }  // namespace
-
-bool GivesWay(const TxnMeta& a, const TxnMeta& b) {
-  // Lowest priority, then youngest, then the larger id.
-  return std::tie(b.priority, a.min_ts, a.id) > std::tie(a.priority, b.min_ts, b.id);
-}
 
 bool PushWaiter::MayBeInDeadlock() const {
   return !deadlock_.empty() || (!known_.empty() && reports_since_growth_ < kSightingsMin);

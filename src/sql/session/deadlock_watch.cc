@@ -7,6 +7,7 @@
 #include <set>
 #include <string_view>
 
+#include "orrery/kv/api/deadlock_victim.h"
 #include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
@@ -128,6 +129,20 @@ std::pair<bool, uint32_t> RankAsVictim(const std::vector<kv::LockReport>& locks,
   return {is_job && has_other_table, PidOf(wait)};
 }
 
+// Whether the first session of the circle is its victim. KV may find a circle of advisory locks at the same time, and
+// both must then choose the same one (T21).
+bool IsFirstTheVictim(const std::vector<kv::LockReport>& locks, const std::vector<const kv::LockReport*>& circle) {
+  const auto is_advisory = [](const kv::LockReport* wait) { return ReadAdvisoryLockKey(wait->key).has_value(); };
+  if (std::ranges::all_of(circle, is_advisory)) {
+    return std::ranges::none_of(circle,
+                                [&](const kv::LockReport* wait) { return kv::GivesWay(wait->txn, circle[0]->txn); });
+  }
+  const std::pair<bool, uint32_t> own_rank = RankAsVictim(locks, *circle[0]);
+  return std::ranges::none_of(circle, [&](const kv::LockReport* wait) {
+    return IsWatched(locks, *wait) && RankAsVictim(locks, *wait) > own_rank;
+  });
+}
+
 }  // namespace
 
 std::vector<int32_t> FindBlockers(const std::vector<kv::LockReport>& locks, int32_t pid) {
@@ -148,13 +163,11 @@ std::vector<int32_t> FindBlockers(const std::vector<kv::LockReport>& locks, int3
 
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid) {
   const std::vector<const kv::LockReport*> circle = Search(locks).CircleOf(pid);
-  if (circle.empty()) return std::nullopt;
-  const std::pair<bool, uint32_t> own_rank = RankAsVictim(locks, *circle[0]);
+  if (circle.empty() || !IsFirstTheVictim(locks, circle)) return std::nullopt;
   SessionDeadlock found;
   for (size_t i = 0; i < circle.size(); ++i) {
     const kv::LockReport& wait = *circle[i];
     const uint32_t waiter = PidOf(wait);
-    if (IsWatched(locks, wait) && RankAsVictim(locks, wait) > own_rank) return std::nullopt;
     if (i > 0) found.detail += "\n";
     found.detail += "Process " + std::to_string(waiter) + " waits for " + WaitedFor(wait) + "; blocked by process " +
                     std::to_string(PidOf(*circle[(i + 1) % circle.size()])) + ".";

@@ -18,9 +18,9 @@ struct SessionDeadlock {
   std::vector<uint32_t> owners;  // their pids; each waits for the next
 };
 
-// The circle that the session of that pid is in and has to break: of those in it who wait for an advisory lock it has
-// the largest pid, so no two give way; a job that locks a table other than its own gives way first. Nothing: there is
-// none, or it is another's. Pure.
+// The circle whose victim is the session of that pid, if there is one. A circle of advisory locks has the victim that
+// KV would choose. In any other, it is the largest pid that waits for an advisory or table lock, but a job that locks a
+// table other than its own comes first. Pure.
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid);
 
 // The sessions that the one of that pid waits for: who has what it wants, or stands before it. By pid. Pure.

@@ -7,6 +7,8 @@
 #include <random>
 #include <set>
 
+#include "orrery/kv/api/deadlock_victim.h"
+
 namespace orrery::kv {
 namespace {
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "orrery/kv/api/txn_owner.h"
 #include "orrery/sql/catalog/advisory_keys.h"
 #include "orrery/sql/catalog/prepared_transactions.h"
 
@@ -28,6 +29,15 @@ TEST(FindOwnDeadlock, FindsACircleOfAdvisoryLocks) {
             "Process 1 waits for ExclusiveLock on advisory lock [5,0,2,1]; blocked by process 2.");
   EXPECT_EQ(found->owners, (std::vector<uint32_t>{2, 1}));
   EXPECT_FALSE(FindOwnDeadlock(locks, 1)) << "one gives way, the other does not";
+}
+
+TEST(FindOwnDeadlock, ChoosesTheYoungerOfAdvisoryLocksAsKvDoes) {
+  for (const uint32_t younger : {1u, 2u}) {
+    std::vector<kv::LockReport> locks = {Report(1, Advisory(1), true), Report(2, Advisory(2), true),
+                                         Report(1, Advisory(2), false), Report(2, Advisory(1), false)};
+    for (kv::LockReport& lock : locks) lock.txn.min_ts = {kv::OwnerOf(lock.txn.id) == younger ? 20 : 10, 0};
+    for (const uint32_t pid : {1u, 2u}) EXPECT_EQ(FindOwnDeadlock(locks, pid).has_value(), pid == younger) << pid;
+  }
 }
 
 TEST(FindOwnDeadlock, WhoWaitsForARowCannotGiveWay) {

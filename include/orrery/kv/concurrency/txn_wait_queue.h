@@ -53,10 +53,6 @@ class PushWaiter {
   bool queued_ = false;
 };
 
-// Whether `a` must give way to `b` when they wait for each other: lower priority, then younger (later
-// min_ts), then the larger id. A total order.
-bool GivesWay(const TxnMeta& a, const TxnMeta& b);
-
 class TxnWaitQueue {
  public:
   enum class Verdict : uint8_t {
