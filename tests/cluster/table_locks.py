@@ -165,6 +165,36 @@ def deadlocks_through_other_objects(run, cluster):
         list(pool.map(meet_in_circle, range(len(CIRCLES))))
 
 
+def deadlocks_in_queues(run, cluster):
+    """Each ends, whichever session has the largest pid. A step with COMMIT is a session's last, and has to wait."""
+    insert, share = "INSERT INTO a VALUES (1)", "LOCK a IN SHARE MODE"
+    schedules = ([(0, insert), (1, insert), (0, f"{share}; COMMIT"), (1, f"{share}; COMMIT")],
+                 [(0, share), (1, share), (2, f"{insert}; COMMIT"), (0, f"{insert}; COMMIT"), (1, f"{insert}; COMMIT")],
+                 [(2, "TABLE b"), (1, share), (0, f"{insert}; COMMIT"), (1, "LOCK b; COMMIT"), (2, f"{share}; COMMIT")])
+
+    def run_schedule(number, steps, nodes):
+        observer, sessions = cluster.session(1, 60), [cluster.session(node, 60) for node in nodes]
+        observer.query(f"CREATE SCHEMA q{number}; CREATE TABLE q{number}.a (i int); CREATE TABLE q{number}.b (i int)")
+        for session in sessions:
+            session.query(f"SET search_path = q{number}; SET statement_timeout = '50s'; BEGIN")
+        with concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
+            ends = []
+            for who, statement in steps:
+                if not statement.endswith("COMMIT"):
+                    sessions[who].query(statement)
+                    continue
+                ends.append(pool.submit(outcome, sessions[who], statement))
+                waits = f"SELECT FROM pg_locks WHERE pid = {sessions[who].backend_key[0]} AND NOT granted"
+                run.wait_until(lambda: any(end.done() for end in ends) or observer.rows(waits), 30, "the step waits")
+            states = {end.result() for end in ends}
+        check(states - {"40P01"} == {"ok"}, f"{steps} on the nodes {nodes} ended with {states}")
+
+    cases = itertools.product(schedules, itertools.permutations((1, 2, 3)))
+    with concurrent.futures.ThreadPoolExecutor(LANES) as pool:
+        for future in [pool.submit(run_schedule, number, *case) for number, case in enumerate(cases)]:
+            future.result()
+
+
 def queued_changes_end(run, cluster):
     """Of the changes that have waited for another, all but the first run again. None may wait for its own lock."""
     def queue_up(number):
@@ -242,6 +272,7 @@ def test(run):
     online_changes_take_turns(sessions)
     deadlocks_are_found(run, *sessions)
     deadlocks_through_other_objects(run, cluster)
+    deadlocks_in_queues(run, cluster)
     queued_changes_end(run, cluster)
     revoke_reaches_open_transactions(*sessions[:2])
     prepared_transactions(*sessions[:2])

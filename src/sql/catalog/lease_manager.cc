@@ -198,7 +198,7 @@ StatusOr<LeaseManager::Checked> LeaseManager::ReadDescriptor(const runtime::Cont
     RETURN_IF_ERROR(RunTxnOfSession(context, db_, "wait for schema change", user.pid(), [&](kv::Txn& txn) {
       kv::Batch read;
       read.Get(DescriptorKey(id), kv::LockStrength::kShared);
-      RETURN_IF_ERROR(user.LockDescriptor(context, txn, id, mode, read));
+      RETURN_IF_ERROR(user.RunLock(context, txn, id, mode, read));
       out.is_void = ValueOf(read, 0) != stored.value;
       return OkStatus();
     }));

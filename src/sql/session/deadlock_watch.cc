@@ -1,11 +1,11 @@
 #include "sql/session/deadlock_watch.h"
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <map>
 #include <set>
 #include <string_view>
+#include <utility>
 
 #include "orrery/kv/api/deadlock_victim.h"
 #include "orrery/kv/api/txn_owner.h"
@@ -25,10 +25,37 @@ constexpr Duration kSecondLook = 100ms;
 struct KeyReports {
   std::vector<const kv::LockReport*> holders;
   std::vector<const kv::LockReport*> waiters;  // in the order of their queue
-  std::array<bool, 5> visited{};               // by the strength that was asked for
+};
+
+// How much of a key's reports a search has followed for one strength.
+struct Followed {
+  bool holders = false;
+  size_t waiters = 0;
 };
 
 uint32_t PidOf(const kv::LockReport& report) { return kv::OwnerOf(report.txn.id); }
+
+// Whether earlier waiters are served first. A holder of the key passes them, and the sessions that wait for a table's
+// users form no queue.
+bool StandsInQueue(const KeyReports& key, const kv::LockReport& wait) {
+  const std::optional<TableLockKey> table = TableLockKey::Decode(wait.key);
+  if (table && table->kind == TableLockKey::Kind::kUsers) return false;
+  return std::ranges::none_of(key.holders, [&](const kv::LockReport* holder) { return holder->txn.id == wait.txn.id; });
+}
+
+// The other sessions that the waiter at that position waits for, without those of the reports that were followed.
+std::vector<uint32_t> BlockersOf(const KeyReports& key, size_t position, Followed& followed) {
+  const kv::LockReport& wait = *key.waiters[position];
+  std::vector<uint32_t> blockers;
+  const auto follow = [&](const kv::LockReport* other) {
+    if (PidOf(*other) != PidOf(wait) && storage::Conflicts(other->strength, wait.strength))
+      blockers.push_back(PidOf(*other));
+  };
+  if (!std::exchange(followed.holders, true)) std::ranges::for_each(key.holders, follow);
+  if (followed.waiters >= position || !StandsInQueue(key, wait)) return blockers;
+  for (; followed.waiters < position; ++followed.waiters) follow(key.waiters[followed.waiters]);
+  return blockers;
+}
 
 class Search {
  public:
@@ -40,8 +67,8 @@ class Search {
     for (const kv::LockReport& lock : locks) {
       if (PidOf(lock) == 0 || (lock.granted != 0 && prepared.contains(lock.txn.id))) continue;
       KeyReports& key = keys_[lock.key];
+      if (lock.granted == 0) waits_[PidOf(lock)].emplace_back(&key, key.waiters.size());
       (lock.granted != 0 ? key.holders : key.waiters).push_back(&lock);
-      if (lock.granted == 0) waits_[PidOf(lock)].push_back(&lock);
     }
   }
 
@@ -51,9 +78,13 @@ class Search {
     while (!next.empty() && !reached_.contains(pid)) {
       const uint32_t at = next.front();
       next.pop_front();
-      for (const kv::LockReport* wait : waits_[at]) {
-        for (const uint32_t other : BlockersOf(*wait)) {
-          if (other != at && reached_.emplace(other, wait).second) next.push_back(other);
+      for (const auto& [key, position] : waits_[at]) {
+        const kv::LockReport* const wait = key->waiters[position];
+        // A session skips its own reports. Those of the first one close the circle, so the others must still see them.
+        Followed of_first;
+        Followed& followed = at == pid ? of_first : followed_[{key, wait->strength}];
+        for (const uint32_t other : BlockersOf(*key, position, followed)) {
+          if (reached_.emplace(other, wait).second) next.push_back(other);
         }
       }
     }
@@ -69,28 +100,10 @@ class Search {
   }
 
  private:
-  // Once for each key and strength: what follows was seen with the first.
-  std::vector<uint32_t> BlockersOf(const kv::LockReport& wait) {
-    std::vector<uint32_t> out;
-    KeyReports& key = keys_[wait.key];
-    const auto stands_in_the_way = [&](const kv::LockReport* other) {
-      return PidOf(*other) != PidOf(wait) && storage::Conflicts(other->strength, wait.strength);
-    };
-    for (const kv::LockReport* earlier : key.waiters) {  // it stands behind the last of these
-      if (earlier == &wait) break;
-      if (stands_in_the_way(earlier)) out.assign(1, PidOf(*earlier));
-    }
-    bool& visited = key.visited[size_t(storage::ExclusionLevel(wait.strength))];
-    if (std::exchange(visited, true)) return out;
-    for (const kv::LockReport* holder : key.holders) {
-      if (stands_in_the_way(holder)) out.push_back(PidOf(*holder));
-    }
-    return out;
-  }
-
   std::map<std::string_view, KeyReports> keys_;
-  std::map<uint32_t, std::vector<const kv::LockReport*>> waits_;  // by pid
-  std::map<uint32_t, const kv::LockReport*> reached_;             // by pid: whose wait led there
+  std::map<uint32_t, std::vector<std::pair<const KeyReports*, size_t>>> waits_;  // by pid: positions in the queues
+  std::map<std::pair<const KeyReports*, kv::LockStrength>, Followed> followed_;  // which keeps the search linear
+  std::map<uint32_t, const kv::LockReport*> reached_;                            // by pid: whose wait led there
 };
 
 std::string WaitedFor(const kv::LockReport& wait) {
@@ -113,10 +126,10 @@ bool IsWatched(const std::vector<kv::LockReport>& locks, const kv::LockReport& w
   });
 }
 
-// The victim has the greatest rank. A job that has locked one table and waits for another will try again.
-std::pair<bool, uint32_t> RankAsVictim(const std::vector<kv::LockReport>& locks, const kv::LockReport& wait) {
+// A job that has locked one table and waits for another is the best victim, because it will try again.
+bool IsJobWithOtherTable(const std::vector<kv::LockReport>& locks, const kv::LockReport& wait) {
   const std::optional<TableLockKey> wanted = TableLockKey::Decode(wait.key);
-  if (!wanted || wanted->kind != TableLockKey::Kind::kUsers) return {false, PidOf(wait)};
+  if (!wanted || wanted->kind != TableLockKey::Kind::kUsers) return false;
   bool is_job = false;
   bool has_other_table = false;
   for (const kv::LockReport& lock : locks) {
@@ -126,21 +139,18 @@ std::pair<bool, uint32_t> RankAsVictim(const std::vector<kv::LockReport>& locks,
     is_job = is_job || held->kind == TableLockKey::Kind::kJob;
     has_other_table = has_other_table || (held->kind == TableLockKey::Kind::kHeld && held->table != wanted->table);
   }
-  return {is_job && has_other_table, PidOf(wait)};
+  return is_job && has_other_table;
 }
 
-// Whether the first session of the circle is its victim. KV may find a circle of advisory locks at the same time, and
-// both must then choose the same one (T21).
-bool IsFirstTheVictim(const std::vector<kv::LockReport>& locks, const std::vector<const kv::LockReport*>& circle) {
-  const auto is_advisory = [](const kv::LockReport* wait) { return ReadAdvisoryLockKey(wait->key).has_value(); };
-  if (std::ranges::all_of(circle, is_advisory)) {
-    return std::ranges::none_of(circle,
-                                [&](const kv::LockReport* wait) { return kv::GivesWay(wait->txn, circle[0]->txn); });
-  }
-  const std::pair<bool, uint32_t> own_rank = RankAsVictim(locks, *circle[0]);
-  return std::ranges::none_of(circle, [&](const kv::LockReport* wait) {
-    return IsWatched(locks, *wait) && RankAsVictim(locks, *wait) > own_rank;
-  });
+// Whether `a` is chosen as the victim rather than `b`. The order is total, so that one session gives way even if each
+// finds another circle. KV may find a circle of advisory locks at the same time, so these are in its order (T21).
+bool IsChosenBefore(const std::vector<kv::LockReport>& locks, const kv::LockReport& a, const kv::LockReport& b) {
+  const auto class_of = [&](const kv::LockReport& wait) {
+    return std::pair(IsJobWithOtherTable(locks, wait), ReadAdvisoryLockKey(wait.key).has_value());
+  };
+  const auto own_class = class_of(a);
+  if (const auto other_class = class_of(b); own_class != other_class) return own_class > other_class;
+  return own_class.second ? kv::GivesWay(a.txn, b.txn) : PidOf(a) > PidOf(b);
 }
 
 }  // namespace
@@ -149,25 +159,27 @@ std::vector<int32_t> FindBlockers(const std::vector<kv::LockReport>& locks, int3
   std::set<int32_t> out;
   for (const kv::LockReport& wait : locks) {
     if (wait.granted != 0 || int32_t(PidOf(wait)) != pid) continue;
-    bool is_behind = true;  // waiters stand in the order of their queue
+    KeyReports key;
+    size_t position = 0;
     for (const kv::LockReport& other : locks) {
-      if (&other == &wait) is_behind = false;
-      const bool is_before = other.key == wait.key && (other.granted != 0 || is_behind);
-      const auto owner = int32_t(PidOf(other));
-      if (is_before && owner != 0 && owner != pid && storage::Conflicts(other.strength, wait.strength))
-        out.insert(owner);
+      if (&other == &wait) position = key.waiters.size();
+      if (other.key == wait.key) (other.granted != 0 ? key.holders : key.waiters).push_back(&other);
     }
+    Followed followed;
+    for (const uint32_t blocker : BlockersOf(key, position, followed))
+      if (blocker != 0) out.insert(int32_t(blocker));
   }
   return {out.begin(), out.end()};
 }
 
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid) {
   const std::vector<const kv::LockReport*> circle = Search(locks).CircleOf(pid);
-  if (circle.empty() || !IsFirstTheVictim(locks, circle)) return std::nullopt;
+  if (circle.empty()) return std::nullopt;
   SessionDeadlock found;
   for (size_t i = 0; i < circle.size(); ++i) {
     const kv::LockReport& wait = *circle[i];
     const uint32_t waiter = PidOf(wait);
+    if (IsWatched(locks, wait) && IsChosenBefore(locks, wait, *circle[0])) return std::nullopt;
     if (i > 0) found.detail += "\n";
     found.detail += "Process " + std::to_string(waiter) + " waits for " + WaitedFor(wait) + "; blocked by process " +
                     std::to_string(PidOf(*circle[(i + 1) % circle.size()])) + ".";

@@ -18,9 +18,9 @@ struct SessionDeadlock {
   std::vector<uint32_t> owners;  // their pids; each waits for the next
 };
 
-// The circle whose victim is the session of that pid, if there is one. A circle of advisory locks has the victim that
-// KV would choose. In any other, it is the largest pid that waits for an advisory or table lock, but a job that locks a
-// table other than its own comes first. Pure.
+// The circle whose victim is the session of that pid, if there is one. The victim is a job that locks a table other
+// than its own; else the one that KV would choose among the waiters for advisory locks; else the largest pid that waits
+// for a table. Pure.
 std::optional<SessionDeadlock> FindOwnDeadlock(const std::vector<kv::LockReport>& locks, uint32_t pid);
 
 // The sessions that the one of that pid waits for: who has what it wants, or stands before it. By pid. Pure.

@@ -152,8 +152,8 @@ Status TableUser::Wait(const runtime::Context& context, const TableLockKey& key,
 }
 
 // The strength tells DeadlockWatch that this session can give way, although it waits for the key of a descriptor.
-Status TableUser::LockDescriptor(const runtime::Context& context, kv::Txn& txn, DescriptorId id, TableLockMode mode,
-                                 kv::Batch& lock) const {
+Status TableUser::RunLock(const runtime::Context& context, kv::Txn& txn, DescriptorId id, TableLockMode mode,
+                          kv::Batch& lock) const {
   return Wait(context, {id, TableLockKey::Kind::kWanted, mode}, kv::LockStrength::kShared,
               [&](const runtime::Context& watched) { return txn.Run(watched, lock); });
 }

@@ -109,10 +109,10 @@ class TableUser {
   // Calls `wait`. Meanwhile pg_locks shows the wait for `key`, and deadlock detection may end it.
   Status Wait(const runtime::Context& context, const TableLockKey& key, kv::LockStrength strength,
               LockOwner::Wait wait) const;
-  // Runs `lock`, which locks the descriptor of a relation that has no gates, as such a wait. Precondition: `txn` is
-  // from RunTxnOfSession.
-  Status LockDescriptor(const runtime::Context& context, kv::Txn& txn, DescriptorId id, TableLockMode mode,
-                        kv::Batch& lock) const;
+  // Runs `lock`, which locks a gate or the descriptor of a relation that has none, as such a wait. Precondition: the
+  // ID of `txn` has the session's pid.
+  Status RunLock(const runtime::Context& context, kv::Txn& txn, DescriptorId id, TableLockMode mode,
+                 kv::Batch& lock) const;
 
  private:
   void AddPinLocked(TableUsers::Shard& shard, Pin pin) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);

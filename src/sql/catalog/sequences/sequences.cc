@@ -153,7 +153,7 @@ Status CatalogTxnImpl::SetSequence(const runtime::Context& context, DescriptorId
     return RunTxnOfSession(limited, scope_.catalog().db(), "set sequence", user.pid(), [&](kv::Txn& txn) -> Status {
       kv::Batch read;
       read.Get(DescriptorKey(id), kv::LockStrength::kExclusive, kv::LockDurability::kReplicated);
-      RETURN_IF_ERROR(user.LockDescriptor(limited, txn, id, TableLockMode::kRowExclusive, read));
+      RETURN_IF_ERROR(user.RunLock(limited, txn, id, TableLockMode::kRowExclusive, read));
       const auto& bytes = std::get<kv::GetResponse>(read.responses[0]).value;
       if (!bytes) return NoSuchRelation(id);
       ASSIGN_OR_RETURN(TableDescriptor descriptor, DecodeDescriptor(*bytes));

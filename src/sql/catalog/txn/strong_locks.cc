@@ -91,9 +91,7 @@ Status DescriptorChanges::Lock(const runtime::Context& context, const Table& tab
           LockDescriptor(limited, table, mode == kShare ? kv::LockStrength::kShared : kv::LockStrength::kExclusive));
     }
     doubtful_.push_back(lock);  // if the rest fails, a retry of the statement finds the gate still locked
-    kv::Batch gate;
-    if (HasGates(table.descriptor)) HoldGate({.table = table.id(), .mode = mode}, gate);
-    RETURN_IF_ERROR(scope_.txn()->Run(limited, gate));
+    if (HasGates(table.descriptor)) RETURN_IF_ERROR(pins_.CloseGate(limited, table.id(), mode));
     if (mode == kShareUpdateExclusive) return OkStatus();
     ASSIGN_OR_RETURN(lock.drained, pins_.AwaitUsers(limited, table.descriptor, mode));
     return OkStatus();

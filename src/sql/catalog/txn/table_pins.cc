@@ -20,6 +20,13 @@ std::shared_ptr<void> TablePins::ShowWait(DescriptorId table, TableLockMode mode
       user_.ReportOf({table, TableLockKey::Kind::kWanted, mode}, kv::LockStrength::kNone));
 }
 
+// It queues behind the sessions that wait at the gate, and so can be the victim of a deadlock.
+Status TablePins::CloseGate(const runtime::Context& context, DescriptorId table, TableLockMode mode) {
+  kv::Batch gate;
+  HoldGate({.table = table, .mode = mode}, gate);
+  return user_.RunLock(context, *scope_.txn(), table, mode, gate);
+}
+
 std::shared_ptr<void> TablePins::ShowJob(DescriptorId table) {
   kv::LockReport report = user_.ReportOf({table, TableLockKey::Kind::kJob}, kv::LockStrength::kExclusive);
   report.granted = 1;

@@ -22,6 +22,7 @@ class TablePins {
                                  uint64_t version = 0);
   // Waits until no job is changing the table.
   Status AwaitJob(const runtime::Context& context, DescriptorId table);
+  Status CloseGate(const runtime::Context& context, DescriptorId table, TableLockMode mode);
   // pg_locks shows the wait for `mode` until the result is destroyed.
   std::shared_ptr<void> ShowWait(DescriptorId table, TableLockMode mode);
   std::shared_ptr<void> ShowJob(DescriptorId table);  // OnlineDdl::ShowJob
