@@ -115,6 +115,39 @@ def deadlock_through_a_claim(run, server, last):
         check(states == ["40P01", "", ""], f"the session that waits for the advisory lock gives way: {states}")
 
 
+def reruns_keep_earlier_locks(run, server):
+    with server.session(1) as owner, server.session(1) as rival:
+        owner.query("CREATE TABLE commented ()")
+        owner.query("BEGIN; SELECT pg_advisory_xact_lock(40)")
+        rival.query("BEGIN; COMMENT ON TABLE commented IS 'first'")
+        outcome, thread = later(owner, "COMMENT ON TABLE commented IS 'second'")  # runs again after its wait
+        wait_blocked(run, rival, owner.backend_key[0])
+        rival.query("COMMIT")
+        thread.join()
+        owner.query("SELECT 1")
+        taken = rival.value("SELECT pg_try_advisory_xact_lock(40)")
+        check((outcome[0][0], taken) == ("", "f"), f"the lock of an earlier statement stays: {outcome}, {taken}")
+
+
+def reruns_count_locks_once(run, server):
+    """The statement is the victim of a deadlock of rows, and runs again."""
+    with server.session(1) as owner, server.session(1) as rival:
+        owner.query("""CREATE TABLE counted AS SELECT id, 0 AS v FROM generate_series(1, 2) id;
+            CREATE FUNCTION work(first text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE first;
+              UPDATE counted SET v = 1 WHERE id = 1; UPDATE counted SET v = 1 WHERE id = 2; END $$""")
+        for form in ("SELECT work('{}')", "DO $$ BEGIN PERFORM work('{}'); END $$"):
+            for function, wanted in (("lock", 3), ("unlock", 1)):
+                owner.query("SELECT pg_advisory_lock(41), pg_advisory_lock(41)")
+                rival.query("BEGIN; UPDATE counted SET v = 2 WHERE id = 2")
+                statement = form.format(f"SELECT pg_advisory_{function}(41)")
+                outcome, thread = later(owner, statement)
+                wait_blocked(run, rival, owner.backend_key[0])
+                rival.query("UPDATE counted SET v = 2 WHERE id = 1; COMMIT")
+                thread.join()
+                count = int(owner.value("SELECT count(*) FROM generate_series(1, 5) WHERE pg_advisory_unlock(41)"))
+                check((outcome[0][0], count) == ("", wanted), f"{statement} left {count} locks: {outcome}")
+
+
 def ends(run, server, last):
     with server.session(1) as first, server.session(last) as second, server.session(last) as third:
         pid = second.backend_key[0]
@@ -235,6 +268,8 @@ def test(run):
     deadlocks(run, server, last)
     younger_is_the_victim(run, server, last)
     deadlock_through_a_claim(run, server, last)
+    reruns_keep_earlier_locks(run, server)
+    reruns_count_locks_once(run, server)
     ends(run, server, last)
     told_of_end(server, last)
     notifications(run, server, last)

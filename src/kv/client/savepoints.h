@@ -31,6 +31,7 @@ class Savepoints {
     while (!all_.empty() && all_.back() > savepoint) all_.pop_back();
   }
   void Release(uint32_t savepoint) {
+    if (lost_lock_restart_ >= savepoint) lost_lock_restart_.reset();  // a client's savepoint may have the same number
     DropAfter(savepoint);
     if (!all_.empty() && all_.back() == savepoint) all_.pop_back();
     if (!has_client_ || all_.size() > first_client_) return;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/assert.h"
 #include "orrery/base/ignore_error.h"
 #include "orrery/base/status_or.h"
 #include "orrery/kv/api/errors.h"
@@ -60,7 +61,7 @@ StatusOr<bool> SessionLocks::Lock(const AdvisoryKey& key, AdvisoryMode mode, Unt
   ++(of_transaction ? held.transaction : held.session).Of(mode);
   if (held.wanted() == held.taken) unsettled_.erase(at);
   if (of_transaction) of_transaction_.emplace_back(at, mode);
-  else if (in_statement_) ++balance_[{at, mode}];
+  else if (statement_depth_ > 0) ++balance_[{at, mode}];
   return true;
 }
 
@@ -68,15 +69,16 @@ StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
   RETURN_IF_ERROR(state_.replay.NoteEffect());
   const std::string at = KeyOf(key);
   const Place place{at, mode};
+  if (const auto before = unlocked_before_.find(place); before != unlocked_before_.end() && before->second > 0) {
+    --before->second;
+    --balance_[place];
+    return true;
+  }
   const auto held = held_.find(at);
   if (held != held_.end() && held->second.session.Of(mode) > 0) {
     Decrease(at, held->second.session.Of(mode), 1);
-    if (in_statement_) --balance_[place];
+    if (statement_depth_ > 0) --balance_[place];
     RETURN_IF_ERROR(Settle());
-    return true;
-  }
-  if (const auto before = unlocked_before_.find(place); before != unlocked_before_.end() && before->second > 0) {
-    --before->second;
     return true;
   }
   const std::string_view name = mode == AdvisoryMode::kShared ? "ShareLock" : "ExclusiveLock";
@@ -87,6 +89,7 @@ StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
 Status SessionLocks::UnlockAll() {
   RETURN_IF_ERROR(state_.replay.NoteEffect());
   balance_.clear();
+  unlocked_before_.clear();
   for (auto& [key, held] : held_) {
     held.session = {};
     if (held.wanted() != held.taken) unsettled_.insert(key);
@@ -251,6 +254,7 @@ StatusOr<bool> SessionLocks::Take(const std::string& key, AdvisoryMode mode, IfT
 }
 
 void SessionLocks::OnRerun(const Status& cause) {
+  ORRERY_ASSERT(statement_depth_ > 0, "T35: a rerun releases only the advisory locks of its own statement");
   for (const auto& [place, balance] : balance_) {
     const auto& [key, mode] = place;
     if (balance > 0) Decrease(key, held_[key].session.Of(mode), uint32_t(balance));
@@ -267,13 +271,20 @@ void SessionLocks::OnRerun(const Status& cause) {
   if (retry != nullptr && kv::HasLostLocks(*retry)) IgnoreError(Settle(), "the next request retries");
 }
 
-SessionLocks::Statement::Statement(SessionLocks& locks) : locks_(locks) {
-  locks_.in_statement_ = true;
-  locks_.statement_savepoint_ = locks_.of_transaction_.size();
+SessionLocks::Statement::Statement(SessionLocks& locks)
+    : locks_(locks), outer_savepoint_(std::exchange(locks.statement_savepoint_, locks.of_transaction_.size())) {
+  ++locks_.statement_depth_;
+  if (!locks_.balance_.empty()) outer_balance_.swap(locks_.balance_);
 }
 
 SessionLocks::Statement::~Statement() {
-  locks_.in_statement_ = false;
+  locks_.statement_savepoint_ = outer_savepoint_;
+  if (--locks_.statement_depth_ > 0) {
+    if (outer_balance_.empty()) return;
+    for (const auto& [place, balance] : locks_.balance_) outer_balance_[place] += balance;
+    locks_.balance_.swap(outer_balance_);
+    return;
+  }
   locks_.balance_.clear();
   locks_.unlocked_before_.clear();
   IgnoreError(locks_.Settle(), "the next request retries");

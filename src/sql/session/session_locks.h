@@ -24,6 +24,9 @@ class SessionNames;
 struct SessionState;
 
 class SessionLocks final : public AdvisoryLocks {
+  using Place = std::pair<std::string, AdvisoryMode>;
+  using Balance = std::map<Place, int64_t>;
+
  public:
   SessionLocks(SessionState& state, CurrentTransaction& transaction, SessionNames& names)
       : state_(state), transaction_(transaction), names_(names) {}
@@ -48,7 +51,8 @@ class SessionLocks final : public AdvisoryLocks {
   // Ends the session because its locks were lost, and returns the reason.
   Status EndForLostLocks();
 
-  // A statement that runs; what it has locked and unlocked is taken back when it runs again.
+  // A statement that runs; what it has locked and unlocked is taken back when it runs again. Statements nest, and each
+  // loop that calls OnRerun needs its own.
   class Statement {
    public:
     explicit Statement(SessionLocks& locks);
@@ -58,6 +62,8 @@ class SessionLocks final : public AdvisoryLocks {
 
    private:
     SessionLocks& locks_;
+    const size_t outer_savepoint_;
+    Balance outer_balance_;
   };
   void OnRerun(const Status& cause);
 
@@ -76,7 +82,6 @@ class SessionLocks final : public AdvisoryLocks {
     uint32_t after_shared = 0;
     Strength wanted() const;
   };
-  using Place = std::pair<std::string, AdvisoryMode>;
 
   std::string KeyOf(const AdvisoryKey& key) const;
   // False: another session has it.
@@ -97,10 +102,10 @@ class SessionLocks final : public AdvisoryLocks {
   bool may_be_given_back_ = false;     // of those: nobody knows
   std::vector<Place> of_transaction_;  // in order
   // Of the statement that runs: how often it has locked, less how often it has unlocked, until the session unlocks.
-  std::map<Place, int64_t> balance_;
-  std::map<Place, int64_t> unlocked_before_;  // by a run that did not count
+  Balance balance_;
+  Balance unlocked_before_;  // by a run that did not count
   size_t statement_savepoint_ = 0;
-  bool in_statement_ = false;
+  int statement_depth_ = 0;
 };
 
 }  // namespace orrery::sql

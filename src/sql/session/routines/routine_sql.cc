@@ -203,6 +203,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
   const uint32_t savepoint = may_retry ? txn.CreateSavepoint(kv::SavepointUse::kStatement) : 0;
   const DeferredKeys::Savepoint deferred = transaction.deferred.savepoint();
   const uint64_t routines_run = parts_.state.routines_run;
+  const SessionLocks::Statement locking(parts_.locks);
   RoutineSink sink(*this, take);
   RunResult result;
   Status status;
@@ -214,6 +215,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
         !txn.RestartStatement(context, status).ok())
       break;
     transaction.deferred.RollBackTo(deferred);
+    parts_.locks.OnRerun(status);
     parts_.state.recorder.NoteRetry();
   }
   if (may_retry) txn.ReleaseSavepoint(savepoint);

@@ -239,8 +239,7 @@ Status StatementDispatcher::RunPlan(const CompiledStatement& compiled, std::span
                                     ResultSink& sink, RunResult& result) {
   const PhysicalPlan& plan = PlanOf(*compiled.plan);
   RETURN_IF_ERROR(transaction_.CheckWritable(plan));
-  std::optional<SessionLocks::Statement> locking;
-  if (state_.routine_depth == 0) locking.emplace(locks_);
+  const SessionLocks::Statement locking(locks_);
   const bool alone = commit == Commit::kWithStatement && transaction_.state() == SessionTransaction::State::kNone;
   const bool is_of_now = compiled.as_of.empty();
   if (!is_of_now || (NeedsNoTransaction(plan, alone) && !compiled.routines.calls)) {

@@ -197,6 +197,7 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   const SessionNotifications::Savepoint notifications = notifications_.savepoint();
   const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
+  const SessionLocks::Statement locking(locks_);
   const std::vector<OpenLargeObject> large_objects = transaction_.large_objects;
   Settings::Attempt settings(state_.settings);
   const uint64_t first_portal = ++transaction_.savepoint_count;
