@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import ranges, servers
 from harness import run as run_module
 from harness.run import check
+from harness.wire import ServerError
 
 DELAYED = "(SELECT pg_advisory_xact_lock(1)) IS NOT NULL"
 
@@ -75,6 +76,28 @@ def returning_restarts(run, holder, waiter, change):
     check(sorted(rows) == sorted(expected), f"{change} returns {len(rows)} rows, or wrong ones")
 
 
+def change_beyond_the_lock_table(run, cluster, writer, changer):
+    """An UPDATE of more rows than a leaseholder locks in memory restarts once, however often others write them."""
+    rows = 330_000
+    changer.socket.settimeout(400)
+    changer.query("CREATE TABLE large (id int PRIMARY KEY, v int)")
+    changer.query(f"INSERT INTO large SELECT g, 0 FROM generate_series(1, {rows}) g")
+    writer.query("SET lock_timeout = '5ms'")
+    restarts, written = ranges.metric(cluster, 1, "orrery_sql_restarts_total"), 0
+    with ThreadPoolExecutor(1) as pool:
+        change = pool.submit(changer.query, "BEGIN; UPDATE large SET v = v + 1; COMMIT")
+        while not change.done():
+            try:
+                writer.query(f"UPDATE large SET v = v + 1 WHERE id = {run.random.randint(rows - 60_000, rows)}")
+                written += 1
+            except ServerError as error:
+                check(error.sqlstate == "55P03", f"a single-row UPDATE failed: {error}")
+        change.result()
+    restarts = ranges.metric(cluster, 1, "orrery_sql_restarts_total") - restarts
+    check(restarts <= 2, f"the large UPDATE restarted {restarts} times")
+    check(changer.value("SELECT sum(v) FROM large") == str(rows + written), "an update was lost")
+
+
 def test(run):
     cluster = servers.Cluster(run, 1)
     cluster.up()
@@ -85,7 +108,9 @@ def test(run):
         moved_jobs(run, holder, waiter)
         for change in ("UPDATE q SET done = true", "DELETE FROM q"):
             returning_restarts(run, holder, waiter, change)
+        if run_module.LONG:
+            change_beyond_the_lock_table(run, cluster, holder, waiter)
     cluster.down()
 
 
-run_module.main(test, "large_claims", deadline=120)
+run_module.main(test, "large_claims", deadline=400)

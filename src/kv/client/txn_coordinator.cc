@@ -25,6 +25,15 @@ bool IsToConfirm(const Request& request) {
   return get && get->durability == LockDurability::kConfirmed;
 }
 
+// A leaseholder keeps a limited number of locks in memory, and grants the others without holding them. A large change
+// would then restart whenever another session writes one of its rows between the lock and the write.
+void ReplicateWriteLocks(Batch& batch) {
+  for (Request& request : batch.requests) {
+    auto* const get = std::get_if<GetRequest>(&request);
+    if (get && storage::Conflicts(get->lock, get->lock)) get->durability = LockDurability::kReplicated;
+  }
+}
+
 bool IsReadOrWrite(const Request& request) { return ReadsRows(request) || WritesRows(request); }
 
 // A range numbers the requests that it receives consecutively. After a split or merge, a write among several would get
@@ -125,6 +134,7 @@ void TxnCoordinator::Reset() {
   last_sequence_ = 0;
   replicated_sequence_ = 0;
   rows_sent_ = 0;
+  unreplicated_locks_ = 0;
   rewritten_.reset();
   savepoints_.Restart();
   write_sequences_.clear();
@@ -282,6 +292,7 @@ bool TxnCoordinator::ClaimLocks(const BatchResponse& response) {
   heartbeat_->txn.read_ts = std::min(heartbeat_->txn.read_ts, txn().read_ts);
   LockLedger& ledger = heartbeat_->ledger;
   const size_t count = granted.size();
+  unreplicated_locks_ += count;
   const size_t listed = ledger.locks().size() + count;
   if (ledger.Add(granted)) {
     // A new leaseholder lacks the locks that the ledger has dropped.
@@ -330,6 +341,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   if (env_.options.cold && HasColdRequests(batch)) return RunWithColdRows(context, *env_.options.cold, *this, batch);
   if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunChecks(context, batch);
   if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
+  if (unreplicated_locks_ >= Knob("client.unreplicated_locks_max")) ReplicateWriteLocks(batch);
   // What waits here was written after the view was opened.
   const bool as_viewed =
       (view_sequence_ != 0 || batch.own_writes_up_to != 0) && std::ranges::all_of(batch.requests, ReadsOnly);

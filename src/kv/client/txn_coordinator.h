@@ -231,6 +231,7 @@ class TxnCoordinator final : public Txn, private BlockOwner {
   BatchRequest request_;  // re-used; its header's transaction is *the* transaction
   uint32_t last_sequence_ = 0;
   uint64_t rows_sent_ = 0;                 // in writes, including those that were rolled back
+  uint64_t unreplicated_locks_ = 0;        // that were granted, likewise
   std::vector<uint32_t> write_sequences_;  // of batches with writes that were not rolled back
   WriteBuffer buffer_;
   int ways_given_ = 0;                     // restarts that have released the locks on global tables

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "orrery/base/knobs.h"
 #include "orrery/kv/api/lost_lock.h"
 #include "unit/kv_client/fixture.h"
 
@@ -111,6 +112,23 @@ TEST_F(LostLocksTest, AResultNeedsAResponseToTheHeartbeatThatConfirmsIt) {
   EXPECT_NE(GetError<TxnRetryError>(status), nullptr) << status.ToString();
   cluster_.fate = nullptr;
   EXPECT_FALSE(txn->Commit(context_).ok());
+}
+
+TEST_F(LostLocksTest, LocksBeyondALimitAreReplicated) {
+  ASSERT_TRUE(SetKnobs("client.unreplicated_locks_max=low").ok());
+  std::string sent;
+  cluster_.fate = [&](const BatchRequest& batch) {
+    if (const auto* get = std::get_if<GetRequest>(&batch.requests.front()))
+      sent += get->durability == LockDurability::kReplicated ? 'r' : 'm';
+    return MiniCluster::Fate::kDeliver;
+  };
+  EXPECT_TRUE(AutoCommit({{"a", "0"}}).ok());  // knows the range from now on
+  const auto txn = db_->Begin({});
+  sent.clear();
+  for (const std::string key : {"b", "c", "d", "e", "f", "g"}) EXPECT_EQ(LockingGet(*txn, key), "-");
+  EXPECT_EQ(sent, "mmmmrr");
+  cluster_.fate = nullptr;
+  EXPECT_TRUE(SetKnobs("").ok());
 }
 
 TEST_F(LostLocksTest, AStatementRunsAgainOnlyOnce) {
