@@ -39,7 +39,7 @@ inline constexpr Row kTable[] = {
     {"client.joined_lock_keys_min", 1024, 2, kNever},
     {"client.reported_spans_max", 64, 2, 1024},
     {"client.buffered_new_keys_max", 512, 0, 4096},
-    {"client.unreplicated_locks_max", 128 * 1024, 4, 192 * 1024},
+    {"client.unreplicated_locks_max", 131'072, 4, 200'000},
     {"client.buffered_batch_keys_max", 512, 4, 4096},
     // A transaction with more rows sends them as intents.
     {"client.buffered_keys_max", 1024, 16, 4096},
