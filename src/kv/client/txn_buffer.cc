@@ -75,11 +75,12 @@ bool FitsBuffer(const WriteBuffer& buffer, const Batch& batch) {
 // The value of a key read under a lock that no other writer goes with: from now on a write of it may wait for the
 // commit.
 void TxnCoordinator::NoteHeld(const Batch& batch) {
+  const bool notes_replicated = buffer_.is_reused() && !ReplicatesWriteLocks(batch, unreplicated_locks_);
   for (size_t i = 0; i < batch.requests.size() && i < batch.responses.size(); ++i) {
     const auto* get = std::get_if<GetRequest>(&batch.requests[i]);
     if (!get || !storage::Conflicts(get->lock, get->lock)) continue;
     // Inserters of the key recognise a buffered write by its unreplicated lock, so the write must still take one.
-    if (get->durability == LockDurability::kReplicated && !buffer_.is_reused()) continue;
+    if (get->durability == LockDurability::kReplicated && !notes_replicated) continue;
     const auto* answer = std::get_if<GetResponse>(&batch.responses[i]);
     const bool may_be_free = batch.wait == WaitPolicy::kSkip || MayLeaveUnlocked(*get);
     if (answer && answer->value && get->mode == GetMode::kLockIfAbsent) continue;

@@ -181,6 +181,13 @@ Status TxnCoordinator::CheckUsable() {
   return FailedPreconditionError("the transaction is finished");
 }
 
+// A small batch is written soon after it is locked, and a routine would pay a disk sync for each of its rows.
+bool ReplicatesWriteLocks(const Batch& batch, uint64_t unreplicated_locks) {
+  constexpr size_t kRequestsMin = 32;
+  const size_t locks_max = Knob("client.unreplicated_locks_max");
+  return unreplicated_locks >= locks_max && batch.requests.size() >= std::min(kRequestsMin, locks_max);
+}
+
 // SKIP LOCKED: what others hold is not locked. A worker that has passed by the jobs of many would otherwise name them all
 // when it commits, and its commit would not be one of one phase.
 bool LocksWhatItFinds(const Batch& batch) {
@@ -341,7 +348,7 @@ Status TxnCoordinator::Run(const runtime::Context& context, Batch& batch) {
   if (env_.options.cold && HasColdRequests(batch)) return RunWithColdRows(context, *env_.options.cold, *this, batch);
   if (std::any_of(batch.requests.begin(), batch.requests.end(), IsToConfirm)) return RunChecks(context, batch);
   if (IsTooLargeToSend(batch)) return RunInParts(context, *this, batch);
-  if (unreplicated_locks_ >= Knob("client.unreplicated_locks_max")) ReplicateWriteLocks(batch);
+  if (ReplicatesWriteLocks(batch, unreplicated_locks_)) ReplicateWriteLocks(batch);
   // What waits here was written after the view was opened.
   const bool as_viewed =
       (view_sequence_ != 0 || batch.own_writes_up_to != 0) && std::ranges::all_of(batch.requests, ReadsOnly);

@@ -274,6 +274,8 @@ ResolveIntentRequest GiveBackRequest(TxnMeta txn, Span span, SequenceRange seque
 // Sends requests that release some locks of a running transaction. The error is never an ambiguous one.
 Status SendGivenBack(const runtime::Context& context, DistSender& sender, BatchRequest release);
 bool LocksWhatItFinds(const Batch& batch);
+// Whether the batch's locks are replicated because its transaction already has that many in memory.
+bool ReplicatesWriteLocks(const Batch& batch, uint64_t unreplicated_locks);
 bool FitsOnePhase(const Batch& batch);
 
 }  // namespace orrery::kv

@@ -114,7 +114,9 @@ TEST_F(LostLocksTest, AResultNeedsAResponseToTheHeartbeatThatConfirmsIt) {
   EXPECT_FALSE(txn->Commit(context_).ok());
 }
 
-TEST_F(LostLocksTest, LocksBeyondALimitAreReplicated) {
+// A buffered write needs an unreplicated lock, or an insertion of its key would not wait for it.
+TEST_F(LostLocksTest, LocksBeyondALimitAreReplicatedAndTheirWritesSent) {
+  ASSERT_TRUE(AutoCommit({{"c0", "0"}, {"d", "0"}}).ok());
   ASSERT_TRUE(SetKnobs("client.unreplicated_locks_max=low").ok());
   std::string sent;
   cluster_.fate = [&](const BatchRequest& batch) {
@@ -122,11 +124,18 @@ TEST_F(LostLocksTest, LocksBeyondALimitAreReplicated) {
       sent += get->durability == LockDurability::kReplicated ? 'r' : 'm';
     return MiniCluster::Fate::kDeliver;
   };
-  EXPECT_TRUE(AutoCommit({{"a", "0"}}).ok());  // knows the range from now on
   const auto txn = db_->Begin({});
-  sent.clear();
-  for (const std::string key : {"b", "c", "d", "e", "f", "g"}) EXPECT_EQ(LockingGet(*txn, key), "-");
-  EXPECT_EQ(sent, "mmmmrr");
+  txn->ExpectManyWrites();
+  for (const std::string prefix : {"b", "c"}) {
+    Batch locks;
+    for (int i = 0; i < 4; ++i) locks.Get(K(prefix + std::to_string(i)), LockStrength::kExclusive);
+    EXPECT_TRUE(txn->Run(context_, locks).ok());
+  }
+  EXPECT_EQ(LockingGet(*txn, "d"), "0");
+  EXPECT_EQ(sent, "mrm");
+  cluster_.log.clear();
+  EXPECT_TRUE(Delete(*txn, "c0").ok());
+  EXPECT_FALSE(cluster_.log.empty()) << "the deletion was buffered";
   cluster_.fate = nullptr;
   EXPECT_TRUE(SetKnobs("").ok());
 }
