@@ -184,7 +184,7 @@ class Session final : public ClientSession {
 
   const std::unique_ptr<RoutineHost> routines_ =
       NewRoutineRunner({state_, transaction_, roles_, names_, catalog_, privileges_, portal_set_, current_row_,
-                        compiler_, runner_, cursors_, controller_, dispatcher_, audit_, locks_});
+                        compiler_, runner_, cursors_, controller_, dispatcher_, audit_});
   uint64_t output_bytes_ = 0;  // charged to the session's memory account
   bool shows_standby_ = false;  // in_hot_standby
   MonoTime statement_begun_;

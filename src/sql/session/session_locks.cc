@@ -62,6 +62,7 @@ StatusOr<bool> SessionLocks::Lock(const AdvisoryKey& key, AdvisoryMode mode, Unt
   if (held.wanted() == held.taken) unsettled_.erase(at);
   if (of_transaction) of_transaction_.emplace_back(at, mode);
   else if (statement_depth_ > 0) ++balance_[{at, mode}];
+  if (!of_transaction && unlocked_before_.contains({at, mode})) ++locked_again_[{at, mode}];
   return true;
 }
 
@@ -69,8 +70,13 @@ StatusOr<bool> SessionLocks::Unlock(const AdvisoryKey& key, AdvisoryMode mode) {
   RETURN_IF_ERROR(state_.replay.NoteEffect());
   const std::string at = KeyOf(key);
   const Place place{at, mode};
-  if (const auto before = unlocked_before_.find(place); before != unlocked_before_.end() && before->second > 0) {
-    --before->second;
+  const auto take_one = [&place](Balance& counts) {
+    const auto found = counts.find(place);
+    if (found == counts.end() || found->second <= 0) return false;
+    --found->second;
+    return true;
+  };
+  if (!take_one(locked_again_) && take_one(unlocked_before_)) {
     --balance_[place];
     return true;
   }
@@ -90,6 +96,7 @@ Status SessionLocks::UnlockAll() {
   RETURN_IF_ERROR(state_.replay.NoteEffect());
   balance_.clear();
   unlocked_before_.clear();
+  locked_again_.clear();
   for (auto& [key, held] : held_) {
     held.session = {};
     if (held.wanted() != held.taken) unsettled_.insert(key);
@@ -261,6 +268,7 @@ void SessionLocks::OnRerun(const Status& cause) {
     if (balance < 0) unlocked_before_[place] -= balance;
   }
   balance_.clear();
+  locked_again_.clear();
   while (of_transaction_.size() > statement_savepoint_) {  // the next run wants them at once
     const auto& [key, mode] = of_transaction_.back();
     Decrease(key, held_[key].transaction.Of(mode), 1);
@@ -287,6 +295,7 @@ SessionLocks::Statement::~Statement() {
   }
   locks_.balance_.clear();
   locks_.unlocked_before_.clear();
+  locks_.locked_again_.clear();
   IgnoreError(locks_.Settle(), "the next request retries");
 }
 

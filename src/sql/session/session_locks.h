@@ -104,6 +104,7 @@ class SessionLocks final : public AdvisoryLocks {
   // Of the statement that runs: how often it has locked, less how often it has unlocked, until the session unlocks.
   Balance balance_;
   Balance unlocked_before_;  // by a run that did not count
+  Balance locked_again_;     // of those, since the last rerun, and not unlocked
   size_t statement_savepoint_ = 0;
   int statement_depth_ = 0;
 };

@@ -82,7 +82,7 @@ StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   if (const auto found = expected_.find(sequence); found != expected_.end() && found->second.calls > 0)
     --found->second.calls;
   if (given_.size() < kGivenMax) given_.push_back({sequence, *value});
-  values_[sequence] = *value;
+  SetCurrent(sequence, *value);
   last_ = sequence;
   return *value;
 }
@@ -176,11 +176,34 @@ Status SessionSequences::Set(Oid sequence, int64_t value, bool is_called) {
   const auto is_of_it = [sequence](const GivenNumber& number) { return number.sequence == sequence; };
   std::erase_if(given_, is_of_it);  // they may be given again now
   std::erase_if(again_, is_of_it);
-  if (is_called) values_[sequence] = value;
+  if (is_called) SetCurrent(sequence, value);
   return OkStatus();
 }
 
+void SessionSequences::SetCurrent(Oid sequence, int64_t value) {
+  if (mark_ != nullptr) mark_->BeforeChange(sequence);
+  values_[sequence] = value;
+}
+
+void SessionSequences::Mark::BeforeChange(Oid sequence) {
+  const auto place = std::ranges::lower_bound(former_, sequence, {}, [](const auto& entry) { return entry.first; });
+  if (place != former_.end() && place->first == sequence) return;
+  const auto value = sequences_.values_.find(sequence);
+  former_.emplace(place, sequence, value != sequences_.values_.end() ? std::optional(value->second) : std::nullopt);
+  if (outer_ != nullptr) outer_->BeforeChange(sequence);
+}
+
+void SessionSequences::Mark::Restore() {
+  for (const auto& [sequence, value] : former_) {
+    if (value) sequences_.values_[sequence] = *value;
+    else sequences_.values_.erase(sequence);
+  }
+  sequences_.last_ = last_;
+}
+
 void SessionSequences::Discard() {
+  for (const auto& [sequence, value] : values_)
+    if (mark_ != nullptr) mark_->BeforeChange(sequence);
   values_.clear();
   last_.reset();
 }

@@ -6,8 +6,10 @@
 #include <optional>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "orrery/base/status_or.h"
 #include "orrery/sql/catalog/access.h"
 #include "orrery/sql/catalog/descriptor.h"
@@ -54,7 +56,26 @@ class SessionSequences final : public SequenceSource {
   };
   void OnRerun();
 
+  // Can restore what currval() and lastval() returned at its creation. Marks nest.
+  class Mark {
+   public:
+    explicit Mark(SessionSequences& sequences)
+        : sequences_(sequences), outer_(std::exchange(sequences.mark_, this)), last_(sequences.last_) {}
+    ~Mark() { sequences_.mark_ = outer_; }
+    Mark(const Mark&) = delete;
+    Mark& operator=(const Mark&) = delete;
+    void BeforeChange(Oid sequence);
+    void Restore();
+
+   private:
+    SessionSequences& sequences_;
+    Mark* const outer_;
+    const std::optional<Oid> last_;
+    absl::InlinedVector<std::pair<Oid, std::optional<int64_t>>, 2> former_;  // by OID
+  };
+
  private:
+  void SetCurrent(Oid sequence, int64_t value);
   std::optional<int64_t> TakeAgain(Oid sequence);
   Status DropOvertaken(Oid sequence);
   StatusOr<int64_t> Draw(Oid sequence);
@@ -98,6 +119,7 @@ class SessionSequences final : public SequenceSource {
   std::map<Oid, Expected> expected_;
   std::map<Oid, int64_t> values_;
   std::optional<Oid> last_;
+  Mark* mark_ = nullptr;  // the innermost
 };
 
 }  // namespace orrery::sql

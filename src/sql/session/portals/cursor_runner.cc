@@ -188,6 +188,7 @@ Status CursorRunner::RunFetch(const ParsedFetch& node, ResultSink& sink) {
     return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
   Portal& portal = it->second;
   if (portal.is_running) return {Code::kFailedPrecondition, "55000", "portal \"" + portal.name + "\" cannot be run"};
+  portal_set_.NoteChanged(portal);
   if (!portal.is_open) RETURN_IF_ERROR(OpenPortal(portal));
   const StatusOr<uint64_t> rows = Fetch(portal, node, node.move ? nullptr : &sink);
   portal.has_failed = !rows.ok();

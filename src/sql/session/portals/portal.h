@@ -53,6 +53,7 @@ struct Portal {
   FormatCodes formats;
   std::optional<ParsedDeclareCursor> cursor;  // set by DECLARE
   TimestampUs created = 0;
+  uint64_t serial = 0;  // ascends in the session
   uint64_t savepoints_before = 0;
   bool is_open = false;
   bool is_running = false;  // its query is calling a routine

@@ -23,8 +23,9 @@
 
 namespace orrery::sql {
 
-Portal PortalSet::NewPortal(std::string_view name, CompiledStatementPtr compiled) const {
+Portal PortalSet::NewPortal(std::string_view name, CompiledStatementPtr compiled) {
   Portal portal;
+  portal.serial = ++last_serial_;
   portal.name = name;
   portal.compiled = std::move(compiled);
   portal.created = state_.eval.statement_time;
@@ -129,16 +130,24 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
 
 Status PortalSet::RunClose(const ParsedClose& node) {
   if (node.cursor.empty()) {
-    std::erase_if(portals_, [](const auto& at) { return !at.first.empty() && !at.second.is_running; });
+    std::erase_if(portals_, [this](const auto& at) {
+      if (at.first.empty() || at.second.is_running) return false;
+      NoteChanged(at.second);
+      return true;
+    });
     return OkStatus();
   }
-  if (const auto at = portals_.find(node.cursor); at != portals_.end() && at->second.is_running)
+  const auto at = portals_.find(node.cursor);
+  if (at == portals_.end()) return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
+  if (at->second.is_running)
     return {Code::kFailedPrecondition, "24000", "cannot drop active portal \"" + node.cursor + "\""};
-  if (portals_.erase(node.cursor) > 0) return OkStatus();
-  return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
+  NoteChanged(at->second);
+  portals_.erase(at);
+  return OkStatus();
 }
 
 Status PortalSet::RunDeallocate(const ParsedDeallocate& node) {
+  NoteStatementsChanged();
   if (node.name.empty()) {
     statements_.clear();
     return OkStatus();

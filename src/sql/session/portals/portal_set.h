@@ -3,12 +3,14 @@
 // thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "orrery/base/hash.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
@@ -32,8 +34,29 @@ class PortalSet {
   StringMap<Prepared>& statements() { return statements_; }
   std::map<std::string, Portal, std::less<>>& portals() { return portals_; }
 
+  bool has_named_portals() const { return portals_.size() > portals_.count(""); }
+
+  // Tells whether closing the portals that were opened since would restore the state at its creation. Marks nest.
+  class Mark {
+   public:
+    explicit Mark(PortalSet& set)
+        : set_(set), first_(set.last_serial_ + 1), outer_(std::exchange(set.oldest_changed_, kNone)) {}
+    ~Mark() { set_.oldest_changed_ = std::min(set_.oldest_changed_, outer_); }
+    Mark(const Mark&) = delete;
+    Mark& operator=(const Mark&) = delete;
+    bool IsUndoable() const { return set_.oldest_changed_ >= first_; }
+
+   private:
+    PortalSet& set_;
+    const uint64_t first_;
+    const uint64_t outer_;
+  };
+  // The portal is moved or closed.
+  void NoteChanged(const Portal& portal) { oldest_changed_ = std::min(oldest_changed_, portal.serial); }
+  void NoteStatementsChanged() { oldest_changed_ = 0; }
+
   // A portal of the current transaction and savepoint. The caller adds it to the set.
-  Portal NewPortal(std::string_view name, CompiledStatementPtr compiled) const;
+  Portal NewPortal(std::string_view name, CompiledStatementPtr compiled);
   // The statement whose rows an EXECUTE or FETCH returns; null for other statements.
   const CompiledStatement* RowsOf(const ParsedNode& node) const;
   // The result formats in the simple protocol: text, except when fetching from a BINARY cursor.
@@ -56,6 +79,8 @@ class PortalSet {
   void LeaveFailedPortal(std::shared_ptr<const ParsedStatement> parsed, const CompiledStatement* started);
 
  private:
+  static constexpr uint64_t kNone = UINT64_MAX;
+
   std::vector<DescriptorId> TablesInUse() const;
 
   SessionState& state_;
@@ -63,6 +88,8 @@ class PortalSet {
   SessionCatalog& catalog_;
   StringMap<Prepared> statements_;
   std::map<std::string, Portal, std::less<>> portals_;
+  uint64_t last_serial_ = 0;
+  uint64_t oldest_changed_ = kNone;  // the serial number, since the innermost Mark
 };
 
 }  // namespace orrery::sql

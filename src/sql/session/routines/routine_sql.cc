@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/shared_sessions.h"
 #include "sql/session/transaction/as_of.h"
+#include "sql/session/transaction/statement_attempt.h"
 
 namespace orrery::sql {
 
@@ -201,22 +203,20 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
   const bool may_retry = query.is_volatile && !compiled.routines.runs_routines() && !transaction.key_moves &&
                          transaction.isolation == kv::IsolationLevel::kReadCommitted;
   const uint32_t savepoint = may_retry ? txn.CreateSavepoint(kv::SavepointUse::kStatement) : 0;
-  const DeferredKeys::Savepoint deferred = transaction.deferred.savepoint();
   const uint64_t routines_run = parts_.state.routines_run;
-  const SessionLocks::Statement locking(parts_.locks);
+  std::optional<StatementAttempt> start;
+  if (may_retry) start.emplace(parts_.controller);
   RoutineSink sink(*this, take);
   RunResult result;
   Status status;
   for (int attempt = 0;; ++attempt) {
     status = parts_.runner.RunPlanOnce(compiled, query.parameters, Commit::kLater, &txn, sink, result, limits);
-    if (status.ok() || !may_retry || !IsRetryable(status) || attempt == kRetriesMax) break;
+    if (status.ok() || !start || !IsRetryable(status) || attempt == kRetriesMax) break;
     if (sink.count() > 0 || routines_run != parts_.state.routines_run) break;  // by a cascade
     if (!txn.RollbackTo(context, savepoint, kv::SavepointUse::kStatement).ok() ||
         !txn.RestartStatement(context, status).ok())
       break;
-    transaction.deferred.RollBackTo(deferred);
-    parts_.locks.OnRerun(status);
-    parts_.state.recorder.NoteRetry();
+    start->Undo(status);
   }
   if (may_retry) txn.ReleaseSavepoint(savepoint);
   parts_.audit.Tell(compiled, status);

@@ -19,7 +19,6 @@
 #include "sql/session/runner/statement_runner.h"
 #include "sql/session/session_audit.h"
 #include "sql/session/session_catalog.h"
-#include "sql/session/session_locks.h"
 #include "sql/session/session_names.h"
 #include "sql/session/session_roles.h"
 #include "sql/session/transaction/transaction_controller.h"
@@ -42,7 +41,6 @@ struct SessionParts {
   TransactionController& controller;
   StatementDispatcher& dispatcher;
   SessionAudit& audit;
-  SessionLocks& locks;
 };
 
 // The plan of one statement in a routine's body, and when it was last found to be valid.

@@ -33,6 +33,7 @@
 #include "sql/session/transaction/as_of.h"
 #include "sql/session/transaction/commit.h"
 #include "sql/session/transaction/current_transaction.h"
+#include "sql/session/transaction/statement_attempt.h"
 
 namespace orrery::sql {
 
@@ -192,15 +193,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   else if (lacks_snapshot) txn.RenewSnapshot();
   else if (!whole) RETURN_IF_ERROR(transaction_.MakeCertain());
   const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
-  const size_t changes = transaction_.catalog ? transaction_.catalog->change_count() : 0;
-  const DeferredKeys::Savepoint deferred = transaction_.deferred.savepoint();
-  const SessionNotifications::Savepoint notifications = notifications_.savepoint();
-  const size_t key_moves = transaction_.key_moves ? transaction_.key_moves->position() : 0;
   const SessionSequences::Statement numbers(sequences_);
-  const SessionLocks::Statement locking(locks_);
-  const std::vector<OpenLargeObject> large_objects = transaction_.large_objects;
-  Settings::Attempt settings(state_.settings);
-  const uint64_t first_portal = ++transaction_.savepoint_count;
+  StatementAttempt start(*this);
   for (int attempt = 0;; ++attempt) {
     transaction_.is_first_run = by_statement && attempt == 0 && state_.shared.limits.retries_max > 0;
     Status status = state_.WithOutputFailure(body(txn));
@@ -215,24 +209,14 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
     }
     const auto* retry = kv::GetError<kv::TxnRetryError>(status);
     // A deadlock victim is retried too, if the client cannot observe the retry.
-    if (attempt >= state_.shared.limits.retries_max) return status;
+    if (attempt >= state_.shared.limits.retries_max || !start.MayUndo()) return status;
     if (!whole && (!(by_statement || lacks_snapshot) || retry->aborted())) return status;
     RETURN_IF_ERROR(state_.context.Check());
     // T28: expired descriptor leases stay expired for this transaction, however often the statement runs.
     const bool is_late = retry->reason == kv::RetryReason::kDeadlineExceeded;
     if (is_late && !CheckStillHeld(transaction_.catalog.get(), state_.shared.services.database).ok()) return status;
     if (sink && !sink->Rewind(mark)) return status;
-    portal_set_.ClosePortalsSince({.number = first_portal});  // that routines have opened
-    if (transaction_.catalog && transaction_.catalog->has_changes()) roles_.ForgetOwn();
-    if (transaction_.catalog) transaction_.catalog->RollBackChanges(changes);
-    transaction_.deferred.RollBackTo(deferred);
-    if (transaction_.key_moves) transaction_.key_moves->RollBackTo(key_moves);
-    notifications_.RollBackTo(notifications);
-    transaction_.large_objects = large_objects;
-    settings.Undo();
-    state_.AdoptFormat();
-    state_.recorder.NoteRetry();
-    locks_.OnRerun(status);
+    start.Undo(status);
     sequences_.OnRerun();
     if (has_left_locks && !retry->aborted()) {  // the snapshot is still valid
       RETURN_IF_ERROR(txn.RollbackTo(state_.context, savepoint, kv::SavepointUse::kStatement));
@@ -254,6 +238,7 @@ Status TransactionController::WithCurrentCatalog(CatalogTxn& catalog, ResultSink
   kv::Txn& txn = transaction_.OpenTxn();
   const uint64_t mark = sink ? sink->Mark() : 0;
   const SessionSavepoint start = NewSavepoint("", kv::SavepointUse::kStatement);
+  StatementAttempt session_state(*this);
   for (int attempt = 0; attempt <= state_.shared.limits.retries_max; ++attempt) {
     RETURN_IF_ERROR(names_.Refresh());
     const ChangeBasis basis(catalog, roles_.known(), txn.read_timestamp());
@@ -263,12 +248,13 @@ Status TransactionController::WithCurrentCatalog(CatalogTxn& catalog, ResultSink
       return status;
     }
     RETURN_IF_ERROR(state_.context.Check());
+    if (!session_state.MayUndo()) break;
     if (sink) sink->Rewind(mark);  // a schema change sends only notices, and those that have left may come again
     portal_set_.ClosePortalsSince(start);
     RETURN_IF_ERROR(RollBackTo(state_.context, start, kv::SavepointUse::kStatement));
+    session_state.Undo(OkStatus());
     if (state_.frames.top().depth() == 0 && LacksSnapshot(transaction_)) txn.RenewSnapshot();
     else txn.BeginStatement();
-    state_.recorder.NoteRetry();
   }
   return ChangeBasis::Error();
 }

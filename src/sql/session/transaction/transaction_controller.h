@@ -77,6 +77,8 @@ class TransactionController {
   void ReleaseSavepoint(size_t position);
 
  private:
+  friend class StatementAttempt;
+
   Status RunSavepoint(const ParsedTransaction& node);
   SessionSavepoint NewSavepoint(std::string name, kv::SavepointUse use);
   Status RollBackTo(const runtime::Context& context, const SessionSavepoint& savepoint,
