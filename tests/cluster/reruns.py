@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import ranges, servers
 from harness import run as run_module
 from harness.run import check
-from harness.wire import ServerError
+from harness.wire import ServerError, message
 
 SETUP = """
     DROP SCHEMA IF EXISTS s CASCADE; CREATE SCHEMA s; SET search_path = s; SET a.b = '';
@@ -23,12 +23,16 @@ REPEATED = (
     ("", "x := currval('other'); PERFORM setval('other', 7); INSERT INTO log (note) VALUES (x)", "NULL", LOG),
     ("", "PERFORM set_config('a.b', current_setting('a.b') || 'x', false)", "NULL", "SHOW a.b"),
     ("", "OPEN k FOR SELECT 1; FETCH k INTO x; CLOSE k; INSERT INTO log (note) VALUES (x)", "NULL", LOG),
+    ("", "TRUNCATE log RESTART IDENTITY; INSERT INTO log DEFAULT VALUES", "INSERT INTO log DEFAULT VALUES", "TABLE log"),
+    ("", "ALTER SEQUENCE log_id_seq RESTART 1 CACHE 5; INSERT INTO log DEFAULT VALUES",
+     "INSERT INTO log DEFAULT VALUES", "TABLE log"),
+    ("", "EXECUTE 'PREPARE p AS SELECT 1'", "NULL", "EXECUTE p"),
+    ("PREPARE p AS SELECT 1", "EXECUTE 'DEALLOCATE p'", "NULL", "EXECUTE p"),
     ("", "PERFORM pg_advisory_lock(7)", "NULL", LOCK_COUNT),
     ("SELECT pg_advisory_lock(7)",
      "PERFORM pg_advisory_unlock(7) FROM pg_locks WHERE locktype = 'advisory'",
      "PERFORM pg_advisory_lock(7); PERFORM pg_advisory_unlock(7)", LOCK_COUNT))
-REFUSED = ((CURSOR, "FETCH k INTO x"), (CURSOR, "CLOSE k"), ("", "EXECUTE 'PREPARE p AS SELECT 1'"),
-           ("PREPARE p AS SELECT 1", "EXECUTE 'DEALLOCATE p'"))
+REFUSED = ((CURSOR, "FETCH k INTO x"), (CURSOR, "CLOSE k"))
 
 
 def outcome(session, statement):
@@ -85,6 +89,19 @@ def large_results(cluster):
             check(ids == list(range(1, 6001)), f"after {start}, the page has the rows {ids[:1]} to {ids[-1:]}")
 
 
+def running_portals(cluster):
+    """A portal that is bound before its transaction begins survives the rollbacks of its routines."""
+    with cluster.session(1, 60) as session:
+        session.query("""CREATE FUNCTION caught(i int) RETURNS int LANGUAGE plpgsql AS
+            $$ BEGIN RETURN 1 / (i - i); EXCEPTION WHEN division_by_zero THEN RETURN i; END $$""")
+        for _ in range(5):
+            session.query("SELECT caught(0), caught(0)")
+            session.send(message("P", b"\0SELECT caught(g) FROM generate_series(1, 3) g\0\0\0") +
+                         message("B", bytes(8)) + message("E", b"\0" + (100).to_bytes(4, "big")) + message("S"))
+            rows = session.results()[-1].rows
+            check(rows == [("1",), ("2",), ("3",)], f"the portal returns {rows}")
+
+
 def schema_changes(run, cluster):
     with cluster.session(1, 60) as session, cluster.session(1, 60) as rival:
         session.query("""CREATE TABLE altered (); CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS
@@ -103,6 +120,7 @@ def test(run):
     cluster.up()
     victims(run, cluster)
     large_results(cluster)
+    running_portals(cluster)
     schema_changes(run, cluster)
     cluster.down()
 

@@ -70,8 +70,10 @@ StatusOr<int64_t> SessionSequences::Next(Oid sequence) {
 
 StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   RETURN_IF_ERROR(CheckWritable("nextval", sequence));
-  if (!again_.empty()) RETURN_IF_ERROR(DropOvertaken(sequence));
-  std::optional<int64_t> value = TakeAgain(sequence);
+  // An uncommitted schema change may have restarted the sequence, and a rerun would restart it again.
+  const bool is_repeatable = !transaction_.catalog || !transaction_.catalog->has_changes();
+  if (is_repeatable && !again_.empty()) RETURN_IF_ERROR(DropOvertaken(sequence));
+  std::optional<int64_t> value = is_repeatable ? TakeAgain(sequence) : std::nullopt;
   if (!value) value = state_.replay.Redraw(sequence);
   if (!value) {
     const StatusOr<int64_t> next = Draw(sequence);
@@ -81,7 +83,7 @@ StatusOr<int64_t> SessionSequences::NextOfIdentity(Oid sequence) {
   }
   if (const auto found = expected_.find(sequence); found != expected_.end() && found->second.calls > 0)
     --found->second.calls;
-  if (given_.size() < kGivenMax) given_.push_back({sequence, *value});
+  if (is_repeatable && given_.size() < kGivenMax) given_.push_back({sequence, *value});
   SetCurrent(sequence, *value);
   last_ = sequence;
   return *value;

@@ -27,7 +27,7 @@ struct SessionSavepoint {
   uint32_t kv = 0;
   size_t catalog_changes = 0;
   std::shared_ptr<const Settings::Savepoint> settings;
-  uint64_t number = 0;  // of the transaction's savepoints, from 1
+  uint64_t number = 0;  // of the session's savepoints, from 1
   bool read_only = false;
   DeferredKeys::Savepoint deferred = {};
   size_t advisory_locks = 0;
@@ -40,7 +40,7 @@ struct OpenLargeObject {
   Oid object = 0;  // 0: the descriptor is free
   bool writes = false;
   int64_t position = 0;
-  uint64_t savepoint_count = 0;  // of the transaction, when it was opened
+  uint64_t savepoint_count = 0;  // when it was opened
 };
 
 class SessionTransaction {
@@ -77,7 +77,6 @@ class SessionTransaction {
     start_time = now;
     ReadPresent();
     statements_run = leading_locks = 0;
-    savepoint_count = 0;
   }
   // BEGIN within several statements makes a block of them.
   void BecomeBlock() { state_ = State::kBlock; }
@@ -131,6 +130,7 @@ class SessionTransaction {
   uint64_t statements_run = 0;
   // The LOCK TABLE statements that precede all others. As in PostgreSQL, they do not fix the snapshot.
   uint64_t leading_locks = 0;
+  // Of the whole session, because a portal may be bound before its transaction begins.
   uint64_t savepoint_count = 0;
   uint64_t serial = 0;                                                     // increases whenever a transaction ends
   std::vector<std::shared_ptr<const FunctionCatalog>> replaced_functions;  // which its plans may still use

@@ -174,7 +174,7 @@ Status UtilityRunner::RunPrepare(const ParsedPrepare& node) {
   std::string text(node.statement->text());
   ASSIGN_OR_RETURN(CompiledStatementPtr inner, compiler_.CompileParsed(node.statement, "PREPARE " + text, declared));
   ASSIGN_OR_RETURN(auto charge, state_.retained.Hold(inner->heap_bytes + node.statement->source->size()));
-  portal_set_.NoteStatementsChanged();
+  portal_set_.BeforeChange(node.name);
   portal_set_.statements().emplace(node.name, Prepared{.compiled = std::move(inner),
                                                        .text = *node.statement->source,
                                                        .created = state_.eval.statement_time,

@@ -101,7 +101,7 @@ Status CursorRunner::OpenPortal(Portal& portal) {
   RETURN_IF_ERROR(transaction_.CheckWritable(plan));
   kv::Txn& txn = transaction_.OpenTxn();
   ++transaction_.statements_run;
-  if (!plan.direct) RETURN_IF_ERROR(transaction_.MakeCertain());
+  if (!plan.direct || portal.compiled->routines.runs_routines()) RETURN_IF_ERROR(transaction_.MakeCertain());
   auto view = txn.OpenView(state_.context);
   if (!view.ok()) return ToSqlError(view.status());
   portal.view = std::move(*view);
@@ -188,7 +188,7 @@ Status CursorRunner::RunFetch(const ParsedFetch& node, ResultSink& sink) {
     return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
   Portal& portal = it->second;
   if (portal.is_running) return {Code::kFailedPrecondition, "55000", "portal \"" + portal.name + "\" cannot be run"};
-  portal_set_.NoteChanged(portal);
+  portal_set_.BeforeChange(portal);
   if (!portal.is_open) RETURN_IF_ERROR(OpenPortal(portal));
   const StatusOr<uint64_t> rows = Fetch(portal, node, node.move ? nullptr : &sink);
   portal.has_failed = !rows.ok();

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/assert.h"
 #include "orrery/sql/catalog/ddl/ddl.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/parser/parsed_statement.h"
@@ -31,6 +32,27 @@ Portal PortalSet::NewPortal(std::string_view name, CompiledStatementPtr compiled
   portal.created = state_.eval.statement_time;
   portal.savepoints_before = transaction_.savepoint_count;
   return portal;
+}
+
+void PortalSet::BeforeChange(const Portal& portal) {
+  for (Mark* mark = mark_; mark != nullptr && portal.serial <= mark->last_; mark = mark->outer_)
+    mark->may_restore_ = false;
+}
+
+void PortalSet::BeforeChange(const std::string& statement) {
+  const auto found = statements_.find(statement);
+  for (Mark* mark = mark_; mark != nullptr; mark = mark->outer_) {
+    const auto [former, is_first] = mark->former_.try_emplace(statement);
+    if (is_first && found != statements_.end()) former->second = found->second;
+  }
+}
+
+void PortalSet::Mark::Restore() {
+  std::erase_if(set_.portals_, [this](const auto& at) { return at.second.serial > last_; });
+  for (const auto& [name, prepared] : former_) {
+    if (prepared) set_.statements_.insert_or_assign(name, *prepared);
+    else set_.statements_.erase(name);
+  }
 }
 
 const CompiledStatement* PortalSet::RowsOf(const ParsedNode& node) const {
@@ -132,7 +154,7 @@ Status PortalSet::RunClose(const ParsedClose& node) {
   if (node.cursor.empty()) {
     std::erase_if(portals_, [this](const auto& at) {
       if (at.first.empty() || at.second.is_running) return false;
-      NoteChanged(at.second);
+      BeforeChange(at.second);
       return true;
     });
     return OkStatus();
@@ -141,17 +163,18 @@ Status PortalSet::RunClose(const ParsedClose& node) {
   if (at == portals_.end()) return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
   if (at->second.is_running)
     return {Code::kFailedPrecondition, "24000", "cannot drop active portal \"" + node.cursor + "\""};
-  NoteChanged(at->second);
+  BeforeChange(at->second);
   portals_.erase(at);
   return OkStatus();
 }
 
 Status PortalSet::RunDeallocate(const ParsedDeallocate& node) {
-  NoteStatementsChanged();
   if (node.name.empty()) {
+    for (const auto& [name, prepared] : statements_) BeforeChange(name);
     statements_.clear();
     return OkStatus();
   }
+  BeforeChange(node.name);
   if (statements_.erase(node.name) > 0) return OkStatus();
   return {Code::kNotFound, "26000", "prepared statement \"" + node.name + "\" does not exist"};
 }
@@ -167,8 +190,11 @@ void PortalSet::EndPortals(bool committed) {
 }
 
 void PortalSet::ClosePortalsSince(const SessionSavepoint& savepoint) {
-  std::erase_if(portals_,
-                [&](const auto& at) { return !at.second.outlives && at.second.savepoints_before >= savepoint.number; });
+  std::erase_if(portals_, [&](const auto& at) {
+    const bool is_closed = !at.second.outlives && at.second.savepoints_before >= savepoint.number;
+    ORRERY_ASSERT(!is_closed || !at.second.is_running, "a running portal is older than the savepoints of its routines");
+    return is_closed;
+  });
 }
 
 void PortalSet::FailPortals(uint64_t savepoint_number) {

@@ -3,11 +3,11 @@
 // thread-safe.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,24 +36,29 @@ class PortalSet {
 
   bool has_named_portals() const { return portals_.size() > portals_.count(""); }
 
-  // Tells whether closing the portals that were opened since would restore the state at its creation. Marks nest.
+  // Can restore the portals and prepared statements of its creation, unless one of those portals has changed. Marks
+  // nest.
   class Mark {
    public:
-    explicit Mark(PortalSet& set)
-        : set_(set), first_(set.last_serial_ + 1), outer_(std::exchange(set.oldest_changed_, kNone)) {}
-    ~Mark() { set_.oldest_changed_ = std::min(set_.oldest_changed_, outer_); }
+    explicit Mark(PortalSet& set) : set_(set), outer_(std::exchange(set.mark_, this)), last_(set.last_serial_) {}
+    ~Mark() { set_.mark_ = outer_; }
     Mark(const Mark&) = delete;
     Mark& operator=(const Mark&) = delete;
-    bool IsUndoable() const { return set_.oldest_changed_ >= first_; }
+    bool may_restore() const { return may_restore_; }
+    void Restore();
 
    private:
+    friend class PortalSet;
     PortalSet& set_;
-    const uint64_t first_;
-    const uint64_t outer_;
+    Mark* const outer_;
+    const uint64_t last_;  // the serial number of the newest portal
+    bool may_restore_ = true;
+    std::map<std::string, std::optional<Prepared>, std::less<>> former_;
   };
-  // The portal is moved or closed.
-  void NoteChanged(const Portal& portal) { oldest_changed_ = std::min(oldest_changed_, portal.serial); }
-  void NoteStatementsChanged() { oldest_changed_ = 0; }
+  // The portal is about to be moved or closed.
+  void BeforeChange(const Portal& portal);
+  // The statement of that name is about to be prepared or removed.
+  void BeforeChange(const std::string& statement);
 
   // A portal of the current transaction and savepoint. The caller adds it to the set.
   Portal NewPortal(std::string_view name, CompiledStatementPtr compiled);
@@ -79,8 +84,6 @@ class PortalSet {
   void LeaveFailedPortal(std::shared_ptr<const ParsedStatement> parsed, const CompiledStatement* started);
 
  private:
-  static constexpr uint64_t kNone = UINT64_MAX;
-
   std::vector<DescriptorId> TablesInUse() const;
 
   SessionState& state_;
@@ -89,7 +92,7 @@ class PortalSet {
   StringMap<Prepared> statements_;
   std::map<std::string, Portal, std::less<>> portals_;
   uint64_t last_serial_ = 0;
-  uint64_t oldest_changed_ = kNone;  // the serial number, since the innermost Mark
+  Mark* mark_ = nullptr;  // the innermost
 };
 
 }  // namespace orrery::sql

@@ -200,7 +200,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
   if (!query.is_volatile && parts_.state.hooks != nullptr)
     limits.own_writes_up_to = parts_.state.hooks->own_writes_up_to();
   kv::Txn& txn = transaction.OpenTxn();
-  const bool may_retry = query.is_volatile && !compiled.routines.runs_routines() && !transaction.key_moves &&
+  const bool may_retry = query.is_volatile && !compiled.routines.runs_routines() &&
                          transaction.isolation == kv::IsolationLevel::kReadCommitted;
   const uint32_t savepoint = may_retry ? txn.CreateSavepoint(kv::SavepointUse::kStatement) : 0;
   const uint64_t routines_run = parts_.state.routines_run;

@@ -16,7 +16,8 @@ StatementAttempt::StatementAttempt(TransactionController& controller)
       notifications_(controller.notifications_.savepoint()),
       key_moves_(controller.transaction_.key_moves ? controller.transaction_.key_moves->position() : 0),
       large_objects_(controller.transaction_.large_objects),
-      first_portal_(++controller.transaction_.savepoint_count),
+      read_only_(controller.transaction_.read_only),
+      notes_(controller.state_.frames.top().notes().size()),
       portals_(controller.portal_set_),
       locks_(controller.locks_),
       sequences_(controller.sequences_),
@@ -25,15 +26,16 @@ StatementAttempt::StatementAttempt(TransactionController& controller)
 void StatementAttempt::Undo(const Status& cause) {
   ORRERY_ASSERT(MayUndo(), "T24: a statement runs again only from the state in which it began");
   CurrentTransaction& transaction = controller_.transaction_;
-  SessionSavepoint start;
-  start.number = first_portal_;
-  controller_.portal_set_.ClosePortalsSince(start);  // that routines have opened
+  portals_.Restore();
   if (transaction.catalog && transaction.catalog->has_changes()) controller_.roles_.ForgetOwn();
   if (transaction.catalog) transaction.catalog->RollBackChanges(catalog_changes_);
   transaction.deferred.RollBackTo(deferred_);
   if (transaction.key_moves) transaction.key_moves->RollBackTo(key_moves_);
   controller_.notifications_.RollBackTo(notifications_);
   transaction.large_objects = large_objects_;
+  transaction.read_only = read_only_;
+  auto& notes = controller_.state_.frames.top().notes();
+  while (notes.size() > notes_) notes.pop_back();
   settings_.Undo();
   controller_.state_.AdoptFormat();
   controller_.locks_.OnRerun(cause);

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <vector>
 
 #include "orrery/base/status.h"
@@ -22,9 +21,8 @@ class StatementAttempt {
  public:
   explicit StatementAttempt(TransactionController& controller);
 
-  // False once the run has done what cannot be undone: moved or closed an older cursor, or changed the prepared
-  // statements.
-  bool MayUndo() const { return portals_.IsUndoable(); }
+  // False once the run has moved or closed an older cursor.
+  bool MayUndo() const { return portals_.may_restore(); }
   // `cause` is the error of the run, if it had one. Precondition: MayUndo().
   void Undo(const Status& cause);
 
@@ -35,8 +33,9 @@ class StatementAttempt {
   const SessionNotifications::Savepoint notifications_;
   const size_t key_moves_;
   const std::vector<OpenLargeObject> large_objects_;
-  const uint64_t first_portal_;
-  const PortalSet::Mark portals_;
+  const bool read_only_;
+  const size_t notes_;
+  PortalSet::Mark portals_;
   const SessionLocks::Statement locks_;
   SessionSequences::Mark sequences_;
   Settings::Attempt settings_;

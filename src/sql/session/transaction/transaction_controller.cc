@@ -192,6 +192,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   if (by_statement) txn.BeginStatement();
   else if (lacks_snapshot) txn.RenewSnapshot();
   else if (!whole) RETURN_IF_ERROR(transaction_.MakeCertain());
+  // T42: a routine may move an open cursor, and the statement could then not restart.
+  if (portal_set_.has_named_portals()) RETURN_IF_ERROR(transaction_.MakeCertain());
   const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
   const SessionSequences::Statement numbers(sequences_);
   StatementAttempt start(*this);
@@ -229,6 +231,8 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
       if (lacks_snapshot) txn.RenewSnapshot();
       else if (!txn.RestartStatement(state_.context, status).ok()) return status;
     }
+    // Each statement of a routine has an uncertainty interval of its own, so restarts alone need not converge.
+    if (attempt > 0 && retry->reason == kv::RetryReason::kUncertainty) RETURN_IF_ERROR(transaction_.MakeCertain());
   }
 }
 
