@@ -101,7 +101,7 @@ Status CursorRunner::OpenPortal(Portal& portal) {
   RETURN_IF_ERROR(transaction_.CheckWritable(plan));
   kv::Txn& txn = transaction_.OpenTxn();
   ++transaction_.statements_run;
-  if (!plan.direct || portal.compiled->routines.runs_routines()) RETURN_IF_ERROR(transaction_.MakeCertain());
+  if (!plan.direct) RETURN_IF_ERROR(transaction_.MakeCertain());
   auto view = txn.OpenView(state_.context);
   if (!view.ok()) return ToSqlError(view.status());
   portal.view = std::move(*view);

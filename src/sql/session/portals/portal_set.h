@@ -35,6 +35,8 @@ class PortalSet {
   std::map<std::string, Portal, std::less<>>& portals() { return portals_; }
 
   bool has_named_portals() const { return portals_.size() > portals_.count(""); }
+  // Whether a Mark exists, as it does while a statement runs that may be repeated.
+  bool is_marked() const { return mark_ != nullptr; }
 
   // Can restore the portals and prepared statements of its creation, unless one of those portals has changed. Marks
   // nest.

@@ -72,6 +72,10 @@ Status WithContext(const Status& error, const std::string& line) {
 
 Status RoutineSql::Enter() {
   parts_.transaction.OpenTxn().ExpectManyWrites();
+  // T42: the caller cannot restart, or could not once the routine has moved a cursor.
+  if (parts_.transaction.isolation == kv::IsolationLevel::kReadCommitted &&
+      (!parts_.portals.is_marked() || parts_.portals.has_named_portals()))
+    RETURN_IF_ERROR(parts_.transaction.MakeCertain());
   const auto statement = std::tuple(parts_.transaction.serial, parts_.transaction.statements_run,
                                     parts_.transaction.catalog ? parts_.transaction.catalog->change_count() : 0,
                                     parts_.state.eval.statement_time);

@@ -279,8 +279,10 @@ Status StatementDispatcher::RunAttempt(const CompiledStatement& compiled, std::s
   if ((plan.direct && !compiled.routines.runs_routines()) || state_.frames.top().depth() > 0 ||
       !transaction_.MayBecomeCertain())
     return run();
+  // A routine may move a cursor, and the statement could then not restart.
+  const bool may_use_cursor = compiled.routines.runs_routines() && portal_set_.has_named_portals();
   // With parameters, the estimates are for no particular values.
-  if (&compiled == last_large_ || (parameters.empty() && !plan.direct && IsCostlyToRestart(plan)) ||
+  if (may_use_cursor || &compiled == last_large_ || (parameters.empty() && !plan.direct && IsCostlyToRestart(plan)) ||
       (!plan.direct && MayWaitInFullScan(*plan.root, false)) || !sink.BeginHold()) {
     RETURN_IF_ERROR(transaction_.MakeCertain());
     return run();

@@ -192,8 +192,6 @@ Status TransactionController::WithRetries(Commit commit, ResultSink* sink,
   if (by_statement) txn.BeginStatement();
   else if (lacks_snapshot) txn.RenewSnapshot();
   else if (!whole) RETURN_IF_ERROR(transaction_.MakeCertain());
-  // T42: a routine may move an open cursor, and the statement could then not restart.
-  if (portal_set_.has_named_portals()) RETURN_IF_ERROR(transaction_.MakeCertain());
   const uint32_t savepoint = whole ? 0 : txn.CreateSavepoint(kv::SavepointUse::kStatement);
   const SessionSequences::Statement numbers(sequences_);
   StatementAttempt start(*this);
