@@ -103,6 +103,36 @@ def running_portals(cluster):
             check(rows == [("1",), ("2",), ("3",)], f"the portal returns {rows}")
 
 
+def portals_that_are_no_queries(cluster):
+    """FETCH does not start them, and a statement that executes itself ends with an error."""
+    with cluster.session(1, 60) as session:
+        session.query("CREATE TABLE fetched (id int PRIMARY KEY)")
+        for statement in ("", "SHOW work_mem", "SET work_mem = 100", "EXPLAIN SELECT 1", "CREATE TABLE other ()",
+                          "INSERT INTO fetched SELECT generate_series(1, 3000) RETURNING id",
+                          "WITH d AS (DELETE FROM fetched RETURNING id) TABLE d"):
+            session.query("BEGIN")
+            session.send(message("P", b"\0" + statement.encode() + bytes(3)) + message("B", b"p" + bytes(8)) +
+                         message("S"))
+            session.results()
+            result = outcome(session, "FETCH 1 p")
+            check(result == "0A000", f"FETCH from the portal of '{statement}' gives {result}")
+            session.query("ROLLBACK")
+        session.send(message("P", b"s\0EXECUTE s" + bytes(3)) + message("S"))
+        session.results()
+        result = outcome(session, "EXECUTE s")
+        check(result == "54001", f"a statement that executes itself gives {result}")
+
+
+def cursors_keep_their_snapshot(cluster):
+    with cluster.session(1, 60) as writer:
+        writer.query("CREATE TABLE kept (id int PRIMARY KEY, v int); INSERT INTO kept VALUES (1, 0)")
+        for node in cluster.nodes:
+            with cluster.session(node, 60) as session:
+                session.query("BEGIN; DECLARE k CURSOR FOR SELECT v FROM kept WHERE id = 1")
+                before = writer.value("UPDATE kept SET v = v + 1 WHERE id = 1 RETURNING v - 1")
+                check(session.value("FETCH k") == before, f"a cursor on node {node} sees a later update")
+
+
 def schema_changes(run, cluster):
     with cluster.session(1, 60) as session, cluster.session(1, 60) as rival:
         session.query("""CREATE TABLE altered (); CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS
@@ -122,6 +152,8 @@ def test(run):
     victims(run, cluster)
     large_results(cluster)
     running_portals(cluster)
+    portals_that_are_no_queries(cluster)
+    cursors_keep_their_snapshot(cluster)
     schema_changes(run, cluster)
     cluster.down()
 

@@ -114,6 +114,11 @@ void SessionSequences::OnRerun() {
   given_.clear();
 }
 
+void SessionSequences::ForgetDrawn() {
+  Forget();
+  state_.replay.drawn.clear();
+}
+
 // A repeated statement reads a later snapshot, in which it must not find values that follow its own.
 Status SessionSequences::DropOvertaken(Oid sequence) {
   const auto is_of_it = [sequence](const GivenNumber& number) { return number.sequence == sequence; };

@@ -55,6 +55,8 @@ class SessionSequences final : public SequenceSource {
     SessionSequences& sequences_;
   };
   void OnRerun();
+  // Before a schema change, which may restart a sequence: the numbers of earlier runs are not handed out again.
+  void ForgetDrawn();
 
   // Can restore what currval() and lastval() returned at its creation. Marks nest.
   class Mark {

@@ -97,11 +97,17 @@ RunningPortal::RunningPortal(SessionState& state, StatementRunner& runner, Compi
       execution(runner.PlanFor(*compiled, parameters), env) {}
 
 Status CursorRunner::OpenPortal(Portal& portal) {
+  if (!RunsInPieces(*portal.compiled)) {  // only an Execute message runs such a statement, as a whole
+    return UnsupportedError("FETCH or MOVE in a portal that is not a plain query and has not been executed")
+        .WithHint("Send an Execute message for the portal first.");
+  }
   const PhysicalPlan& plan = PlanOf(*portal.compiled->plan);
   RETURN_IF_ERROR(transaction_.CheckWritable(plan));
   kv::Txn& txn = transaction_.OpenTxn();
   ++transaction_.statements_run;
-  if (!plan.direct) RETURN_IF_ERROR(transaction_.MakeCertain());
+  // T42. Only a read by key that runs at once, and without routines, can still move its snapshot.
+  if (portal.cursor || !plan.direct || portal.compiled->routines.runs_routines())
+    RETURN_IF_ERROR(transaction_.MakeCertain());
   auto view = txn.OpenView(state_.context);
   if (!view.ok()) return ToSqlError(view.status());
   portal.view = std::move(*view);

@@ -146,7 +146,7 @@ class RoutineRunner final : public RoutineHost {
     const bool may_commit = !transaction.in_block() && !state_.IsAmongOthers();
     RETURN_IF_ERROR(
         parts_.controller.WithRetries(alone ? Commit::kWithStatement : Commit::kLater, &sink, [&](kv::Txn&) {
-          if (compiled->command == "DO")
+          if (compiled->command == "DO" || parts_.portals.has_named_portals())
             RETURN_IF_ERROR(transaction.MakeCertain());  // T42: it may be costly to restart
           const bool holds = state_.frames.top().depth() == 0 && transaction.MayBecomeCertain() && sink.BeginHold();
           const Status ran = RunCallOrDo(query, may_commit, [&](std::span<const Datum> row) { return sink.Row(row); });

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/client/database.h"
@@ -195,6 +196,7 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
   const bool is_schema_change =
       compiled->parsed && (IsSchemaChange(compiled->parsed->node) || ExplainedChange(compiled->parsed->node));
   if (is_schema_change || !IsReplayable(compiled->parsed->node)) RETURN_IF_ERROR(state_.replay.NoteEffect());
+  if (is_schema_change) sequences_.ForgetDrawn();
   if (!is_schema_change && std::holds_alternative<RoutineStatementPtr>(compiled->parsed->node)) {
     RETURN_IF_ERROR(state_.routines->RunStatement(compiled, parameters, commit, sink));
     return Progress::kDone;
@@ -405,6 +407,7 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
 
 StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit,
                                                    ResultSink& sink) {
+  RETURN_IF_ERROR(CheckStackDepth());  // a statement of the protocol can execute itself
   ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node));
   RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
   state_.recorder.Substitute(call.compiled());
