@@ -80,10 +80,18 @@ class BalancerImpl final : public Balancer {
     size_t movers = 0;
   };
 
-  NodeId FindLeader(const std::vector<NodeState>& nodes) const {
-    const auto first = std::ranges::find_if(nodes, [&](const NodeState& node) {
-      return mover_.IsReachable(node) && node.load.draining == 0 && node.descriptor.role != NodeRole::kSql;
+  bool IsInService(const NodeState& node) const {
+    return mover_.IsReachable(node) && node.load.draining == 0 && node.descriptor.role != NodeRole::kSql;
+  }
+
+  bool IsInService(NodeId id) const {
+    return std::ranges::any_of(deps_.membership.Nodes(), [&](const NodeState& node) {
+      return node.descriptor.node == id && !node.retired && IsInService(node);
     });
+  }
+
+  NodeId FindLeader(const std::vector<NodeState>& nodes) const {
+    const auto first = std::ranges::find_if(nodes, [&](const NodeState& node) { return IsInService(node); });
     return first == nodes.end() ? NodeId() : first->descriptor.node;
   }
 
@@ -283,6 +291,9 @@ class BalancerImpl final : public Balancer {
     }
     for (const NodeId node : to) {
       if (Allocation(state).Accepts(node)) continue;
+      // One lost call is no reason to refuse the move, so this error is retried.
+      if (!state.nodes.contains(node) && IsInService(node))
+        return AbortedError("node " + ToString(node) + " did not respond");
       return FailedPreconditionError("node " + ToString(node) + " cannot take ranges")
           .WithHint("It must be a live storage node, run this release, have disk space, and not be leaving.");
     }
