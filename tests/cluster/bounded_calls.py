@@ -64,6 +64,10 @@ class Bench:
         check("VmHWM:" in status, "the node has ended")
         return int(status.split("VmHWM:")[1].split()[0]) >> 10
 
+    def note_fault(self, fault: str) -> None:
+        self.faults.append(fault)
+        self.run.say(fault)
+
     def wants(self, name: str) -> bool:
         return bool(re.search(self.run.options.only, name))
 
@@ -78,8 +82,7 @@ class Bench:
                 break
             if is_ready:
                 return True
-        self.faults.append(f"{name}: {seconds:.1f} CPU seconds, {mib} MiB")
-        self.run.say(self.faults[-1])
+        self.note_fault(f"{name}: {seconds:.1f} CPU seconds, {mib} MiB")
         self.kill()
         self.start()
         self.connect()
@@ -96,8 +99,7 @@ class Bench:
             state = error.sqlstate
         if state == "XX000" and self.node.log().count("internal error") > self.outcomes["assertion"]:
             state = "assertion"
-            self.faults.append(f"{name}: an assertion has failed")
-            self.run.say(self.faults[-1])
+            self.note_fault(f"{name}: an assertion has failed")
             self.connect()
         self.outcomes[state] += 1
         return state
@@ -211,6 +213,30 @@ def retained_plans(bench: Bench) -> None:
     bench.connect()
 
 
+def batched_writes(bench: Bench) -> None:
+    for name, text in extreme_values.BATCHED_WRITES.items():
+        if bench.wants(f"statement batched {name}"):
+            state = bench.statement(f"batched {name}", extreme_values.EARLY_DUPLICATE + text, "0")
+            if state not in ("23505", "exceeded"):
+                bench.note_fault(f"batched {name} ends with {state}")
+
+
+def batched_copies(bench: Bench) -> None:
+    rows = "".join(f"{i}\t{i}\n" for i in range(1, 1001)).encode()
+    for name, change in extreme_values.GROWING_COPIES.items():
+        if not bench.wants(f"batched COPY with {name}"):
+            continue
+        bench.session.query("SET statement_timeout = 0;" + extreme_values.EARLY_DUPLICATE + change)
+        state = "00000"
+        try:
+            bench.session.copy_in("COPY keyed (a, c) FROM STDIN", [rows])
+        except ServerError as error:
+            state = error.sqlstate
+        bench.session.query("DROP TABLE keyed")
+        check(state == "23505", f"COPY with {name} ends with {state}")
+        check(bench.peak_mib() <= RESIDENT_MIB_MAX, f"COPY with {name} takes {bench.peak_mib()} MiB")
+
+
 def api_results(bench: Bench) -> None:
     for text in extreme_values.WIDE_ROW, extreme_values.QUOTED_ROW:
         status, output = bench.node.dbctl("sql", text, "--user", "team")
@@ -239,7 +265,7 @@ def test(run: Run) -> None:
     bench = Bench(run)
     bench.faults += faults
     run.on_failure.append(lambda: print("the last call was", getattr(bench, "last", None)))
-    for part in statements, api_results, retained, retained_plans, functions, redis:
+    for part in batched_writes, batched_copies, statements, api_results, retained, retained_plans, functions, redis:
         part(bench)
         run.say(f"after {part.__name__}: {bench.cpu_seconds():.0f} CPU seconds, at most {bench.peak_mib()} MiB")
     check(not bench.faults, f"{len(bench.faults)} calls exceed the bounds")

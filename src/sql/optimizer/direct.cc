@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/catalog/inverted_index.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "sql/optimizer/keys.h"
 #include "sql/optimizer/rewrite/normalize.h"
@@ -250,6 +251,8 @@ StatusOr<PhysicalNodePtr> TryPointInsert(Builder& builder, const BoundInsert& in
     return PhysicalNodePtr();
   const auto rows = PlainRows(*insert.input);
   if (!rows || AnySubquery(insert.returning) || AnySubquery(insert.rules)) return PhysicalNodePtr();
+  // The direct path has one batch for all rows, and each row can have thousands of entries in an inverted index.
+  if (rows->size() > 1 && std::ranges::any_of(insert.table->descriptor.indexes, IsInverted)) return PhysicalNodePtr();
   if (insert.on_conflict) {
     if (std::ranges::any_of(insert.table->descriptor.indexes, &IndexDescriptor::is_exclusion)) return PhysicalNodePtr();
     if (insert.on_conflict->where && HasSubquery(*insert.on_conflict->where)) return PhysicalNodePtr();

@@ -166,6 +166,25 @@ LINGERING_STATEMENTS = {
         "CREATE TEMP TABLE keyed AS SELECT generate_series(1, 5000) AS a; "
         "ALTER TABLE keyed ADD b text DEFAULT repeat('a', 1000000); CREATE INDEX ON keyed (a) INCLUDE (b); "
         "DROP TABLE keyed")}
+# The rows of one input batch have ten million index entries, too many for the node's memory. Only the write of the
+# first row shows its duplicate key, so a statement reports 23505 if it sends writes before it has collected them all.
+EARLY_DUPLICATE = ("CREATE TEMP TABLE keyed (a int PRIMARY KEY, c int UNIQUE DEFAULT 1, b int[] DEFAULT '{" +
+                   ",".join(map(str, range(10000))) + "}'); " + GIN + "; INSERT INTO keyed VALUES (0, 1, '{}');")
+EMPTY_ROWS = "INSERT INTO keyed SELECT generate_series(1, 1000), NULL, '{}';"
+SELECTED_ROWS = "INSERT INTO keyed SELECT i, i FROM generate_series(1, 1000) i"
+LISTED_ROWS = "INSERT INTO keyed VALUES " + ", ".join(f"({i}, {i})" for i in range(1, 1001))
+MERGE = "MERGE INTO keyed USING generate_series(1, 1000) i ON a = i WHEN "
+BATCHED_WRITES = {
+    "INSERT": SELECTED_ROWS,
+    "VALUES": LISTED_ROWS,
+    "VALUES with DO NOTHING": LISTED_ROWS + " ON CONFLICT (a) DO NOTHING",
+    "DO NOTHING": SELECTED_ROWS + " ON CONFLICT (a) DO NOTHING",
+    "DO UPDATE": EMPTY_ROWS + SELECTED_ROWS + " ON CONFLICT (a) DO UPDATE SET b = excluded.b, c = excluded.c",
+    "UPDATE": EMPTY_ROWS + "UPDATE keyed SET b = DEFAULT, c = a WHERE a > 0",
+    "MERGE that inserts": MERGE + "NOT MATCHED THEN INSERT VALUES (i, i)",
+    "MERGE that updates": EMPTY_ROWS + MERGE + "MATCHED THEN UPDATE SET b = DEFAULT, c = i"}
+GROWING_COPIES = {"inverted entries": "",
+                  "a long default": "ALTER TABLE keyed DROP b, ADD d text DEFAULT repeat('a', 1000000)"}
 # These need little memory, so a check that overestimates must not refuse them.
 ACCEPTED_STATEMENTS = {
     "a large row outside a partial index": (

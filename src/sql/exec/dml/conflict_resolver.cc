@@ -211,7 +211,8 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch&
 }
 
 Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
-                                 const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+                                 const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected,
+                                 const AfterRow& after_row) {
   unwritten_.clear();
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
   size_t next = 0;
@@ -229,6 +230,7 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
       RETURN_IF_ERROR(updated);
     }
     Note(batch, before);
+    if (after_row) RETURN_IF_ERROR(after_row());
   }
   return OkStatus();
 }

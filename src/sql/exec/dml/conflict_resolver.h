@@ -20,10 +20,11 @@ class ConflictResolver {
 
   // Adds the writes for `rows` (full, completed) to `batch`. `affected` gets each row as stored, in order, with its
   // xmax as one more column: 0 if it is new. Rows that were skipped are absent. `send` runs a KV batch in the
-  // transaction.
+  // transaction. `after_row`, unless it is empty, is called after each row and may send `batch`.
   using Send = std::function<Status(kv::Batch&)>;
+  using AfterRow = std::function<Status()>;
   Status Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send,
-                 kv::Batch& batch, std::vector<std::vector<Datum>>& affected);
+                 kv::Batch& batch, std::vector<std::vector<Datum>>& affected, const AfterRow& after_row = {});
   // Replicates the locks of the rows that the last Resolve did not update because of the WHERE clause: no write will
   // check that they are still held (T33).
   Status KeepUnwrittenLocks(const Send& send) const;

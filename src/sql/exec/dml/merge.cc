@@ -75,7 +75,6 @@ class MergeOperator final : public RowOperator {
       status = MergeBatch(state);
       if (!status.ok()) return FirstFault(state, std::move(status));
       RETURN_IF_ERROR(skipped_.KeepLocks(state, *node_.table));
-      if (writes_.full(state.env)) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
     }
   }
 
@@ -151,6 +150,8 @@ class MergeOperator final : public RowOperator {
         RETURN_IF_ERROR(LookAgain(state, found, next));
       }
       if (next.action != nullptr) RETURN_IF_ERROR(Take(state, *next.action, next.key, in_.row(next.row)));
+      writes_.Count();
+      if (writes_.full(state.env)) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
     }
     return fault;
   }
@@ -221,7 +222,6 @@ class MergeOperator final : public RowOperator {
         RETURN_IF_ERROR(state.changed_rows->Add(state.env.memory, key));
         break;
     }
-    writes_.Count();
     return Return(state, action, std::move(after), row);
   }
 

@@ -1,5 +1,6 @@
 // INSERT, UPDATE and DELETE: rows from the input become batches of KV writes; RETURNING's rows go on up.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "orrery/sql/exec/foreign_keys.h"
@@ -14,6 +15,7 @@
 #include "sql/exec/dml/left_locks.h"
 #include "sql/exec/dml/pending_writes.h"
 #include "sql/exec/dml/skipped_rows.h"
+#include "sql/exec/key_space.h"
 
 namespace orrery::sql {
 namespace {
@@ -150,9 +152,17 @@ class ModifyOperator : public RowOperator {
 
  protected:
   virtual Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) = 0;
+  virtual size_t BatchRowsMax(const ExecState&) const { return RowBatch::kRowsMax; }
   Status SendWrites(ExecState& state) {
     if (holds_writes_) return writes_.Hold(state);
     return streams_rows() || changed_ ? writes_.Flush(state, writer_) : writes_.FlushRows(state, writer_);
+  }
+
+  // Follows each row's writes. One row can have thousands of index entries, so those of a whole input batch may not fit
+  // in memory or in a command.
+  Status FinishRow(ExecState& state) {
+    writes_.Count();
+    return writes_.full(state.env) ? SendWrites(state) : OkStatus();
   }
 
   // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
@@ -223,10 +233,9 @@ class ModifyOperator : public RowOperator {
   Status NextRows(ExecState& state, RowBatch& out) {
     out.Reset(returning_.size());
     while (!has_ended_) {
-      in_.set_rows_wanted(
-          SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed));
-      if (node_.kind == PhysicalKind::kInsert && state.env.hooks != nullptr && state.env.hooks->calls_volatile())
-        in_.set_rows_wanted(1);
+      const size_t rows_max =
+          SeededLimit(state.env.workspace, SeededChoice::kChangedRows, RowBatch::kRowsMax, state.rows_changed);
+      in_.set_rows_wanted(std::min(rows_max, BatchRowsMax(state)));
       Status status = input_.Next(state, in_);
       if (!status.ok()) return FirstFault(state, std::move(status));
       RETURN_IF_ERROR(Checkpoint(*state.context));
@@ -278,6 +287,14 @@ class InsertOperator final : public ModifyOperator {
   }
 
  protected:
+  // Without `on_loaded`, loaded rows stay in memory at least until the batch ends. Defaults and index entries can make
+  // them much larger than the input, so the first row goes alone to show their size.
+  size_t BatchRowsMax(const ExecState& state) const override {
+    if (state.env.hooks != nullptr && state.env.hooks->calls_volatile()) return 1;
+    if (state.env.loaded_rows == nullptr || state.env.on_loaded) return RowBatch::kRowsMax;
+    return loaded_row_bytes_ == 0 ? 1 : std::max<size_t>(kLoadedBytesMax / loaded_row_bytes_, 1);
+  }
+
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
     if (clause_ && state.expr.hooks != nullptr &&
         (state.expr.hooks->calls_volatile() || writer_.family() != nullptr ||
@@ -296,21 +313,31 @@ class InsertOperator final : public ModifyOperator {
       RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, in.row(i)));
       RETURN_IF_ERROR(writer_.Insert(state.expr, in.row(i), writes_.batch()));
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(in.row(i))));
-      writes_.Count();
-      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));  // large rows: a command has its limit
+      RETURN_IF_ERROR(FinishRow(state));
       RETURN_IF_ERROR(Return(state, in.row(i), out));
     }
     return OkStatus();
   }
 
  private:
+  static constexpr size_t kLoadedBytesMax = size_t{4} << 20;  // of one batch
+
   Status Load(ExecState& state, RowBatch& in, kv::LoadedRows& rows) {
+    constexpr size_t kCopiesOfLoadedRows = 8;  // until they are written; measured with short index entries
+    const std::function<Status()>& on_loaded = state.env.on_loaded;
+    size_t bytes = 0;
     for (size_t i = 0; i < in.count(); ++i) {
+      // These rows are far larger than those from which BatchRowsMax has estimated their size.
+      if (!on_loaded && bytes > 4 * kLoadedBytesMax) RETURN_IF_ERROR(CheckSpaceForCopies(kCopiesOfLoadedRows * bytes));
+      const size_t bytes_before = rows.bytes();
       RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, in.row(i)));
       RETURN_IF_ERROR(writer_.Load(state.expr, in.row(i), state.env.loaded_keys, buffer_, rows));
       ++state.rows_changed;
+      bytes += rows.bytes() - bytes_before;
+      if (on_loaded && rows.bytes() >= kLoadedBytesMax) RETURN_IF_ERROR(on_loaded());
     }
-    return state.env.on_loaded ? state.env.on_loaded() : OkStatus();
+    loaded_row_bytes_ = bytes / in.count();
+    return on_loaded ? on_loaded() : OkStatus();
   }
 
   Status UpsertOneByOne(ExecState& state, RowBatch& in, RowBatch& out) {
@@ -334,7 +361,6 @@ class InsertOperator final : public ModifyOperator {
     std::vector<std::vector<Datum>> affected;
     RETURN_IF_ERROR(writer_.family() != nullptr ? ResolveInPartitions(state, rows, affected)
                                                 : Resolve(state, writer_, *clause_, rows, affected));
-    writes_.Count();
     for (const std::vector<Datum>& row : affected) {
       if (notes_changes()) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(row)));
       RETURN_IF_ERROR(Return(state, row, out));
@@ -355,7 +381,8 @@ class InsertOperator final : public ModifyOperator {
     ConflictResolver& resolver = resolvers_.try_emplace(writer.table().id(), writer, clause).first->second;
     // What other parts of the statement have written is in the way, too.
     auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer.table()); };
-    RETURN_IF_ERROR(resolver.Resolve(state.env, state.expr, rows, send, writes_.batch(), affected));
+    auto after_row = [&] { return FinishRow(state); };
+    RETURN_IF_ERROR(resolver.Resolve(state.env, state.expr, rows, send, writes_.batch(), affected, after_row));
     return resolver.KeepUnwrittenLocks(send);
   }
 
@@ -380,6 +407,7 @@ class InsertOperator final : public ModifyOperator {
   const std::optional<PhysicalOnConflict>& clause_;
   std::map<DescriptorId, ConflictResolver> resolvers_;
   TableWriter::LoadBuffer buffer_;
+  size_t loaded_row_bytes_ = 0;  // the average of the last batch, with index entries
 };
 
 class UpdateOperator final : public ModifyOperator {
@@ -392,7 +420,7 @@ class UpdateOperator final : public ModifyOperator {
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
     for (size_t i = 0; i < in.count(); ++i) {
       RETURN_IF_ERROR(UpdateRow(state, in.row(i), out));
-      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
+      RETURN_IF_ERROR(FinishRow(state));
     }
     return OkStatus();
   }
@@ -426,7 +454,6 @@ class UpdateOperator final : public ModifyOperator {
       RETURN_IF_ERROR(NoteChanged(state, key));
       RETURN_IF_ERROR(NoteChanged(state, writer_.Key(full)));
     }
-    writes_.Count();
     return Return(state, row, out);
   }
 
@@ -454,9 +481,8 @@ class DeleteOperator final : public ModifyOperator {
         if (!writes) continue;
         RETURN_IF_ERROR(writer_.Delete(state.expr, key, row, writes_.batch()));
         RETURN_IF_ERROR(NoteChanged(state, key));
-        writes_.Count();
       }
-      if (writes_.full(state.env)) RETURN_IF_ERROR(SendWrites(state));
+      RETURN_IF_ERROR(FinishRow(state));
       RETURN_IF_ERROR(Return(state, in.row(i), out));
     }
     return OkStatus();

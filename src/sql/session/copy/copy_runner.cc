@@ -280,7 +280,7 @@ Status CopyRunner::RunCopyRows(bool& more) {
     copy_in_->lines.Add(*copy_in_->parser);
     for (const Datum& value : row) heap_bytes += value.heap_bytes();
     more = copy_in_->has_filter || copy_in_->hooks || bytes - copy_in_->parser->buffered_bytes() >= kRunBytes ||
-           heap_bytes >= kBlockBytes;
+           heap_bytes >= kBlockBytes || copy_in_->rows.bytes() >= kBlockBytes;
     return true;
   };
   if (!copy_in_->hooks && !CopyTable().family) env.loaded_rows = &copy_in_->rows;
