@@ -176,6 +176,15 @@ void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
   out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
 }
 
+// Whether PREPARE accepts the statement. A Parse message accepts any, also an empty one.
+bool IsPreparable(const CompiledStatement& compiled) {
+  if (compiled.parsed == nullptr) return false;
+  const ParsedNode& node = compiled.parsed->node;
+  return std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
+         std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
+         std::holds_alternative<MergeStatementPtr>(node);
+}
+
 // Whether a binding has taken a table lock that the statement's earlier one, if any, had not. A failed binding does not
 // tell its locks, so it counts if another catalog could avoid its error, and the error is new.
 bool MayHaveWaited(const StatusOr<BoundStatement>& bound, const StatusOr<BoundStatement>* earlier) {
@@ -494,6 +503,8 @@ StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute)
   const auto it = portal_set_.statements().find(execute.name);
   if (it == portal_set_.statements().end())
     return Status(Code::kNotFound, "26000", "prepared statement \"" + execute.name + "\" does not exist");
+  if (!it->second.from_sql && !IsPreparable(*it->second.compiled))
+    return UnsupportedError("EXECUTE of a statement that PREPARE does not accept");
   RETURN_IF_ERROR(Revalidate(it->second));
   CompiledStatementPtr compiled = it->second.compiled;
   const std::vector<Type>& types = compiled->parameter_types;

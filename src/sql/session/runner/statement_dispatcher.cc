@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "orrery/base/stack_limit.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/client/database.h"
@@ -407,7 +406,6 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
 
 StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit,
                                                    ResultSink& sink) {
-  RETURN_IF_ERROR(CheckStackDepth());  // a statement of the protocol can execute itself
   ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node));
   RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
   state_.recorder.Substitute(call.compiled());
