@@ -71,6 +71,8 @@ RARE = (
     [query("BEGIN"), parse("", "SELECT id FROM t ORDER BY id"), bind("a", ""), SYNC, query("SAVEPOINT p"),
      execute("a", 1), SYNC, query("SELECT 1 / 0"), query("ROLLBACK TO p"), execute("a", 1), SYNC],
     [query("BEGIN; DECLARE a CURSOR WITH HOLD FOR SELECT closed('a')"), query("COMMIT")],
+    [query("BEGIN; PREPARE s AS SELECT 'x'::text"), parse("", "EXECUTE s"), bind("a", ""), SYNC,
+     query("DEALLOCATE s; PREPARE s AS SELECT 1, 2"), execute("a", 0), SYNC],
 )
 
 

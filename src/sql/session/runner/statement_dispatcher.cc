@@ -166,11 +166,16 @@ std::vector<std::pair<std::string, std::string>> PlannerSettings(const Settings&
   return out;
 }
 
-// Rows are encoded by the description of the FETCH, but its cursor may have been replaced since that was taken.
-Status CheckSameColumns(const CompiledStatement& fetch, const CompiledStatement* cursor) {
+// Rows are encoded by the description of the FETCH or EXECUTE, but their source may have been replaced since.
+Status CheckSameColumns(const CompiledStatement& outer, const CompiledStatement* source) {
+  if (source == nullptr) return OkStatus();
+  const bool is_fetch = std::holds_alternative<ParsedFetch>(outer.parsed->node);
+  const std::vector<ResultColumn>& columns = is_fetch ? source->result : source->declared_result();
   const auto type_of = [](const ResultColumn& column) { return column.type.oid; };
-  if (cursor == nullptr || std::ranges::equal(fetch.result, cursor->result, {}, type_of, type_of)) return OkStatus();
-  return {Code::kUnimplemented, "0A000", "a cursor must not change its result type after a FETCH from it was bound"};
+  if (std::ranges::equal(outer.result, columns, {}, type_of, type_of)) return OkStatus();
+  return {Code::kUnimplemented, "0A000",
+          is_fetch ? "a cursor must not change its result type after a FETCH from it was bound"
+                   : "a prepared statement must not change its result type after an EXECUTE of it was bound"};
 }
 
 }  // namespace
@@ -202,7 +207,7 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
   }
   if (compiled->bound == nullptr && !is_schema_change) {
     const auto* const execute = std::get_if<ParsedExecute>(&compiled->parsed->node);
-    if (execute == nullptr) RETURN_IF_ERROR(CheckSameColumns(*compiled, portal_set_.RowsOf(compiled->parsed->node)));
+    RETURN_IF_ERROR(CheckSameColumns(*compiled, portal_set_.RowsOf(compiled->parsed->node)));
     return execute ? RunExecute(*execute, formats, commit, sink)
                    : utility_.RunUtility(*compiled, parameters, commit, sink);
   }
