@@ -555,6 +555,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   statement_begun_ = state_.runtime.clock().MonoNow();
   const StatementKind kind = TraitsOf(compiled.parsed->node).kind;
   Status allowed = transaction_.CheckNotFailed(compiled.parsed->node);
+  if (allowed.ok()) allowed = cursors_.OpenOthers(portal);
   if (!allowed.ok()) return scope.Finish(allowed);
   if (state_.settings.hot().logging.is_on) statement_log_.Begin(*compiled.parsed, compiled.text, &portal);
   sink.StartRows(compiled.result, portal.formats, state_.eval.format);

@@ -73,6 +73,10 @@ RARE = (
     [query("BEGIN; DECLARE a CURSOR WITH HOLD FOR SELECT closed('a')"), query("COMMIT")],
     [query("BEGIN; PREPARE s AS SELECT 'x'::text"), parse("", "EXECUTE s"), bind("a", ""), SYNC,
      query("DEALLOCATE s; PREPARE s AS SELECT 1, 2"), execute("a", 0), SYNC],
+    [parse("", "SELECT id FROM t ORDER BY id"), bind("a", ""), parse("", "DELETE FROM t"), bind("", ""),
+     execute("", 0), execute("a", 0), SYNC],
+    [query("BEGIN"), parse("", "SELECT id FROM t ORDER BY id"), bind("", ""), parse("", "DELETE FROM t"),
+     bind("a", ""), execute("a", 0), execute("", 0), SYNC],
 )
 
 

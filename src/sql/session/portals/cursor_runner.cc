@@ -118,6 +118,14 @@ Status CursorRunner::OpenPortal(Portal& portal) {
   return OkStatus();
 }
 
+Status CursorRunner::OpenOthers(const Portal& next) {
+  if (portal_set_.portals().size() == 1 || ControlsPortals(*next.compiled)) return OkStatus();
+  for (auto& [name, portal] : portal_set_.portals()) {
+    if (&portal != &next && !portal.is_open && RunsInPieces(*portal.compiled)) RETURN_IF_ERROR(OpenPortal(portal));
+  }
+  return OkStatus();
+}
+
 StatusOr<Progress> CursorRunner::RunPortal(Portal& portal, uint64_t row_limit, ResultSink& sink) {
   if (!portal.is_open) RETURN_IF_ERROR(OpenPortal(portal));
   ASSIGN_OR_RETURN(const uint64_t rows, Advance(portal, row_limit == 0 ? kAll : row_limit, &sink));

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <limits>
 #include <string>
+#include <variant>
 
 #include "orrery/sql/optimizer/physical_plan.h"
 #include "sql/session/runner/plan_cache.h"
@@ -15,6 +16,13 @@ bool RunsInPieces(const CompiledStatement& compiled) {
   if (!compiled.is_plan() || !compiled.returns_rows() || !compiled.as_of.empty()) return false;
   const PhysicalPlan& plan = PlanOf(*compiled.plan);
   return plan.command == "SELECT" && !plan.hides_own_writes;
+}
+
+bool ControlsPortals(const CompiledStatement& compiled) {
+  if (compiled.parsed == nullptr) return false;
+  const auto* const control = std::get_if<ParsedTransaction>(&compiled.parsed->node);
+  if (control != nullptr) return control->kind != ParsedTransaction::Kind::kBegin;
+  return std::holds_alternative<ParsedDiscard>(compiled.parsed->node);
 }
 
 bool IsScrollable(const Portal& portal) {

@@ -76,6 +76,8 @@ struct Portal {
 
 // Whether the statement can be suspended between rows: a SELECT without data-modifying WITH or AS OF SYSTEM TIME.
 bool RunsInPieces(const CompiledStatement& compiled);
+// Whether the statement is DISCARD, or a transaction command other than BEGIN. These may close their own portal.
+bool ControlsPortals(const CompiledStatement& compiled);
 bool IsScrollable(const Portal& portal);
 // The text of CommandComplete.
 std::string CommandTag(const CompiledStatement& compiled, uint64_t rows);
