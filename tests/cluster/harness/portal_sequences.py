@@ -77,6 +77,10 @@ RARE = (
      execute("", 0), execute("a", 0), SYNC],
     [query("BEGIN"), parse("", "SELECT id FROM t ORDER BY id"), bind("", ""), parse("", "DELETE FROM t"),
      bind("a", ""), execute("a", 0), execute("", 0), SYNC],
+    [query("BEGIN"), parse("", "INSERT INTO t VALUES (10, 0), (11, 0) RETURNING id"), bind("a", ""), SYNC,
+     query("SAVEPOINT p"), execute("a", 1), SYNC, query("ROLLBACK TO p"), execute("a", 1), SYNC],
+    [query("BEGIN"), parse("", "INSERT INTO t VALUES (1, 0) RETURNING id"), bind("a", ""), SYNC,
+     query("SAVEPOINT p"), execute("a", 1), SYNC, query("ROLLBACK TO p"), execute("a", 1), SYNC],
 )
 
 

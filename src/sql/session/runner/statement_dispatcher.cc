@@ -226,6 +226,10 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
 StatusOr<Progress> StatementDispatcher::RunInPortions(Portal& started, uint64_t row_limit, Commit commit,
                                                       ResultSink& sink) {
   Portal portal = portal_set_.NewPortal(started.name, started.compiled);
+  portal.serial = started.serial;
+  portal.savepoints_before = started.savepoints_before;
+  portal.created = started.created;
+  started.is_open = started.has_failed = true;  // until it is replaced below
   portal.parameters = started.parameters;
   portal.formats = started.formats;
   portal.kept = cursors_.NewKeptRows(0);
@@ -236,8 +240,8 @@ StatusOr<Progress> StatementDispatcher::RunInPortions(Portal& started, uint64_t 
   sink.StartRows(portal.compiled->result, portal.formats, state_.eval.format);
   ASSIGN_OR_RETURN(const Progress progress, cursors_.RunPortal(portal, row_limit, sink));
   // The portal no longer exists if the transaction ended with the statement.
-  if (auto it = portal_set_.portals().find(portal.name); it != portal_set_.portals().end())
-    it->second = std::move(portal);
+  const auto it = portal_set_.portals().find(portal.name);
+  if (it != portal_set_.portals().end() && it->second.serial == portal.serial) it->second = std::move(portal);
   return progress;
 }
 
