@@ -212,12 +212,15 @@ Status CursorRunner::RunFetch(const ParsedFetch& node, ResultSink& sink) {
 }
 
 Status CursorRunner::KeepHeldCursors() {
-  for (auto& [name, portal] : portal_set_.portals()) {
-    if (!portal.cursor || !portal.cursor->hold || portal.outlives || portal.has_failed) continue;
-    if (!portal.kept && IsScrollable(portal)) RETURN_IF_ERROR(StepBack(portal, 0, nullptr).status());
-    if (!portal.kept) portal.kept = NewKeptRows(portal.position);
-    if (portal.running) RETURN_IF_ERROR(ReadOn(portal, kAll, nullptr).status());
-    portal.outlives = true;
+  // A query may call a routine that declares another cursor.
+  for (bool has_stored = true; std::exchange(has_stored, false);) {
+    for (auto& [name, portal] : portal_set_.portals()) {
+      if (!portal.cursor || !portal.cursor->hold || portal.outlives || portal.has_failed) continue;
+      if (!portal.kept && IsScrollable(portal)) RETURN_IF_ERROR(StepBack(portal, 0, nullptr).status());
+      if (!portal.kept) portal.kept = NewKeptRows(portal.position);
+      if (portal.running) RETURN_IF_ERROR(ReadOn(portal, kAll, nullptr).status());
+      portal.outlives = has_stored = true;
+    }
   }
   return OkStatus();
 }
