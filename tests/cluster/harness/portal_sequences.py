@@ -82,6 +82,7 @@ RARE = (
     [query("BEGIN"), parse("", "INSERT INTO t VALUES (1, 0) RETURNING id"), bind("a", ""), SYNC,
      query("SAVEPOINT p"), execute("a", 1), SYNC, query("ROLLBACK TO p"), execute("a", 1), SYNC],
     [query("DECLARE b CURSOR WITH HOLD FOR SELECT ran('DECLARE a CURSOR WITH HOLD FOR SELECT 1')"), query("FETCH a")],
+    [parse("", "DEALLOCATE ALL"), bind("", ""), execute("", 0), bind("", ""), execute("", 0), SYNC],
 )
 
 

@@ -204,7 +204,7 @@ Status UtilityRunner::RunDiscard(const ParsedDiscard& node, ResultSink& sink) {
   RETURN_IF_ERROR(state_.settings.Reset("session_authorization"));
   state_.settings.ResetAll();
   state_.AdoptFormat();
-  portal_set_.statements().clear();
+  RETURN_IF_ERROR(portal_set_.RunDeallocate(ParsedDeallocate{}));
   sequences_.Discard();
   RETURN_IF_ERROR(locks_.UnlockAll());
   RETURN_IF_ERROR(notifications_.Unlisten(""));

@@ -170,8 +170,11 @@ Status PortalSet::RunClose(const ParsedClose& node) {
 
 Status PortalSet::RunDeallocate(const ParsedDeallocate& node) {
   if (node.name.empty()) {
-    for (const auto& [name, prepared] : statements_) BeforeChange(name);
-    statements_.clear();
+    std::erase_if(statements_, [this](const auto& at) {
+      if (at.first.empty()) return false;  // SQL commands do not affect the unnamed statement
+      BeforeChange(at.first);
+      return true;
+    });
     return OkStatus();
   }
   BeforeChange(node.name);
