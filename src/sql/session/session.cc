@@ -542,6 +542,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   auto it = portal_set_.portals().find(name);
   if (it == portal_set_.portals().end()) return scope.Finish(NoPortal(name));
   Portal& portal = it->second;
+  const PortalSet::Executing executing(portal_set_, portal);
   // Statements between Bind and here may have changed its tables.
   if (!portal.is_open && transaction_.catalog && transaction_.catalog->has_changes()) {
     RETURN_IF_ERROR(scope.Finish(compiler_.Revalidate(portal.compiled)));

@@ -201,7 +201,8 @@ Status CursorRunner::RunFetch(const ParsedFetch& node, ResultSink& sink) {
   if (it == portal_set_.portals().end())
     return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
   Portal& portal = it->second;
-  if (portal.is_running) return {Code::kFailedPrecondition, "55000", "portal \"" + portal.name + "\" cannot be run"};
+  if (portal_set_.IsActive(portal))
+    return {Code::kFailedPrecondition, "55000", "portal \"" + portal.name + "\" cannot be run"};
   portal_set_.BeforeChange(portal);
   if (!portal.is_open) RETURN_IF_ERROR(OpenPortal(portal));
   const StatusOr<uint64_t> rows = Fetch(portal, node, node.move ? nullptr : &sink);

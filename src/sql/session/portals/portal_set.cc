@@ -153,7 +153,7 @@ Status PortalSet::CheckNotInUse(const DdlCommand& command) {
 Status PortalSet::RunClose(const ParsedClose& node) {
   if (node.cursor.empty()) {
     std::erase_if(portals_, [this](const auto& at) {
-      if (at.first.empty() || at.second.is_running) return false;
+      if (at.first.empty() || IsActive(at.second)) return false;
       BeforeChange(at.second);
       return true;
     });
@@ -161,7 +161,7 @@ Status PortalSet::RunClose(const ParsedClose& node) {
   }
   const auto at = portals_.find(node.cursor);
   if (at == portals_.end()) return {Code::kNotFound, "34000", "cursor \"" + node.cursor + "\" does not exist"};
-  if (at->second.is_running)
+  if (IsActive(at->second))
     return {Code::kFailedPrecondition, "24000", "cannot drop active portal \"" + node.cursor + "\""};
   BeforeChange(at->second);
   portals_.erase(at);

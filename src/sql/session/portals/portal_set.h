@@ -57,6 +57,20 @@ class PortalSet {
     bool may_restore_ = true;
     std::map<std::string, std::optional<Prepared>, std::less<>> former_;
   };
+  // While it exists, an Execute message runs the portal, whose statement can neither fetch from it nor close it.
+  class Executing {
+   public:
+    Executing(PortalSet& set, const Portal& portal) : set_(set) {
+      set.executing_ = ControlsPortals(*portal.compiled) ? 0 : portal.serial;
+    }
+    ~Executing() { set_.executing_ = 0; }
+    Executing(const Executing&) = delete;
+    Executing& operator=(const Executing&) = delete;
+
+   private:
+    PortalSet& set_;
+  };
+  bool IsActive(const Portal& portal) const { return portal.is_running || portal.serial == executing_; }
   // The portal is about to be moved or closed.
   void BeforeChange(const Portal& portal);
   // The statement of that name is about to be prepared or removed.
@@ -94,7 +108,8 @@ class PortalSet {
   StringMap<Prepared> statements_;
   std::map<std::string, Portal, std::less<>> portals_;
   uint64_t last_serial_ = 0;
-  Mark* mark_ = nullptr;  // the innermost
+  uint64_t executing_ = 0;  // a serial number, or 0
+  Mark* mark_ = nullptr;    // the innermost
 };
 
 }  // namespace orrery::sql
