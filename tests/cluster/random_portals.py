@@ -30,7 +30,6 @@ INTENDED = (
 )
 # The same for faults that remain to be fixed.
 FAULTS = (
-    ("PL/pgSQL does not find a portal of the protocol", "ERROR 34000 cursor|DataRow .b'34000'", "(?!ERROR 34000)"),
     ("a portal ends with the COMMIT of its procedure", "ERROR 34000 portal", ""),
     ("the portal of DISCARD ALL remains", "ERROR 55000 portal|NoData", "ERROR 34000 portal"),
     ("a completed FETCH or EXECUTE forgets its tag", "FETCH $|SELECT 0 $", "(FETCH|UPDATE|DELETE|INSERT 0) 0 $"),

@@ -287,8 +287,7 @@ Status PlInterpreter::Open(const PlStatement& statement) {
 StatusOr<uint64_t> PlInterpreter::FetchRow(const ParsedFetch& fetch, PlValue& row) {
   const auto& portals = sql_.parts().portals.portals();
   const auto portal = portals.find(fetch.cursor);
-  if (portal == portals.end() || !portal->second.cursor)
-    return PlQueryError("34000", "cursor \"" + fetch.cursor + "\" does not exist");
+  if (portal == portals.end()) return PlQueryError("34000", "cursor \"" + fetch.cursor + "\" does not exist");
   row = RowValue(ShapeOfResult(portal->second.compiled->result), {});
   return sql_.Fetch(fetch, [&](std::span<const Datum> fields) {
     row = RowValue(row.shape, fields);
