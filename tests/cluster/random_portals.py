@@ -23,17 +23,20 @@ END = (SYNC, query("COMMIT"), query("SELECT id, v FROM t ORDER BY id"), query("U
 LOST = "connection lost"
 NAMES = {"1": "ParseComplete", "2": "BindComplete", "3": "CloseComplete", "n": "NoData", "s": "PortalSuspended",
          "I": "EmptyQueryResponse", "t": "ParameterDescription"}
-# Differences that end the comparison of a sequence: the reason, and patterns for our reply and for PostgreSQL's.
+# Differences that end the comparison of a sequence: the reason, a text that the sequence must contain, and patterns for
+# our reply and for PostgreSQL's.
 INTENDED = (
-    ("FETCH does not start a portal that is not a query", "ERROR 0A000 FETCH or MOVE in a portal", ""),
-    ("the columns of a bound FETCH or EXECUTE have changed", "ERROR 0A000 .* must not change its result type", ""),
+    ("FETCH does not start a portal that is not a query", "Bind", "ERROR 0A000 FETCH or MOVE in a portal", ""),
+    ("the columns of a bound FETCH or EXECUTE have changed", "Bind", "ERROR 0A000 .* must not change its result", ""),
 )
 # The same for faults that remain to be fixed.
 FAULTS = (
-    ("a portal ends with the COMMIT of its procedure", "ERROR 34000 portal", ""),
-    ("the portal of DISCARD ALL remains", "ERROR 55000 portal|NoData", "ERROR 34000 portal"),
-    ("a completed FETCH or EXECUTE forgets its tag", "FETCH $|SELECT 0 $", "(FETCH|UPDATE|DELETE|INSERT 0) 0 $"),
-    ("the position of a completed portal is not stored", "(MOVE|FETCH) 0|RowDescription|DataRow .b'(done|1)'|DO",
+    ("a portal ends with the COMMIT of its procedure", "' CALL committed", "ERROR 34000", ""),
+    ("a portal ends with the COMMIT of its procedure", "' CALL committed", "BindComplete", "ERROR 42P03"),
+    ("the portal of DISCARD ALL remains", "' DISCARD ALL", "ERROR 55000 portal|NoData", "ERROR 34000 portal"),
+    ("a completed FETCH forgets its tag", "' FETCH", "FETCH $", "FETCH 0 $"),
+    ("a completed EXECUTE forgets its tag", "' EXECUTE", "SELECT 0 $", "(UPDATE|DELETE|INSERT 0) 0 $"),
+    ("a completed portal forgets its position", "Bind", "(MOVE|FETCH) 0|RowDescription|DataRow .b'(done|1)'|DO",
      "ERROR 55000 cursor can only scan forward|DataRow .b'55000'"),
 )
 
@@ -44,6 +47,7 @@ class Reply(NamedTuple):
 
 
 class Difference(NamedTuple):
+    sequence: str
     step: str
     ours: Reply
     theirs: Reply
@@ -134,7 +138,8 @@ class Pair:
         for at, (one, other) in enumerate(zip(ours, theirs)):
             if one.text != other.text:
                 step = step_of(steps, theirs[:at])
-                return Difference(step, one, other, is_same_error(step, ours[at:], theirs[at:]))
+                text = "\n".join(each.text for each in sequence)
+                return Difference(text, step, one, other, is_same_error(step, ours[at:], theirs[at:]))
         return None
 
     def shrink(self, steps: list[Step], found: Difference) -> tuple[list[Step], Difference]:
@@ -159,8 +164,8 @@ def reason_for(found: Difference) -> str:
     """Why the difference is known; empty if it is not."""
     if found.is_same_error:
         return "rows or a tag precede the same error"
-    for reason, ours, theirs in INTENDED + FAULTS:
-        if re.match(ours, " ".join(found.ours)) and re.match(theirs, " ".join(found.theirs)):
+    for reason, text, ours, theirs in INTENDED + FAULTS:
+        if text in found.sequence and re.match(ours, " ".join(found.ours)) and re.match(theirs, " ".join(found.theirs)):
             return reason
     return ""
 
