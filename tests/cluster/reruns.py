@@ -104,7 +104,7 @@ def running_portals(cluster):
 
 
 def portals_that_are_no_queries(cluster):
-    """FETCH does not start them, and EXECUTE does not run their statements."""
+    """FETCH does not start them, and only the client itself can EXECUTE their statements."""
     with cluster.session(1, 60) as session:
         session.query("CREATE TABLE fetched (id int PRIMARY KEY)")
         for statement in ("", "SHOW work_mem", "SET work_mem = 100", "EXPLAIN SELECT 1", "CREATE TABLE other ()",
@@ -117,10 +117,13 @@ def portals_that_are_no_queries(cluster):
             result = outcome(session, "FETCH 1 p")
             check(result == "0A000", f"FETCH from the portal of '{statement}' gives {result}")
             session.query("ROLLBACK")
-        for statement in ("", "EXECUTE s", "COMMIT", "ROLLBACK", "COPY fetched FROM STDIN"):
+        for statement, of_client in (("", "0A000"), ("EXECUTE s", "54001"), ("COMMIT", []), ("ROLLBACK", []),
+                                     ("COPY fetched FROM STDIN", []), ("SET work_mem = 100", [])):
             session.send(message("P", b"s\0" + statement.encode() + bytes(3)) + message("S"))
             session.results()
-            for caller in ("EXECUTE s", "EXPLAIN EXECUTE s", "DO $$ BEGIN EXECUTE 'EXECUTE s'; END $$"):
+            result = outcome(session, "EXECUTE s")
+            check(result == of_client, f"EXECUTE of '{statement}' gives {result}")
+            for caller in ("EXPLAIN EXECUTE s", "DO $$ BEGIN EXECUTE 'EXECUTE s'; END $$"):
                 result = outcome(session, caller)
                 check(result == "0A000", f"{caller} of '{statement}' gives {result}")
             session.query("DEALLOCATE s")

@@ -176,10 +176,8 @@ void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
   out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
 }
 
-// Whether PREPARE accepts the statement. A Parse message accepts any, also an empty one.
-bool IsPreparable(const CompiledStatement& compiled) {
-  if (compiled.parsed == nullptr) return false;
-  const ParsedNode& node = compiled.parsed->node;
+// Whether PREPARE accepts the statement. A Parse message accepts any.
+bool IsPreparable(const ParsedNode& node) {
   return std::holds_alternative<ParsedSelectPtr>(node) || std::holds_alternative<ParsedInsert>(node) ||
          std::holds_alternative<ParsedUpdate>(node) || std::holds_alternative<ParsedDelete>(node) ||
          std::holds_alternative<MergeStatementPtr>(node);
@@ -499,11 +497,13 @@ uint64_t StatementCompiler::StatisticsVersion() const {
   return book == nullptr ? 0 : book->version();
 }
 
-StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute) {
+StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute, Callable callable) {
   const auto it = portal_set_.statements().find(execute.name);
   if (it == portal_set_.statements().end())
     return Status(Code::kNotFound, "26000", "prepared statement \"" + execute.name + "\" does not exist");
-  if (!it->second.from_sql && !IsPreparable(*it->second.compiled))
+  const CompiledStatement& called = *it->second.compiled;
+  if (called.parsed == nullptr) return UnsupportedError("EXECUTE of an empty statement");
+  if (callable == Callable::kPreparable && !it->second.from_sql && !IsPreparable(called.parsed->node))
     return UnsupportedError("EXECUTE of a statement that PREPARE does not accept");
   RETURN_IF_ERROR(Revalidate(it->second));
   CompiledStatementPtr compiled = it->second.compiled;

@@ -33,6 +33,12 @@ enum class BindAs : uint8_t {
   kUserWithStatistics,  // a statement to be planned, for the effective role
 };
 
+// What an EXECUTE may run. A routine or an outer command has not checked the statement, which may end its transaction.
+enum class Callable : uint8_t {
+  kPreparable,  // the kinds of statements that PREPARE accepts
+  kAny,         // also those that only a Parse message can prepare
+};
+
 class StatementCompiler {
  public:
   StatementCompiler(SessionState& state, CurrentTransaction& transaction, SessionRoles& roles, SessionNames& names,
@@ -73,7 +79,7 @@ class StatementCompiler {
   // Changes whenever table statistics do; 0 if there are none.
   uint64_t StatisticsVersion() const;
   // Revalidates the prepared statement and evaluates the arguments. 26000 if there is no such statement.
-  StatusOr<PreparedCall> BindCall(const ParsedExecute& execute);
+  StatusOr<PreparedCall> BindCall(const ParsedExecute& execute, Callable callable = Callable::kPreparable);
   // Decodes a Bind parameter or a binary COPY field into a value that owns its bytes. If a text is invalid, `shown`
   // receives its rendering for the error context.
   StatusOr<Datum> ReadParameter(Type type, std::string_view bytes, bool is_text, std::string* shown = nullptr) const;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/base/status_or.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/client/database.h"
@@ -415,7 +416,10 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
 
 StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit,
                                                    ResultSink& sink) {
-  ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node));
+  RETURN_IF_ERROR(CheckStackDepth());  // a statement of the protocol can execute itself
+  const bool is_of_client = state_.frames.top().depth() == 0 && state_.routine_depth == 0;
+  const Callable callable = is_of_client ? Callable::kAny : Callable::kPreparable;
+  ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node, callable));
   RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
   state_.recorder.Substitute(call.compiled());
   return RunCompiled(call.compiled(), call.parameters(), formats, commit, sink);
