@@ -262,10 +262,14 @@ def redis(bench: Bench) -> None:
 
 def test(run: Run) -> None:
     faults = isolated_statements(run)
+    writer = Bench(run, "writer")
+    batched_writes(writer)
+    batched_copies(writer)
+    writer.kill()
     bench = Bench(run)
-    bench.faults += faults
+    bench.faults += faults + writer.faults
     run.on_failure.append(lambda: print("the last call was", getattr(bench, "last", None)))
-    for part in batched_writes, batched_copies, statements, api_results, retained, retained_plans, functions, redis:
+    for part in statements, api_results, retained, retained_plans, functions, redis:
         part(bench)
         run.say(f"after {part.__name__}: {bench.cpu_seconds():.0f} CPU seconds, at most {bench.peak_mib()} MiB")
     check(not bench.faults, f"{len(bench.faults)} calls exceed the bounds")
