@@ -35,6 +35,7 @@ function(orrery_use_profile target)
     target_link_options(${target} INTERFACE -fprofile-generate)
   else()
     target_compile_options(${target} PRIVATE -fprofile-use=${CMAKE_BINARY_DIR}/${ORRERY_PROFILE_DIR}
+      -fprofile-partial-training  # otherwise code that no load reaches is optimised for size, and not vectorised
       -fprofile-correction  # threads still run while a server writes its counts
       -Wno-missing-profile -Wno-coverage-mismatch)  # these report the functions that have changed
   endif()

@@ -23,7 +23,7 @@ build=$ROOT/build/train
 build train dbserver dbctl bench_puts
 rm -rf "$build/profile"
 
-# Code that no load reaches is optimised for size, so each kind of work needs a load.
+# Code that no load reaches gains nothing from the profile, so each kind of work needs a load.
 # load BENCHMARK OPTIONS…: its load on this server alone. The counts are written when a server ends.
 load() {
   say "== $*"
