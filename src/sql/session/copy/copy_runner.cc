@@ -364,8 +364,8 @@ Status CopyRunner::WriteCopyRows() {
   if (!rows.ok()) return CopyWriteError(rows.status());
   if (!copy_in_->beside) {
     if (copy_in_->pipelined) copy_in_->pipeline = transaction_.txn->pipeline();
-    return CopyWriteError(copy_in_->pipeline ? StartCopyBlocks(std::move(*rows))
-                                             : CopyBlockWriter()(state_.context, std::move(*rows)));
+    if (copy_in_->pipeline) return CopyWriteError(StartCopyBlocks(std::move(*rows)));
+    return CopyWriteError(CopyBlockWriter()(state_.context, std::move(*rows)));
   }
   if (!copy_in_->loader) {
     copy_in_->loader = std::make_unique<kv::Loader>(state_.context.Detached(), kv::Loader::kWriters, CopyBlockWriter());
@@ -414,7 +414,8 @@ Status CopyRunner::FinishCopyRows() {
     copy_in_->in_order = !copy_in_->beside && copy_in_->rows.count() < kManyRows;
     copy_in_->lines.StartBlock(copy_in_->rows);
     auto rows = copy_in_->in_order ? StatusOr<KvBlock>(copy_in_->rows.TakeUnsorted()) : copy_in_->rows.Take();
-    status = CopyWriteError(rows.ok() ? CopyBlockWriter()(state_.context, std::move(*rows)) : rows.status());
+    if (!rows.ok()) return CopyWriteError(rows.status());
+    status = CopyWriteError(CopyBlockWriter()(state_.context, std::move(*rows)));
   }
   // The transaction must see the rows loaded outside it from now on, and commit at a later timestamp.
   if (status.ok() && copy_in_->beside) transaction_.txn->BeginStatement();

@@ -539,7 +539,8 @@ StatusOr<Datum> StatementCompiler::ReadParameter(Type type, std::string_view byt
   if (!value.ok() && shown) {
     *shown =
         " = " + ShownParameter(
-                    bytes, std::atoll(state_.settings.Get("log_parameter_max_length_on_error").value_or("0").c_str()));
+                    bytes, std::strtoll(state_.settings.Get("log_parameter_max_length_on_error").value_or("0").c_str(),
+                                        nullptr, 10));
   }
   return value;
 }
