@@ -22,7 +22,7 @@ RESOLVER = f"nameserver {NAME_SERVER}\noptions timeout:30 attempts:3\n"
 
 
 class NameServer:
-    """Answers queries for the IPv4 addresses of node1, node2 and so on (RFC 1035), unless it is silent."""
+    """Answers queries for the IPv4 addresses of node1, node2 and so on (RFC 1035), or drops them while it is silent."""
 
     def __init__(self):
         self.addresses = {f"node{number}": f"{netns.SUBNET}.{number}" for number in NODES}
@@ -35,7 +35,8 @@ class NameServer:
     def serve(self):
         while True:
             query, client = self.socket.recvfrom(512)
-            self.answers.wait()
+            if not self.answers.is_set():
+                continue
             name_end = query.index(0, 12) + 1
             address = self.addresses.get(query[13:name_end - 1].decode().lower())
             record = b""

@@ -20,10 +20,12 @@ class NameCache {
  public:
   using Lookup = std::function<StatusOr<SocketAddress>(std::string_view address)>;
 
-  // `lookup` may block, and may still be running after the cache is destroyed.
-  explicit NameCache(Lookup lookup = ParseSocketAddress) : lookup_(std::move(lookup)) {}
+  // `lookup` may block, and may still be running after the cache is destroyed. A lookup is presumed lost after
+  // `patience` times the number of those that are running for its name, which keeps their threads few.
+  explicit NameCache(Lookup lookup = ParseSocketAddress, Duration patience = 500ms)
+      : lookup_(std::move(lookup)), patience_(patience) {}
 
-  // Also starts a lookup unless one is running, so that a later call finds a peer that has moved.
+  // Also starts a lookup, so that a later call finds a peer that has moved, unless the last one may yet be answered.
   StatusOr<SocketAddress> Resolve(const Context& context, std::string_view address);
 
  private:
@@ -31,6 +33,7 @@ class NameCache {
   std::shared_ptr<Name> Find(std::string_view address);
 
   const Lookup lookup_;
+  const Duration patience_;
   Mutex mutex_{"name_cache"};
   std::map<std::string, std::shared_ptr<Name>> names_ ABSL_GUARDED_BY(mutex_);
 };

@@ -43,7 +43,8 @@ class Cluster(servers.Cluster):
         super().__init__(run, node_count, name)
         self._holders, self._processes = {}, {}
         _ip(run, "link", "set", "lo", "up")
-        _ip(run, "link", "add", "bridge", "type", "bridge")
+        # A bridge without an address of its own takes a port's, so cutting off one node would lose the others' packets.
+        _ip(run, "link", "add", "bridge", "address", "02:00:00:00:00:fe", "type", "bridge")
         _ip(run, "addr", "add", f"{SUBNET}.254/24", "dev", "bridge")
         _ip(run, "link", "set", "bridge", "up")
         for number in range(1, node_count + 1):
