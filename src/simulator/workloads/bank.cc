@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "orrery/base/knobs.h"
 #include "orrery/base/ordered_encoding.h"
 #include "orrery/kv/api/errors.h"
@@ -18,6 +19,9 @@ namespace {
 
 constexpr int64_t kInitialBalance = 100;
 constexpr int kAttemptsMax = 5;
+// Many clients that lock few accounts in any order keep each other in deadlocks, which end one at a time. Once victims
+// outnumber commits by this much, transfers take turns, or the run would commit too little to prove anything (H4).
+constexpr int64_t kExcessVictimsMax = 15;
 constexpr uint64_t kNeverRows = 99'000'000;  // rows from here on are always rolled back
 const std::string kTransferRule = "I11 a transaction is all or nothing, and what was acknowledged stays";
 const std::string kSavepointRule = "T30 what is rolled back to a savepoint has no effect";
@@ -145,6 +149,8 @@ class BankWorkload final : public Workload {
   bool Collect(const kv::Batch& batch, SeenReads& seen);
 
   RunReport& report_;
+  int running_transfers_ = 0;
+  int64_t excess_victims_ = 0;  // of deadlocks, less the transfers that have committed
   uint64_t accounts_;
   uint64_t padding_;
   bool hot_;
@@ -218,6 +224,9 @@ void BankWorkload::Redirect(Rng& rng, Plan& plan) const {
 }
 
 void BankWorkload::Transfer(ClientEnv& env) {
+  if (excess_victims_ > kExcessVictimsMax && running_transfers_ > 0) return;
+  ++running_transfers_;
+  const absl::Cleanup has_ended = [this] { --running_transfers_; };
   Plan plan = MakePlan(env);
   transfers_.push_back({});
   const runtime::Context context = env.context.WithTimeout(env.rng.Percent(10) ? env.rng.Between(20ms, 1s) : Duration(15s));
@@ -229,7 +238,9 @@ void BankWorkload::Transfer(ClientEnv& env) {
   for (int attempt = 0;; ++attempt) {
     commit_sent = false;
     status = TransferOnce(env, context, plan, *txn, movement, seen, commit_sent);
-    if (!kv::GetError<kv::TxnRetryError>(status) || attempt == kAttemptsMax || env.life->fenced) break;
+    const auto* const retry = kv::GetError<kv::TxnRetryError>(status);
+    if (retry == nullptr || attempt == kAttemptsMax || env.life->fenced) break;
+    if (retry->reason == kv::RetryReason::kDeadlock) ++excess_victims_;
     report_.Count("transaction retries");
     if (!txn->Restart(context, status).ok()) break;
     // What an attempt has written is void if the next one does something else (B36).
@@ -260,6 +271,7 @@ void BankWorkload::Transfer(ClientEnv& env) {
 void BankWorkload::NoteCommitted(const Plan& plan, SeenReads seen, Movement& movement, const kv::Txn& txn) {
   movement.commit_ts = txn.commit_timestamp();
   report_.Count("transfers committed");
+  if (excess_victims_ <= kExcessVictimsMax) --excess_victims_;
   seen.who = "transfer " + std::to_string(plan.id);
   // Under REPEATABLE READ the reads are of the snapshot, which may be where the writes stand as well.
   if (plan.isolation == kv::IsolationLevel::kSerializable) seen.ts = movement.commit_ts;
