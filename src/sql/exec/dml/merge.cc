@@ -150,8 +150,7 @@ class MergeOperator final : public RowOperator {
         RETURN_IF_ERROR(LookAgain(state, found, next));
       }
       if (next.action != nullptr) RETURN_IF_ERROR(Take(state, *next.action, next.key, in_.row(next.row)));
-      writes_.Count();
-      if (writes_.full(state.env)) RETURN_IF_ERROR(writes_.FlushRows(state, updater_));
+      RETURN_IF_ERROR(writes_.FinishRow(state.env, [&] { return writes_.FlushRows(state, updater_); }));
     }
     return fault;
   }

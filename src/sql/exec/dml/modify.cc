@@ -158,11 +158,8 @@ class ModifyOperator : public RowOperator {
     return streams_rows() || changed_ ? writes_.Flush(state, writer_) : writes_.FlushRows(state, writer_);
   }
 
-  // Follows each row's writes. One row can have thousands of index entries, so those of a whole input batch may not fit
-  // in memory or in a command.
   Status FinishRow(ExecState& state) {
-    writes_.Count();
-    return writes_.full(state.env) ? SendWrites(state) : OkStatus();
+    return writes_.FinishRow(state.env, [&] { return SendWrites(state); });
   }
 
   // Whether another part of the statement has changed the row: what PostgreSQL's does then is nothing.
@@ -345,7 +342,7 @@ class InsertOperator final : public ModifyOperator {
       ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
       if (!writes) continue;
       state.expr.hooks->ForgetNestedChanges();
-      RETURN_IF_ERROR(FlushForRoutine(state));  // the resolver's batch must not be sent while it adds to it
+      RETURN_IF_ERROR(FlushForRoutine(state));  // the lookup must find what triggers have written
       RETURN_IF_ERROR(Upsert(state, in, i, i + 1, out));
     }
     return OkStatus();

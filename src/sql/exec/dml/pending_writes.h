@@ -1,6 +1,7 @@
 // PendingWrites: a data change's writes on their way to KV, in batches. State of one execution; not thread-safe.
 #pragma once
 
+#include <concepts>
 #include <utility>
 #include <vector>
 
@@ -22,11 +23,15 @@ class PendingWrites {
   PendingWrites() = default;
   explicit PendingWrites(Deferred deferred) : deferred_(deferred) {}
 
-  // Whoever adds to it calls Count afterwards.
+  // Whoever adds a row's writes to it calls FinishRow afterwards.
   kv::Batch& batch() { return batch_; }
-  void Count() {
+  // Calls `send`, which flushes or holds the batch, if the row has filled it. One row can have thousands of index
+  // entries, so those of a whole input batch may not fit in memory or in a command.
+  template <std::invocable Sender>
+  Status FinishRow(const ExecEnv& env, const Sender& send) {
     for (; counted_ < batch_.requests.size(); ++counted_, ++written_)
       bytes_ += kv::WriteSizeOf(batch_.requests[counted_]).bytes;
+    return full(env) ? send() : OkStatus();
   }
   // Once a DELETE has proved large, its keys are collected without requests. False: the row must be deleted through
   // batch(), and nothing was done.

@@ -49,8 +49,7 @@ class ViewDifference {
         RETURN_IF_ERROR(reader.Read(key, value, row));
         RETURN_IF_ERROR(rows == &deleted_ ? writer_.Delete(expr, key, row, writes.batch())
                                           : writer_.Insert(expr, row, writes.batch()));
-        writes.Count();
-        if (writes.full(env_)) RETURN_IF_ERROR(writes.Flush(context_, env_, writer_));
+        RETURN_IF_ERROR(writes.FinishRow(env_, [&] { return writes.Flush(context_, env_, writer_); }));
       }
       RETURN_IF_ERROR(writes.Flush(context_, env_, writer_));
     }
