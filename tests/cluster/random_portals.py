@@ -27,7 +27,7 @@ NAMES = {"1": "ParseComplete", "2": "BindComplete", "3": "CloseComplete", "n": "
 # our reply and for PostgreSQL's.
 INTENDED = (
     ("FETCH does not start a portal that is not a query", "Bind", "ERROR 0A000 FETCH or MOVE in a portal", ""),
-    ("the columns of a bound FETCH or EXECUTE have changed", "Bind", "ERROR 0A000 .* must not change its result", ""),
+    ("the columns of a bound FETCH or EXECUTE have changed", "Parse", "ERROR 0A000 .* must not change its result", ""),
 )
 # The same for faults that remain to be fixed.
 FAULTS = (

@@ -355,6 +355,7 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
     }
     RETURN_IF_ERROR(compiler_.CheckStart(*compiled, queue_literals_));
     portal_set_.portals().erase("");
+    RETURN_IF_ERROR(cursors_.OpenOthers(*compiled, nullptr));
     in_portal = parsed;
     started = compiled;
     state_.recorder.Begin(compiled, statement_begun_);
@@ -556,7 +557,7 @@ StatusOr<Progress> Session::Execute(const runtime::Context&, std::string_view na
   statement_begun_ = state_.runtime.clock().MonoNow();
   const StatementKind kind = TraitsOf(compiled.parsed->node).kind;
   Status allowed = transaction_.CheckNotFailed(compiled.parsed->node);
-  if (allowed.ok()) allowed = cursors_.OpenOthers(portal);
+  if (allowed.ok()) allowed = cursors_.OpenOthers(compiled, &portal);
   if (!allowed.ok()) return scope.Finish(allowed);
   if (state_.settings.hot().logging.is_on) statement_log_.Begin(*compiled.parsed, compiled.text, &portal);
   sink.StartRows(compiled.result, portal.formats, state_.eval.format);

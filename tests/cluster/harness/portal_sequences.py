@@ -66,6 +66,7 @@ def about(kind: str, which: str, target: str) -> Step:
 
 
 SYNC = Step("Sync", message("S"))
+CHANGE_CATALOG = "CREATE TEMPORARY TABLE scratch () ON COMMIT DROP"
 # Sequences that random ones rarely contain.
 RARE = (
     [query("BEGIN"), parse("", "SELECT id FROM t ORDER BY id"), bind("a", ""), SYNC, query("SAVEPOINT p"),
@@ -83,6 +84,13 @@ RARE = (
      query("SAVEPOINT p"), execute("a", 1), SYNC, query("ROLLBACK TO p"), execute("a", 1), SYNC],
     [query("DECLARE b CURSOR WITH HOLD FOR SELECT ran('DECLARE a CURSOR WITH HOLD FOR SELECT 1')"), query("FETCH a")],
     [parse("", "DEALLOCATE ALL"), bind("", ""), execute("", 0), bind("", ""), execute("", 0), SYNC],
+    [query("BEGIN; PREPARE s AS SELECT 1"), parse("", "EXECUTE s"), bind("a", ""), SYNC, query(CHANGE_CATALOG),
+     query("DEALLOCATE s; PREPARE s AS SELECT 'x'::text, 2"), execute("a", 0), SYNC],
+    [query("PREPARE s AS SELECT 1"), parse("w", "EXECUTE s"), SYNC,
+     query("DEALLOCATE s; PREPARE s AS SELECT 'x'::text"), query("EXECUTE w")],
+    [query("BEGIN; PREPARE s AS DELETE FROM t"), parse("", "EXECUTE s"), bind("a", ""), SYNC,
+     query("DEALLOCATE s; PREPARE s AS SELECT FROM t"), execute("a", 0), SYNC],
+    [parse("", "SELECT id FROM t ORDER BY id"), bind("a", ""), query("BEGIN; DELETE FROM t"), execute("a", 0), SYNC],
 )
 
 
@@ -228,8 +236,11 @@ def with_guards(steps: list[Step]) -> list[Step]:
 
 def random_sequence(rng: random.Random) -> list[Step]:
     writer = Writer(rng)
-    in_block = rng.random() < 0.7
+    kind = rng.random()
+    in_block = kind < 0.7
     steps = [query("BEGIN")] if in_block else []
+    if kind < 0.25:  # after a change of the catalog, each portal is validated again before its first Execute
+        steps.append(query(CHANGE_CATALOG))
     for _ in range(rng.randrange(3, 12)):
         exchange = writer.exchange()
         if in_block and rng.random() < 0.6:

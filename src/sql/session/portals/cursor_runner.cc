@@ -118,10 +118,10 @@ Status CursorRunner::OpenPortal(Portal& portal) {
   return OkStatus();
 }
 
-Status CursorRunner::OpenOthers(const Portal& next) {
-  if (portal_set_.portals().size() == 1 || ControlsPortals(*next.compiled)) return OkStatus();
+Status CursorRunner::OpenOthers(const CompiledStatement& next, const Portal* own) {
+  if (portal_set_.portals().size() == (own != nullptr ? 1 : 0) || ControlsPortals(next)) return OkStatus();
   for (auto& [name, portal] : portal_set_.portals()) {
-    if (&portal != &next && !portal.is_open && RunsInPieces(*portal.compiled)) RETURN_IF_ERROR(OpenPortal(portal));
+    if (&portal != own && !portal.is_open && RunsInPieces(*portal.compiled)) RETURN_IF_ERROR(OpenPortal(portal));
   }
   return OkStatus();
 }

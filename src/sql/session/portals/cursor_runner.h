@@ -28,8 +28,9 @@ class CursorRunner {
 
   // Fixes the read view of a query for which RunsInPieces is true.
   Status OpenPortal(Portal& portal);
-  // Before `next` runs, fixes the views of the other queries that are bound, so that they do not see its changes.
-  Status OpenOthers(const Portal& next);
+  // Before `next` runs, fixes the views of the other queries that are bound, so that they do not see its changes. `own`
+  // is its portal, or null in a simple query.
+  Status OpenOthers(const CompiledStatement& next, const Portal* own);
   // Sends the next `row_limit` rows; 0 means all.
   StatusOr<Progress> RunPortal(Portal& portal, uint64_t row_limit, ResultSink& sink);
   Status RunDeclare(const CompiledStatement& statement, std::span<const Datum> parameters);

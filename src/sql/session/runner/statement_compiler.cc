@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <span>
 #include <string>
@@ -174,6 +175,11 @@ void PassOnRowsOf(const CompiledStatement& inner, CompiledStatement& out) {
   out.passes_rows_on = inner.returns_rows();
   // A portal has a plan, a prepared statement has none yet.
   out.result = std::holds_alternative<ParsedFetch>(out.parsed->node) ? inner.result : inner.declared_result();
+}
+
+// When a statement is compiled again, its parameters keep the types that were inferred first.
+std::vector<Oid> ParameterOids(const CompiledStatement& compiled) {
+  return compiled.parameter_types | std::views::transform(&Type::oid) | std::ranges::to<std::vector>();
 }
 
 // Whether PREPARE accepts the statement. A Parse message accepts any.
@@ -370,6 +376,7 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
   if (compiled->parsed == nullptr) return OkStatus();
   // As in PostgreSQL, a prepared FETCH keeps its description. Each of its portals gets that of the cursor.
   if (std::holds_alternative<ParsedFetch>(compiled->parsed->node)) return OkStatus();
+  if (std::holds_alternative<ParsedExecute>(compiled->parsed->node)) return OkStatus();  // BindCall checks its target
   if (std::holds_alternative<ParsedTransaction>(compiled->parsed->node)) return OkStatus();  // no dependencies
   RETURN_IF_ERROR(names_.Refresh());
   const bool is_of_now = compiled->as_of.empty();
@@ -377,20 +384,16 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
       IsPlannedByLatest(*compiled) && IsUsable(*compiled)) {
     return OkStatus();
   }
-  std::vector<Oid> types;  // parameters keep the types inferred when the statement was prepared
-  for (const Type& type : compiled->parameter_types) types.push_back(type.oid);
   // As in PostgreSQL, a change of a table makes the names of types mean what they mean now: a migration may have
   // replaced a column's type with a new one of the same name.
   ResolvedNames resolved = compiled->resolved;
   if (!resolved.types.empty() && !IsUsable(*compiled)) resolved.types.clear();
-  ASSIGN_OR_RETURN(CompiledStatementPtr fresh, CompileParsed(compiled->parsed, compiled->text, types, &resolved));
+  ASSIGN_OR_RETURN(CompiledStatementPtr fresh,
+                   CompileParsed(compiled->parsed, compiled->text, ParameterOids(*compiled), &resolved));
   const auto same_column = [](const ResultColumn& a, const ResultColumn& b) {
     return a.type == b.type && a.name == b.name;
   };
-  // The statement that an EXECUTE names may have been prepared since.
-  const bool same = compiled->command == "EXECUTE" ||
-                    std::ranges::equal(compiled->declared_result(), fresh->declared_result(), same_column);
-  if (!same) {
+  if (!std::ranges::equal(compiled->declared_result(), fresh->declared_result(), same_column)) {
     // Drivers prepare the statement again if the error names this routine.
     return Status(Code::kUnimplemented, "0A000", "cached plan must not change result type")
         .WithPayload(std::make_shared<ReportedAt>("plancache.c", 730, "RevalidateCachedQuery"));
@@ -401,7 +404,12 @@ Status StatementCompiler::Revalidate(CompiledStatementPtr& compiled) {
 
 Status StatementCompiler::Revalidate(Prepared& prepared) {
   CompiledStatementPtr compiled = prepared.compiled;
-  RETURN_IF_ERROR(Revalidate(compiled));
+  if (compiled->parsed != nullptr && std::holds_alternative<ParsedExecute>(compiled->parsed->node)) {
+    // Its target may have been prepared since. A portal keeps the columns with which it was bound.
+    ASSIGN_OR_RETURN(compiled, CompileParsed(compiled->parsed, compiled->text, ParameterOids(*compiled)));
+  } else {
+    RETURN_IF_ERROR(Revalidate(compiled));
+  }
   if (compiled == prepared.compiled) return OkStatus();
   if (prepared.charge) {  // the unnamed statement has none
     const uint64_t bytes = compiled->heap_bytes + sizeof(Prepared) + prepared.text.size() + compiled->text.size();

@@ -173,7 +173,8 @@ Status CheckSameColumns(const CompiledStatement& outer, const CompiledStatement*
   const bool is_fetch = std::holds_alternative<ParsedFetch>(outer.parsed->node);
   const std::vector<ResultColumn>& columns = is_fetch ? source->result : source->declared_result();
   const auto type_of = [](const ResultColumn& column) { return column.type.oid; };
-  if (std::ranges::equal(outer.result, columns, {}, type_of, type_of)) return OkStatus();
+  const bool is_same_kind = is_fetch || outer.returns_rows() == source->returns_rows();  // a query may have no columns
+  if (is_same_kind && std::ranges::equal(outer.result, columns, {}, type_of, type_of)) return OkStatus();
   return {Code::kUnimplemented, "0A000",
           is_fetch ? "a cursor must not change its result type after a FETCH from it was bound"
                    : "a prepared statement must not change its result type after an EXECUTE of it was bound"};
@@ -207,10 +208,10 @@ StatusOr<Progress> StatementDispatcher::RunCompiled(const CompiledStatementPtr& 
     return Progress::kDone;
   }
   if (compiled->bound == nullptr && !is_schema_change) {
-    const auto* const execute = std::get_if<ParsedExecute>(&compiled->parsed->node);
+    if (std::holds_alternative<ParsedExecute>(compiled->parsed->node))
+      return RunExecute(*compiled, formats, commit, sink);
     RETURN_IF_ERROR(CheckSameColumns(*compiled, portal_set_.RowsOf(compiled->parsed->node)));
-    return execute ? RunExecute(*execute, formats, commit, sink)
-                   : utility_.RunUtility(*compiled, parameters, commit, sink);
+    return utility_.RunUtility(*compiled, parameters, commit, sink);
   }
   if (!is_schema_change && std::holds_alternative<BoundCopy>(compiled->bound->node))
     return copy_.StartCopy(compiled, commit, sink);
@@ -414,12 +415,14 @@ Status StatementDispatcher::RunExplain(const CompiledStatement& written, std::sp
   return OkStatus();
 }
 
-StatusOr<Progress> StatementDispatcher::RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit,
-                                                   ResultSink& sink) {
+StatusOr<Progress> StatementDispatcher::RunExecute(const CompiledStatement& execute, const FormatCodes& formats,
+                                                   Commit commit, ResultSink& sink) {
   RETURN_IF_ERROR(CheckStackDepth());  // a statement of the protocol can execute itself
   const bool is_of_client = state_.frames.top().depth() == 0 && state_.routine_depth == 0;
   const Callable callable = is_of_client ? Callable::kAny : Callable::kPreparable;
+  const auto& node = std::get<ParsedExecute>(execute.parsed->node);
   ASSIGN_OR_RETURN(const PreparedCall call, compiler_.BindCall(node, callable));
+  RETURN_IF_ERROR(CheckSameColumns(execute, call.compiled().get()));
   RETURN_IF_ERROR(compiler_.CheckStart(*call.compiled(), call.parameters()));
   state_.recorder.Substitute(call.compiled());
   return RunCompiled(call.compiled(), call.parameters(), formats, commit, sink);

@@ -75,7 +75,8 @@ class StatementDispatcher {
                  RunResult& result);
   Status RunExplain(const CompiledStatement& compiled, std::span<const Datum> parameters, Commit commit,
                     ResultSink& sink);
-  StatusOr<Progress> RunExecute(const ParsedExecute& node, const FormatCodes& formats, Commit commit, ResultSink& sink);
+  StatusOr<Progress> RunExecute(const CompiledStatement& execute, const FormatCodes& formats, Commit commit,
+                                ResultSink& sink);
 
   SessionState& state_;
   CurrentTransaction& transaction_;
