@@ -7,6 +7,7 @@
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_reads.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/types/advisory_locks.h"
 #include "orrery/sql/types/transaction_ids.h"
 #include "sql/exec/dml/conflict_resolver.h"
@@ -190,6 +191,22 @@ class DirectRun {
     return FindParentsAhead(context_, env_);
   }
 
+  // A routine that is declared stable may call a volatile one, whose changes of a row must follow the statement's.
+  kv::Batch& BeginWrites() {
+    if (env_.hooks == nullptr) return writes_;
+    env_.hooks->AddWriter(plan_.writer->table(), [this] {
+      Status status = writes_.requests.empty() ? OkStatus() : Send(writes_);
+      writes_.Clear();
+      return status;
+    });
+    return writes_;
+  }
+
+  Status Send(kv::Batch& batch) {
+    const Status status = SendKv(context_, env_, batch, &plan_.writer->table());
+    return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);
+  }
+
   Status Write(kv::Batch& batch) {
     if (batch.requests.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const bool may_commit, MayCommit());
@@ -201,15 +218,14 @@ class DirectRun {
       result_.committed = status.ok();
       return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);
     }
-    const Status status = SendKv(context_, env_, batch, &plan_.writer->table());
-    return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);
+    return Send(batch);
   }
 
   // The writes before the fault may have one too, which only sending them shows.
   Status FirstFault(kv::Batch& batch, const Status& fault) {
     if (batch.requests.empty() || !IsFaultOfRow(fault)) return fault;
-    const Status status = SendKv(context_, env_, batch, &plan_.writer->table());
-    return status.ok() ? fault : plan_.writer->ConvertError(status, batch, env_);
+    RETURN_IF_ERROR(Send(batch));
+    return fault;
   }
 
   Status MakeRow(const std::vector<ExprPtr>& exprs, std::vector<Datum>& row) {
@@ -231,6 +247,7 @@ class DirectRun {
   RowSink& sink_;
   RunResult& result_;
   ExprEnv expr_;
+  kv::Batch writes_;
 };
 
 Status DirectRun::Get(const PhysicalPointGet& node) {
@@ -305,7 +322,7 @@ Status DirectRun::Update(const PhysicalPointUpdate& node) {
   // All values stand before the first column changes: an assignment may read another one.
   for (size_t i = 0; i < values.size(); ++i) row[node.set[i].ordinal] = values[i];
   RETURN_IF_ERROR(plan_.writer->Complete(env_, expr_, Cells(row), CheckKind::kUpdated));
-  kv::Batch write;
+  kv::Batch& write = BeginWrites();
   const std::string& key = std::get<kv::GetRequest>(read.requests[0]).key;
   Status fault = plan_.writer->Update(expr_, key, Cells(before), Cells(row), write);
   Row returned;
@@ -324,7 +341,7 @@ Status DirectRun::Delete(const PhysicalPointDelete& node) {
   if (!found) return OkStatus();
   Row returned;
   RETURN_IF_ERROR(EvaluateAll(node.returning, Cells(row), returned));
-  kv::Batch write;
+  kv::Batch& write = BeginWrites();
   const std::string& key = std::get<kv::GetRequest>(read.requests[0]).key;
   RETURN_IF_ERROR(plan_.writer->Delete(expr_, key, Cells(row), write));
   RETURN_IF_ERROR(Write(write));
@@ -343,7 +360,7 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
     if (rows.empty() || !IsFaultOfRow(fault)) return fault;
     break;
   }
-  kv::Batch write;
+  kv::Batch& write = BeginWrites();
   std::vector<Row> returned;
   if (node.on_conflict && node.on_conflict->replaces_row && last_write_ == LastWrite::kCommit) {
     // Not in a longer transaction: there the row is locked from the statement on, by looking at it.

@@ -3,6 +3,7 @@
 // thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <span>
 #include <string_view>
@@ -29,6 +30,8 @@ class RowHooks {
   virtual void SetMovesRow(bool moves) = 0;
   // The statement is about to read its next row with all of the transaction's writes.
   virtual void ForgetNestedChanges() = 0;
+  // Counts the rows that routines have written so far in the tables that this statement uses.
+  virtual uint64_t nested_change_count() const = 0;
   // `flush` sends the writes that an operator has collected. It is called before a routine could miss them, and only
   // while the plan runs.
   virtual void AddWriter(const Table& table, std::function<Status()> flush) = 0;

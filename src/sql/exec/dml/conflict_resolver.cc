@@ -1,6 +1,7 @@
 #include "sql/exec/dml/conflict_resolver.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <variant>
 
@@ -174,9 +175,8 @@ const ConflictResolver::Look* ConflictResolver::FindConflict(size_t row, size_t&
   return found;
 }
 
-void ConflictResolver::Note(const kv::Batch& batch, size_t from) {
-  for (size_t i = from; i < batch.requests.size(); ++i) {
-    const kv::Request& request = batch.requests[i];
+void ConflictResolver::Note(const kv::Batch& writes) {
+  for (const kv::Request& request : writes.requests) {
     if (const auto* insert = std::get_if<kv::ConditionalPutRequest>(&request)) {
       written_[insert->key] = insert->deletes == 0;
     }
@@ -186,11 +186,11 @@ void ConflictResolver::Note(const kv::Batch& batch, size_t from) {
 }
 
 // A write that finds an arbiter's key taken makes the statement run again, which never helps a key that DO UPDATE has
-// assigned. So such keys are looked up first; on a duplicate the row's writes, from `from` on, are taken back.
-Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch& batch, size_t from) const {
+// assigned. So such keys are looked up first.
+Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, const kv::Batch& writes) const {
   const Table& table = writer_.table();
-  for (size_t i = from; i < batch.requests.size(); ++i) {
-    const auto* const insert = std::get_if<kv::ConditionalPutRequest>(&batch.requests[i]);
+  for (const kv::Request& request : writes.requests) {
+    const auto* const insert = std::get_if<kv::ConditionalPutRequest>(&request);
     if (insert == nullptr || insert->expected) continue;
     const auto is_its = [&](uint32_t index) { return &table.indexes[index] == table.IndexOfKey(insert->key); };
     if (std::ranges::none_of(clause_.arbiters, is_its)) continue;
@@ -202,10 +202,7 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch&
       RETURN_IF_ERROR(send(read));
       is_taken = std::get<kv::GetResponse>(read.responses[0]).value.has_value();
     }
-    if (!is_taken) continue;
-    const Status duplicate = UniqueViolation(table, insert->key, insert->value, env.eval.format);
-    batch.requests.erase(batch.requests.begin() + ptrdiff_t(from), batch.requests.end());
-    return duplicate;
+    if (is_taken) return UniqueViolation(table, insert->key, insert->value, env.eval.format);
   }
   return OkStatus();
 }
@@ -216,20 +213,25 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
   unwritten_.clear();
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
   size_t next = 0;
+  kv::Batch of_row;  // a routine that the row's expressions call may send `batch` at any time
   for (size_t i = 0; i < rows.size(); ++i) {
     const Look* conflict = FindConflict(i, next);
-    const size_t before = batch.requests.size();
+    Status status;
     if (conflict == nullptr) {
-      RETURN_IF_ERROR(writer_.Insert(expr, rows[i], batch));
+      status = writer_.Insert(expr, rows[i], of_row);
       affected.push_back(WithWriter(rows[i], 0));
     } else if (clause_.action == ParsedOnConflict::Action::kUpdate) {
       const bool by_others = expr.changed_rows && expr.changed_rows->Has(conflict->row_key);
       if (by_others || IsWritten(conflict->key) || IsWritten(conflict->row_key)) return AffectedTwice();
-      const Status updated = Update(env, expr, *conflict, rows[i], batch, affected);
-      RETURN_IF_ERROR(CheckNewKeys(env, send, batch, before));
-      RETURN_IF_ERROR(updated);
+      status = Update(env, expr, *conflict, rows[i], of_row, affected);
+      RETURN_IF_ERROR(CheckNewKeys(env, send, of_row));
     }
-    Note(batch, before);
+    Note(of_row);
+    // The writes of a row that has failed may show a duplicate key, which takes precedence.
+    if (batch.requests.empty()) batch.requests.swap(of_row.requests);
+    else batch.requests.append_range(of_row.requests | std::views::as_rvalue);
+    of_row.requests.clear();
+    RETURN_IF_ERROR(status);
     if (after_row) RETURN_IF_ERROR(after_row());
   }
   return OkStatus();

@@ -58,8 +58,8 @@ class ConflictResolver {
   // The first of the row's looks that finds somebody; null: there is nobody.
   const Look* FindConflict(size_t row, size_t& next) const;
   bool IsWritten(const std::string& key) const;
-  Status CheckNewKeys(ExecEnv& env, const Send& send, kv::Batch& batch, size_t from) const;
-  void Note(const kv::Batch& batch, size_t from);
+  Status CheckNewKeys(ExecEnv& env, const Send& send, const kv::Batch& writes) const;
+  void Note(const kv::Batch& writes);
   Status Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded, kv::Batch& batch,
                 std::vector<std::vector<Datum>>& affected);
 

@@ -108,6 +108,25 @@ Status CheckViolation(const Table& table, const PhysicalCheck& check) {
       .WithFields({.schema = table.schema_name, .table = table.name(), .constraint = check.name});
 }
 
+// An index expression may call a volatile routine through an immutable one. If that changes rows, it may meet a row
+// of which only some entries are written.
+class HalfWrittenRow {
+ public:
+  explicit HalfWrittenRow(const ExprEnv& expr) : hooks_(expr.hooks), changes_before_(NestedChanges()) {}
+
+  Status CheckUndisturbed(const Table& table) const {
+    if (NestedChanges() == changes_before_) return OkStatus();
+    return {Code::kFailedPrecondition, "27000",
+            "a function in an index of \"" + table.name() + "\" has modified a table that the current command uses"};
+  }
+
+ private:
+  uint64_t NestedChanges() const { return hooks_ != nullptr ? hooks_->nested_change_count() : 0; }
+
+  const RowHooks* const hooks_;
+  const uint64_t changes_before_;
+};
+
 }  // namespace
 
 Status TableWriter::CheckViewOptions(ExprEnv& expr, std::span<const Datum> row, RowOrigin origin) const {
@@ -215,6 +234,7 @@ Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<co
 Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, "", {}, row, batch);
   RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
+  const HalfWrittenRow half_written(expr);
   const std::string row_key = Key(row), stored = Value(row, expr.eval.row_version);
   if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kInsert, row_key, stored);
   // A hidden row id is nobody else's.
@@ -238,6 +258,7 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
   }
   WriteChunks({}, row, batch);
   if (pending_) RETURN_IF_ERROR(pending_->Write(expr, {}, row, batch));
+  RETURN_IF_ERROR(half_written.CheckUndisturbed(table_));
   return CheckViewOptions(expr, row, RowOrigin::kInserted);
 }
 
@@ -245,6 +266,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
                            std::span<const Datum> after, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, key, before, after, batch);
   RETURN_IF_ERROR(NoteChange(expr, key, before, after));
+  const HalfWrittenRow half_written(expr);
   const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
   const std::string new_key = keeps_keys ? std::string() : Key(after);
@@ -269,6 +291,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
     if (entries.MayDiffer(before, after)) RETURN_IF_ERROR(UpdateEntry(entries, expr, before, after, batch));
   }
   if (pending_) RETURN_IF_ERROR(pending_->Write(expr, before, after, batch));
+  RETURN_IF_ERROR(half_written.CheckUndisturbed(table_));
   return CheckViewOptions(expr, after, RowOrigin::kUpdated);
 }
 
@@ -362,6 +385,7 @@ Status TableWriter::DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::s
 }
 
 Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
+  const HalfWrittenRow half_written(expr);
   for (const IndexEntries& entries : entries_) {
     if (entries.index().descriptor.is_pending()) continue;
     if (entries.is_inverted()) {
@@ -374,7 +398,8 @@ Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv:
     if (form == IndexEntries::Form::kUnique) DeleteUnique(entries, row, std::move(entry), batch);
   }
   WriteChunks(row, {}, batch);
-  return pending_ ? pending_->Write(expr, row, {}, batch) : OkStatus();
+  if (pending_) RETURN_IF_ERROR(pending_->Write(expr, row, {}, batch));
+  return half_written.CheckUndisturbed(table_);
 }
 
 Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,

@@ -198,12 +198,13 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
                       " was already modified by an operation triggered by the current command")
         .WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.");
   }
-  for (StatementHooks* outer = outer_; outer != nullptr && !before.empty(); outer = outer->outer_) {
+  for (StatementHooks* outer = outer_; outer != nullptr; outer = outer->outer_) {
     const auto is_it = [&](const TableUse& use) { return use.table && use.table->id() == table.id(); };
     if (outer->env_ == nullptr || PlanOf(*outer->compiled_.plan).read_only ||
         std::ranges::none_of(outer->compiled_.uses, is_it))
       continue;
-    if (!outer->nested_changes_.emplace(key).second) continue;
+    ++outer->nested_change_count_;
+    if (before.empty() || !outer->nested_changes_.emplace(key).second) continue;
     if (!transaction_.savepoints.empty()) outer->undoable_.emplace_back(transaction_.savepoint_count, key);
     RETURN_IF_ERROR(outer->memory_.Charge(2 * (sizeof(std::string) + key.size())));
   }

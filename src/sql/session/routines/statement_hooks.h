@@ -67,6 +67,7 @@ class StatementHooks final : public RowHooks {
   }
   void SetMovesRow(bool moves) override { moves_row_ = moves; }
   void ForgetNestedChanges() override { nested_changes_.clear(); }
+  uint64_t nested_change_count() const override { return nested_change_count_; }
   void AddWriter(const Table& table, std::function<Status()> flush) override {
     writers_.emplace_back(table.id(), std::move(flush));
   }
@@ -97,6 +98,7 @@ class StatementHooks final : public RowHooks {
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
   absl::flat_hash_set<std::string> nested_changes_;         // the keys of rows that nested statements have changed
   std::vector<std::pair<uint64_t, std::string>> undoable_;  // those changed after a savepoint, with its number
+  uint64_t nested_change_count_ = 0;
   std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
   std::vector<TriggerCall> queue_;                                       // a cancelled entry has no trigger
   std::map<std::pair<Oid, TriggerEvent>, size_t> queued_for_statement_;  // positions in queue_
