@@ -335,11 +335,9 @@ StatusOr<Progress> Session::RunQueue(ResultSink& sink) {
   auto run_next = [&](const std::shared_ptr<const ParsedStatement>& parsed) -> StatusOr<Progress> {
     RETURN_IF_ERROR(transaction_.CheckNotFailed(parsed->node));
     if (IsReadInPortal(parsed->node)) in_portal = parsed;
-    CompiledStatementPtr compiled;
+    CompiledStatementPtr compiled = queue_compiled_;
     const bool is_fresh = !queue_literals_.empty();
-    if (is_fresh || (queue_compiled_ != nullptr && compiler_.IsStillValid(*queue_compiled_))) {
-      compiled = queue_compiled_;
-    } else {
+    if (!is_fresh && (compiled == nullptr || !compiler_.IsStillValid(*compiled))) {
       // A statement out of the plan cache may have been compiled as one of several: then its source is the text of all.
       std::string_view key_text = queue_compiled_ != nullptr ? std::string_view(queue_compiled_->text)
                                   : single                   ? std::string_view(*parsed->source)

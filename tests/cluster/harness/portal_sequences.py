@@ -91,6 +91,8 @@ RARE = (
     [query("BEGIN; PREPARE s AS DELETE FROM t"), parse("", "EXECUTE s"), bind("a", ""), SYNC,
      query("DEALLOCATE s; PREPARE s AS SELECT FROM t"), execute("a", 0), SYNC],
     [parse("", "SELECT id FROM t ORDER BY id"), bind("a", ""), query("BEGIN; DELETE FROM t"), execute("a", 0), SYNC],
+    [parse("w", "FETCH ALL a"), SYNC, query("BEGIN; DECLARE a CURSOR FOR SELECT FROM t"), query("SELECT 1, 'x'"),
+     query("EXECUTE w")],
 )
 
 

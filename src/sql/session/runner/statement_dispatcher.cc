@@ -173,7 +173,7 @@ Status CheckSameColumns(const CompiledStatement& outer, const CompiledStatement*
   const bool is_fetch = std::holds_alternative<ParsedFetch>(outer.parsed->node);
   const std::vector<ResultColumn>& columns = is_fetch ? source->result : source->declared_result();
   const auto type_of = [](const ResultColumn& column) { return column.type.oid; };
-  const bool is_same_kind = is_fetch || outer.returns_rows() == source->returns_rows();  // a query may have no columns
+  const bool is_same_kind = outer.returns_rows() == source->returns_rows();  // a query may have no columns
   if (is_same_kind && std::ranges::equal(outer.result, columns, {}, type_of, type_of)) return OkStatus();
   return {Code::kUnimplemented, "0A000",
           is_fetch ? "a cursor must not change its result type after a FETCH from it was bound"
