@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""A routine that is declared immutable calls a volatile one, which reads or changes the table that the statement is
-changing. The result depends on the order of evaluation, but the indexes must agree with the table on every path."""
+"""A volatile routine, often behind an immutable one, reads or changes the table that the statement is changing. The
+result depends on the order of evaluation, but the indexes must agree with the table on every path."""
 
 import itertools
 from collections import Counter
@@ -19,6 +19,8 @@ SETUP = """
         RETURN i;
     END $$;
     CREATE FUNCTION same(i int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN act(i); END$$;
+    CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RETURN NULL; END$$;
+    CREATE TABLE other (id int PRIMARY KEY);
     SET app.effect = ''"""
 TABLES = ("CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int)",
           """CREATE TABLE t (id int PRIMARY KEY, u int, n int) PARTITION BY RANGE (id);
@@ -39,12 +41,19 @@ STATEMENTS = (
     *(f"INSERT INTO t {source} ON CONFLICT {action}" for source in SOURCES
       for action in ("(id) DO UPDATE SET n = {id} + 10", "({key}) DO UPDATE SET n = 7 RETURNING {id}")),
     "INSERT INTO t VALUES (4, 4, 4), (5, 5, 2) RETURNING same(n)",
+    "UPDATE t SET id = {id} + 10",
+    "WITH o AS (INSERT INTO other SELECT act(g) FROM generate_series(1, 3) g ON CONFLICT (id) "
+    "DO UPDATE SET id = excluded.id RETURNING id) UPDATE t SET u = u + 10 FROM o WHERE o.id = t.id",
     "MERGE INTO t USING generate_series(1, 4) g ON id = g WHEN MATCHED THEN UPDATE SET n = {id} + 10 "
     "WHEN NOT MATCHED THEN INSERT VALUES (g, g, g)",
     "MERGE INTO t USING generate_series(1, 4) g ON id = g WHEN MATCHED AND {id} > 0 THEN DELETE")
 # Where the routine is called: an addition to the table, and the expression for {id}.
 CALLERS = (("", "same(t.id)"), ("CREATE INDEX ON t ((same(id) + n + u))", "t.id"),
-           ("ALTER TABLE t ADD CHECK (same(id) + n > 0)", "t.id"))
+           ("ALTER TABLE t ADD CHECK (same(id) + n > 0)", "t.id"),
+           ("""CREATE TRIGGER new_row AFTER INSERT OR UPDATE ON t FOR EACH ROW WHEN (act(NEW.id) > 0)
+                   EXECUTE FUNCTION nothing();
+               CREATE TRIGGER old_row AFTER DELETE ON t FOR EACH ROW WHEN (act(OLD.id) > 0)
+                   EXECUTE FUNCTION nothing()""", "t.id"))
 REFUSALS = ("21000", "23505", "27000", "40001")
 
 

@@ -1,5 +1,6 @@
 // The direct path: statements on one row by its key, and INSERT … VALUES. From parameters to KV keys, one
 // or two KV batches, and the row straight out of the KV value into the sink.
+#include "absl/cleanup/cleanup.h"
 #include "absl/container/inlined_vector.h"
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/catalog/catalog.h"
@@ -207,8 +208,10 @@ class DirectRun {
     return status.ok() ? status : plan_.writer->ConvertError(status, batch, env_);
   }
 
+  // Empties the batch: the receiver of the result may call a routine, which must not send it again.
   Status Write(kv::Batch& batch) {
     if (batch.requests.empty()) return OkStatus();
+    const absl::Cleanup clear = [&batch] { batch.Clear(); };
     ASSIGN_OR_RETURN(const bool may_commit, MayCommit());
     if (may_commit) {
       RETURN_IF_ERROR(CheckSpaceToSend(batch));
@@ -368,12 +371,12 @@ Status DirectRun::Insert(const PhysicalPointInsert& node) {
     RETURN_IF_ERROR(ReplaceRows(*plan_.writer, expr_, rows, write));
     // A row that has values apart must be read, so that they can be removed.
     if (!fault.ok() || !node.returning.empty()) write.Clear();
-    if (const Status status = Write(write); !write.requests.empty() && status.sqlstate() != kRowHasValuesApart) {
+    const bool has_writes = !write.requests.empty();
+    if (const Status status = Write(write); has_writes && status.sqlstate() != kRowHasValuesApart) {
       result_.row_count = rows.size();
       return status;
     }
     if (env_.journal != nullptr) env_.journal->RollBackTo(journaled);
-    write.Clear();
   }
   if (node.on_conflict) {
     ConflictResolver resolver(*plan_.writer, *node.on_conflict);

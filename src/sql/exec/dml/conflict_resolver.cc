@@ -10,6 +10,7 @@
 #include "orrery/kv/api/seen_rows.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/kv_errors.h"
+#include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/types/assigned_rows.h"
 #include "sql/exec/dml/changed_rows.h"
 #include "sql/exec/dml/family_writer.h"
@@ -175,21 +176,25 @@ const ConflictResolver::Look* ConflictResolver::FindConflict(size_t row, size_t&
   return found;
 }
 
-void ConflictResolver::Note(const kv::Batch& writes) {
-  for (const kv::Request& request : writes.requests) {
+// The writes of a row that has failed are handed over too: they may show a duplicate key, which takes precedence.
+void ConflictResolver::HandOverRow(kv::Batch& batch) {
+  for (const kv::Request& request : of_row_.requests) {
     if (const auto* insert = std::get_if<kv::ConditionalPutRequest>(&request)) {
       written_[insert->key] = insert->deletes == 0;
     }
     if (const auto* put = std::get_if<kv::PutRequest>(&request); put && !put->is_entry) written_[put->key] = true;
     if (const auto* del = std::get_if<kv::DeleteRequest>(&request); del && !del->is_entry) written_[del->key] = false;
   }
+  if (batch.requests.empty()) batch.requests.swap(of_row_.requests);
+  else batch.requests.append_range(of_row_.requests | std::views::as_rvalue);
+  of_row_.requests.clear();
 }
 
 // A write that finds an arbiter's key taken makes the statement run again, which never helps a key that DO UPDATE has
 // assigned. So such keys are looked up first.
-Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send, const kv::Batch& writes) const {
+Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send) const {
   const Table& table = writer_.table();
-  for (const kv::Request& request : writes.requests) {
+  for (const kv::Request& request : of_row_.requests) {
     const auto* const insert = std::get_if<kv::ConditionalPutRequest>(&request);
     if (insert == nullptr || insert->expected) continue;
     const auto is_its = [&](uint32_t index) { return &table.indexes[index] == table.IndexOfKey(insert->key); };
@@ -211,27 +216,23 @@ Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<
                                  const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected,
                                  const AfterRow& after_row) {
   unwritten_.clear();
+  of_row_.Clear();
+  read_at_ = expr.hooks != nullptr ? expr.hooks->nested_change_count() : 0;
   RETURN_IF_ERROR(LookUp(env, expr, rows, send));
   size_t next = 0;
-  kv::Batch of_row;  // a routine that the row's expressions call may send `batch` at any time
   for (size_t i = 0; i < rows.size(); ++i) {
     const Look* conflict = FindConflict(i, next);
-    Status status;
     if (conflict == nullptr) {
-      status = writer_.Insert(expr, rows[i], of_row);
+      const Status written = writer_.WriteInsert(expr, rows[i], of_row_);
+      HandOverRow(batch);
+      RETURN_IF_ERROR(written);
+      RETURN_IF_ERROR(writer_.FinishChange(expr, "", {}, rows[i]));
       affected.push_back(WithWriter(rows[i], 0));
     } else if (clause_.action == ParsedOnConflict::Action::kUpdate) {
       const bool by_others = expr.changed_rows && expr.changed_rows->Has(conflict->row_key);
       if (by_others || IsWritten(conflict->key) || IsWritten(conflict->row_key)) return AffectedTwice();
-      status = Update(env, expr, *conflict, rows[i], of_row, affected);
-      RETURN_IF_ERROR(CheckNewKeys(env, send, of_row));
+      RETURN_IF_ERROR(Update(env, expr, *conflict, rows[i], send, batch, affected));
     }
-    Note(of_row);
-    // The writes of a row that has failed may show a duplicate key, which takes precedence.
-    if (batch.requests.empty()) batch.requests.swap(of_row.requests);
-    else batch.requests.append_range(of_row.requests | std::views::as_rvalue);
-    of_row.requests.clear();
-    RETURN_IF_ERROR(status);
     if (after_row) RETURN_IF_ERROR(after_row());
   }
   return OkStatus();
@@ -246,7 +247,7 @@ Status ConflictResolver::KeepUnwrittenLocks(const Send& send) const {
 }
 
 Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded,
-                                kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
+                                const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected) {
   const size_t width = writer_.table().columns().size();
   std::vector<Datum> both(width * 2);
   const std::span<const Datum> existing(both.data(), width);
@@ -277,7 +278,11 @@ Status ConflictResolver::Update(ExecEnv& env, ExprEnv& expr, const Look& look, s
         .WithDetail("The result tuple would appear in a different partition than the original tuple.");
   }
   RETURN_IF_ERROR(writer_.Complete(env, expr, row, CheckKind::kUpdated));
-  RETURN_IF_ERROR(writer_.Update(expr, look.row_key, existing, row, batch));
+  const Status written = writer_.WriteUpdate(expr, look.row_key, existing, row, of_row_, read_at_);
+  RETURN_IF_ERROR(CheckNewKeys(env, send));
+  HandOverRow(batch);
+  RETURN_IF_ERROR(written);
+  RETURN_IF_ERROR(writer_.FinishChange(expr, look.row_key, existing, row));
   affected.push_back(WithWriter(row, NumberOf(*env.txn)));
   return OkStatus();
 }

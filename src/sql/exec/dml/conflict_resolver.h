@@ -58,16 +58,18 @@ class ConflictResolver {
   // The first of the row's looks that finds somebody; null: there is nobody.
   const Look* FindConflict(size_t row, size_t& next) const;
   bool IsWritten(const std::string& key) const;
-  Status CheckNewKeys(ExecEnv& env, const Send& send, const kv::Batch& writes) const;
-  void Note(const kv::Batch& writes);
-  Status Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded, kv::Batch& batch,
-                std::vector<std::vector<Datum>>& affected);
+  Status CheckNewKeys(ExecEnv& env, const Send& send) const;
+  void HandOverRow(kv::Batch& batch);
+  Status Update(ExecEnv& env, ExprEnv& expr, const Look& look, std::span<const Datum> excluded, const Send& send,
+                kv::Batch& batch, std::vector<std::vector<Datum>>& affected);
 
   const TableWriter& writer_;
   const PhysicalOnConflict& clause_;
   const RowReader reader_;
   const UpdateLock lock_;
   std::vector<Look> looks_;  // of the present rows, in their order
+  uint64_t read_at_ = 0;     // RowHooks::nested_change_count before those were read
+  kv::Batch of_row_;         // until its writes are complete: a routine may send the caller's batch at any time
   Written written_;
   std::vector<std::string> unwritten_;  // keys of rows
 };

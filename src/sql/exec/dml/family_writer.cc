@@ -155,6 +155,15 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   if (before.empty()) return WriterOf(to).Insert(expr, new_row, batch);
   if (after.empty()) return WriterOf(from).Delete(expr, key, old_row, batch);
   if (from == to) return WriterOf(to).Update(expr, key, old_row, new_row, batch);
+  if (expr.hooks != nullptr) {
+    RETURN_IF_ERROR(expr.hooks->CheckChange(*family_.members[from].table, key, true, 0));
+    RETURN_IF_ERROR(expr.hooks->CheckChange(*family_.members[0].table, key, false, 0));
+  }
+  if (expr.journal != nullptr) expr.journal->Add(*family_.members[from].table, JournalStep::Kind::kDelete, key);
+  if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(*family_.members[from].table, key, {}));
+  batch.DeleteMoved(key, WriterOf(to).Key(new_row));
+  RETURN_IF_ERROR(WriterOf(from).DeleteEntries(expr, old_row, batch));
+  RETURN_IF_ERROR(WriterOf(to).WriteInsert(expr, new_row, batch));
   // Row triggers see a deletion and an insertion; foreign keys and transition tables see an update.
   if (expr.hooks != nullptr) {
     expr.hooks->SetMovesRow(true);
@@ -164,11 +173,7 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   }
   if (expr.foreign_keys != nullptr)
     RETURN_IF_ERROR(expr.foreign_keys->NoteMove(rules_.members[from], old_row, family_.members[from].Own(after)));
-  if (expr.journal != nullptr) expr.journal->Add(*family_.members[from].table, JournalStep::Kind::kDelete, key);
-  if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(*family_.members[from].table, key, {}));
-  batch.DeleteMoved(key, WriterOf(to).Key(new_row));
-  RETURN_IF_ERROR(WriterOf(from).DeleteEntries(expr, old_row, batch));
-  RETURN_IF_ERROR(WriterOf(to).Insert(expr, new_row, batch));
+  RETURN_IF_ERROR(WriterOf(to).FinishChange(expr, "", {}, new_row));
   if (expr.hooks != nullptr) expr.hooks->SetMovesRow(false);
   return OkStatus();
 }

@@ -341,7 +341,6 @@ class InsertOperator final : public ModifyOperator {
     for (size_t i = 0; i < in.count(); ++i) {
       ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
       if (!writes) continue;
-      state.expr.hooks->ForgetNestedChanges();
       RETURN_IF_ERROR(FlushForRoutine(state));  // the lookup must find what triggers have written
       RETURN_IF_ERROR(Upsert(state, in, i, i + 1, out));
     }

@@ -222,9 +222,19 @@ Status TableWriter::CompleteExisting(ExprEnv& expr, std::span<Datum> row, CheckK
   return rules_.partition_checks.empty() ? OkStatus() : CheckPartition(table_, rules_, expr, row);
 }
 
+Status TableWriter::BeginChange(ExprEnv& expr, std::string_view key, bool deletes, uint64_t read_at) const {
+  RETURN_IF_ERROR(CheckWork());
+  return expr.hooks != nullptr ? expr.hooks->CheckChange(table_, key, deletes, read_at) : OkStatus();
+}
+
+Status TableWriter::FinishChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                                 std::span<const Datum> after) const {
+  RETURN_IF_ERROR(NoteChange(expr, key, before, after));
+  return CheckViewOptions(expr, after, before.empty() ? RowOrigin::kInserted : RowOrigin::kUpdated);
+}
+
 Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                                std::span<const Datum> after) const {
-  RETURN_IF_ERROR(CheckWork());
   if (expr.hooks != nullptr) RETURN_IF_ERROR(expr.hooks->AfterChange(table_, key, before, after));
   if (!HasForeignKeys(rules_)) return OkStatus();
   if (expr.foreign_keys == nullptr) return InternalError("nobody looks after the table's foreign keys");
@@ -233,7 +243,12 @@ Status TableWriter::NoteChange(ExprEnv& expr, std::string_view key, std::span<co
 
 Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, "", {}, row, batch);
-  RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
+  RETURN_IF_ERROR(WriteInsert(expr, row, batch));
+  return FinishChange(expr, "", {}, row);
+}
+
+Status TableWriter::WriteInsert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const {
+  RETURN_IF_ERROR(BeginChange(expr, "", false));
   const HalfWrittenRow half_written(expr);
   const std::string row_key = Key(row), stored = Value(row, expr.eval.row_version);
   if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kInsert, row_key, stored);
@@ -258,14 +273,19 @@ Status TableWriter::Insert(ExprEnv& expr, std::span<const Datum> row, kv::Batch&
   }
   WriteChunks({}, row, batch);
   if (pending_) RETURN_IF_ERROR(pending_->Write(expr, {}, row, batch));
-  RETURN_IF_ERROR(half_written.CheckUndisturbed(table_));
-  return CheckViewOptions(expr, row, RowOrigin::kInserted);
+  return half_written.CheckUndisturbed(table_);
 }
 
 Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                            std::span<const Datum> after, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, key, before, after, batch);
-  RETURN_IF_ERROR(NoteChange(expr, key, before, after));
+  RETURN_IF_ERROR(WriteUpdate(expr, key, before, after, batch));
+  return FinishChange(expr, key, before, after);
+}
+
+Status TableWriter::WriteUpdate(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                                std::span<const Datum> after, kv::Batch& batch, uint64_t read_at) const {
+  RETURN_IF_ERROR(BeginChange(expr, key, false, read_at));
   const HalfWrittenRow half_written(expr);
   const bool keeps_keys = std::all_of(referenced_.begin(), referenced_.end(),
                                       [&](uint32_t ordinal) { return IsSameDatum(before[ordinal], after[ordinal]); });
@@ -291,8 +311,7 @@ Status TableWriter::Update(ExprEnv& expr, std::string_view key, std::span<const 
     if (entries.MayDiffer(before, after)) RETURN_IF_ERROR(UpdateEntry(entries, expr, before, after, batch));
   }
   if (pending_) RETURN_IF_ERROR(pending_->Write(expr, before, after, batch));
-  RETURN_IF_ERROR(half_written.CheckUndisturbed(table_));
-  return CheckViewOptions(expr, after, RowOrigin::kUpdated);
+  return half_written.CheckUndisturbed(table_);
 }
 
 // Others may look for the key, whatever row they have: the condition makes a write that waits for the commit lock it now.
@@ -357,8 +376,8 @@ Status TableWriter::UpdateEntry(const IndexEntries& entries, ExprEnv& expr, std:
   return OkStatus();
 }
 
-Status TableWriter::NoteDeletion(ExprEnv& expr, std::string_view key, std::span<const Datum> row) const {
-  RETURN_IF_ERROR(NoteChange(expr, key, row, {}));
+Status TableWriter::BeginDeletion(ExprEnv& expr, std::string_view key) const {
+  RETURN_IF_ERROR(BeginChange(expr, key, true));
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(table_, key, {}));
   if (expr.journal != nullptr) expr.journal->Add(table_, JournalStep::Kind::kDelete, key);
   return OkStatus();
@@ -366,15 +385,17 @@ Status TableWriter::NoteDeletion(ExprEnv& expr, std::string_view key, std::span<
 
 Status TableWriter::Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const {
   if (family_) return family_->Write(expr, key, row, {}, batch);
-  RETURN_IF_ERROR(NoteDeletion(expr, key, row));
+  RETURN_IF_ERROR(BeginDeletion(expr, key));
   batch.Delete(key);
-  return DeleteEntries(expr, row, batch);
+  RETURN_IF_ERROR(DeleteEntries(expr, row, batch));
+  return NoteChange(expr, key, row, {});
 }
 
 Status TableWriter::DeleteKeys(ExprEnv& expr, std::span<const Datum> row, std::string& buffer, KeySink on_key) const {
   buffer.clear();
   rows_.AppendKey(row, buffer);
-  RETURN_IF_ERROR(NoteDeletion(expr, buffer, row));
+  RETURN_IF_ERROR(BeginDeletion(expr, buffer));
+  RETURN_IF_ERROR(NoteChange(expr, buffer, row, {}));
   on_key(buffer, false);
   for (const IndexEntries& entries : entries_) {
     buffer.clear();
@@ -404,6 +425,7 @@ Status TableWriter::DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv:
 
 Status TableWriter::Load(ExprEnv& expr, std::span<const Datum> row, LoadedKeys keys, LoadBuffer& buffer,
                          kv::LoadedRows& rows) const {
+  RETURN_IF_ERROR(BeginChange(expr, "", false));
   RETURN_IF_ERROR(NoteChange(expr, "", {}, row));
   auto& [key, value] = buffer;
   key.clear();

@@ -65,6 +65,13 @@ class TableWriter {
   Status Update(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
                 kv::Batch& batch) const;
   Status Delete(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const;
+  // Insert and Update in two steps, for a table without a family. FinishChange calls routines that must see the row, so
+  // a flush must reach the writes by then. `read_at` is as for RowHooks::CheckChange.
+  Status WriteInsert(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
+  Status WriteUpdate(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
+                     kv::Batch& batch, uint64_t read_at = 0) const;
+  Status FinishChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                      std::span<const Datum> after) const;
   // All that Delete writes except the row's own key.
   Status DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
   // As Insert, for many rows that go together.
@@ -98,11 +105,12 @@ class TableWriter {
  private:
   void WriteChunks(std::span<const Datum> before, std::span<const Datum> after, kv::Batch& batch) const;
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
-  // Precedes each write of a row: checks the memory that earlier writes hold, and tells triggers and foreign keys.
-  // `before` is empty for a new row, `after` for one that is deleted.
+  // Precedes the writes of a row: checks the memory that earlier writes hold, and that no routine has changed the row.
+  Status BeginChange(ExprEnv& expr, std::string_view key, bool deletes, uint64_t read_at = 0) const;
+  // Tells triggers and foreign keys. `before` is empty for a new row, `after` for one that is deleted.
   Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                     std::span<const Datum> after) const;
-  Status NoteDeletion(ExprEnv& expr, std::string_view key, std::span<const Datum> row) const;
+  Status BeginDeletion(ExprEnv& expr, std::string_view key) const;
   // Writes what differs; `before` is empty for a new row, `after` for one that is deleted.
   static Status UpdateInverted(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
                                std::span<const Datum> after, kv::Batch& batch);

@@ -251,6 +251,10 @@ StatusOr<uint64_t> RoutineSql::RunUtility(const RoutineQuery& query, TakeRow tak
 }
 
 Status RoutineSql::OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query) {
+  // A cursor's own view would show a stable routine the changes of the statement that has called it.
+  const StatementHooks* const caller = parts_.state.hooks;
+  if (!query.is_volatile && caller != nullptr && caller->own_writes_up_to() != 0)
+    return OpenStoredCursor(cursor, query);
   return Nested(nullptr, [&] {
     Status status = parts_.cursors.Declare(cursor, query.compiled, {query.parameters.begin(), query.parameters.end()});
     parts_.audit.Tell(*query.compiled, status);

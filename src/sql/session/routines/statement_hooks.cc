@@ -87,11 +87,9 @@ Status StatementHooks::Run(ExecEnv* env, Step plan) {
   return flush_error_.ok() ? status : flush_error_;
 }
 
-// The direct path evaluates all expressions before it writes.
 Status StatementHooks::HideWritesFromStableRoutines() {
   if (env_ == nullptr || env_->txn == nullptr || !compiled_.routines.calls_stable) return OkStatus();
-  const PhysicalPlan& plan = PlanOf(*compiled_.plan);
-  if (plan.read_only || plan.direct) return OkStatus();
+  if (PlanOf(*compiled_.plan).read_only) return OkStatus();
   if (own_writes_up_to_ == 0) {  // COPY runs its plan repeatedly
     ASSIGN_OR_RETURN(own_writes_up_to_, env_->txn->OwnWritesSoFar(state_.context));
   }
@@ -187,24 +185,28 @@ StatusOr<bool> StatementHooks::BeforeChange(const Table& table, std::span<const 
   return true;
 }
 
-Status StatementHooks::AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
-                                   std::span<const Datum> after) {
+Status StatementHooks::CheckChange(const Table& table, std::string_view key, bool deletes, uint64_t read_at) const {
   if (std::ranges::count(state_.tables_in_job, table.id()) > 0)
     return {Code::kFailedPrecondition, "55006",
             "cannot change rows of \"" + table.name() + "\" while it is being altered"};
-  if (!nested_changes_.empty() && nested_changes_.contains(std::string(key))) {
-    return Status(Code::kFailedPrecondition, "27000",
-                  std::string("tuple to be ") + (after.empty() ? "deleted" : "updated") +
-                      " was already modified by an operation triggered by the current command")
-        .WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.");
-  }
+  if (nested_change_count_ == read_at) return OkStatus();
+  const auto changed = nested_changes_.find(std::string(key));
+  if (changed == nested_changes_.end() || changed->second <= read_at) return OkStatus();
+  return Status(Code::kFailedPrecondition, "27000",
+                std::string("tuple to be ") + (deletes ? "deleted" : "updated") +
+                    " was already modified by an operation triggered by the current command")
+      .WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.");
+}
+
+Status StatementHooks::AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
+                                   std::span<const Datum> after) {
   for (StatementHooks* outer = outer_; outer != nullptr; outer = outer->outer_) {
     const auto is_it = [&](const TableUse& use) { return use.table && use.table->id() == table.id(); };
     if (outer->env_ == nullptr || PlanOf(*outer->compiled_.plan).read_only ||
         std::ranges::none_of(outer->compiled_.uses, is_it))
       continue;
-    ++outer->nested_change_count_;
-    if (before.empty() || !outer->nested_changes_.emplace(key).second) continue;
+    const uint64_t count = ++outer->nested_change_count_;
+    if (before.empty() || !outer->nested_changes_.insert_or_assign(std::string(key), count).second) continue;
     if (!transaction_.savepoints.empty()) outer->undoable_.emplace_back(transaction_.savepoint_count, key);
     RETURN_IF_ERROR(outer->memory_.Charge(2 * (sizeof(std::string) + key.size())));
   }

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "sql/session/routines/trigger_call.h"
@@ -60,13 +60,13 @@ class StatementHooks final : public RowHooks {
   void AppendTablesInUse(std::vector<DescriptorId>& out) const;
 
   StatusOr<bool> BeforeChange(const Table& table, std::span<const Datum> before, std::span<Datum> after) override;
+  Status CheckChange(const Table& table, std::string_view key, bool deletes, uint64_t read_at) const override;
   Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                      std::span<const Datum> after) override;
   void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) override {
     assigned_ = {&table, &set};
   }
   void SetMovesRow(bool moves) override { moves_row_ = moves; }
-  void ForgetNestedChanges() override { nested_changes_.clear(); }
   uint64_t nested_change_count() const override { return nested_change_count_; }
   void AddWriter(const Table& table, std::function<Status()> flush) override {
     writers_.emplace_back(table.id(), std::move(flush));
@@ -96,7 +96,8 @@ class StatementHooks final : public RowHooks {
   std::pair<const Table*, const std::vector<PhysicalAssignment>*> assigned_;  // null: those of the whole statement
   Status flush_error_;  // fails the statement even if a routine catches it
   std::vector<std::pair<DescriptorId, std::function<Status()>>> writers_;
-  absl::flat_hash_set<std::string> nested_changes_;         // the keys of rows that nested statements have changed
+  // The keys of rows that nested statements have changed, each with nested_change_count_ after its last change.
+  absl::flat_hash_map<std::string, uint64_t> nested_changes_;
   std::vector<std::pair<uint64_t, std::string>> undoable_;  // those changed after a savepoint, with its number
   uint64_t nested_change_count_ = 0;
   std::map<std::pair<DescriptorId, TriggerEvent>, std::shared_ptr<TransitionRows>> begun_;
