@@ -14,6 +14,7 @@
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
 #include "orrery/sql/types/stored_names.h"
+#include "orrery/sql/types/stored_objects.h"
 #include "orrery/sql/types/system_columns.h"
 #include "sql/binder/ddl/definition_binder.h"
 #include "sql/binder/expr/expr_nodes.h"
@@ -216,6 +217,9 @@ void NoteTriggers(const BindContext& context, const BoundNode& change) {
     if (std::ranges::none_of(table->descriptor.triggers,
                              [&](const TriggerDescriptor& trigger) { return trigger.IsFor(event); }))
       return;
+    // Conditions are compiled apart from the statement, but their stable routines must not see its changes either.
+    for (const TriggerDescriptor& trigger : table->descriptor.triggers)
+      if (!RoutinesNamedBy(trigger.when_sql).empty()) context.options().routine_uses->calls_stable = true;
     auto at = std::ranges::find_if(changes, [&](const TriggeredChange& other) {
       return other.table->id() == table->id() && other.event == event;
     });

@@ -5,6 +5,7 @@
 #include <set>
 #include <variant>
 
+#include "orrery/base/assert.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/kv/api/seen_rows.h"
@@ -170,7 +171,7 @@ const ConflictResolver::Look* ConflictResolver::FindConflict(size_t row, size_t&
   for (; next < looks_.size() && looks_[next].row == row; ++next) {
     const Look& look = looks_[next];
     const auto written = written_.find(look.key);
-    const bool is_there = written == written_.end() ? look.value.has_value() : written->second;
+    const bool is_there = trusts_lookups_ || written == written_.end() ? look.value.has_value() : written->second;
     if (is_there && found == nullptr) found = &look;
   }
   return found;
@@ -200,7 +201,7 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send) const {
     const auto is_its = [&](uint32_t index) { return &table.indexes[index] == table.IndexOfKey(insert->key); };
     if (std::ranges::none_of(clause_.arbiters, is_its)) continue;
     bool is_taken = IsWritten(insert->key);
-    if (!written_.contains(insert->key)) {
+    if (trusts_lookups_ || !written_.contains(insert->key)) {
       kv::Batch read;
       read.requests.emplace_back(kv::GetRequest{
           .key = insert->key, .lock = kv::LockStrength::kNoKeyExclusive, .mode = kv::GetMode::kLockIfAbsent});
@@ -215,6 +216,7 @@ Status ConflictResolver::CheckNewKeys(ExecEnv& env, const Send& send) const {
 Status ConflictResolver::Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows,
                                  const Send& send, kv::Batch& batch, std::vector<std::vector<Datum>>& affected,
                                  const AfterRow& after_row) {
+  ORRERY_ASSERT(!trusts_lookups_ || (rows.size() <= 1 && batch.requests.empty()), "the lookup sees all writes");
   unwritten_.clear();
   of_row_.Clear();
   read_at_ = expr.hooks != nullptr ? expr.hooks->nested_change_count() : 0;

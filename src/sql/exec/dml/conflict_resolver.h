@@ -25,6 +25,9 @@ class ConflictResolver {
   using AfterRow = std::function<Status()>;
   Status Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send,
                  kv::Batch& batch, std::vector<std::vector<Datum>>& affected, const AfterRow& after_row = {});
+  // Promises that all writes are sent before each Resolve, which has one row. The lookups then tell which keys exist,
+  // also where a routine has changed what this statement wrote.
+  void TrustLookups() { trusts_lookups_ = true; }
   // Replicates the locks of the rows that the last Resolve did not update because of the WHERE clause: no write will
   // check that they are still held (T33).
   Status KeepUnwrittenLocks(const Send& send) const;
@@ -71,6 +74,7 @@ class ConflictResolver {
   uint64_t read_at_ = 0;     // RowHooks::nested_change_count before those were read
   kv::Batch of_row_;         // until its writes are complete: a routine may send the caller's batch at any time
   Written written_;
+  bool trusts_lookups_ = false;
   std::vector<std::string> unwritten_;  // keys of rows
 };
 

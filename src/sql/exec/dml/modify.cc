@@ -293,10 +293,7 @@ class InsertOperator final : public ModifyOperator {
   }
 
   Status ModifyBatch(ExecState& state, RowBatch& in, RowBatch& out) override {
-    if (clause_ && state.expr.hooks != nullptr &&
-        (state.expr.hooks->calls_volatile() || writer_.family() != nullptr ||
-         !writer_.table().descriptor.triggers.empty()))
-      return UpsertOneByOne(state, in, out);
+    if (clause_ && UpsertsOneByOne(state)) return UpsertOneByOne(state, in, out);
     if (clause_) {
       // An exclusion constraint is tested against stored rows, so each row is written before the next.
       const size_t step = HasExclusions(writer_.rules()) ? 1 : in.count();
@@ -337,6 +334,11 @@ class InsertOperator final : public ModifyOperator {
     return on_loaded ? on_loaded() : OkStatus();
   }
 
+  bool UpsertsOneByOne(const ExecState& state) const {
+    return state.expr.hooks != nullptr && (state.expr.hooks->calls_volatile() || writer_.family() != nullptr ||
+                                           !writer_.table().descriptor.triggers.empty());
+  }
+
   Status UpsertOneByOne(ExecState& state, RowBatch& in, RowBatch& out) {
     for (size_t i = 0; i < in.count(); ++i) {
       ASSIGN_OR_RETURN(const bool writes, Admit(state, {}, in.row(i), in.row(i), out));
@@ -375,6 +377,7 @@ class InsertOperator final : public ModifyOperator {
     }
     if (state.expr.hooks != nullptr) state.expr.hooks->SetAssigned(writer.table(), clause.set);
     ConflictResolver& resolver = resolvers_.try_emplace(writer.table().id(), writer, clause).first->second;
+    if (UpsertsOneByOne(state)) resolver.TrustLookups();
     // What other parts of the statement have written is in the way, too.
     auto send = [&](kv::Batch& batch) { return SendKv(*state.context, state.env, batch, &writer.table()); };
     auto after_row = [&] { return FinishRow(state); };

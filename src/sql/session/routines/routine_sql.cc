@@ -251,12 +251,13 @@ StatusOr<uint64_t> RoutineSql::RunUtility(const RoutineQuery& query, TakeRow tak
 }
 
 Status RoutineSql::OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query) {
-  // A cursor's own view would show a stable routine the changes of the statement that has called it.
+  // The cursor of a stable routine does not see the changes of the statement that has called it.
   const StatementHooks* const caller = parts_.state.hooks;
-  if (!query.is_volatile && caller != nullptr && caller->own_writes_up_to() != 0)
-    return OpenStoredCursor(cursor, query);
+  const bool is_stable = !query.is_volatile && OnlyReads(*query.compiled) && caller != nullptr;
+  const uint32_t own_writes_up_to = is_stable ? caller->own_writes_up_to() : 0;
   return Nested(nullptr, [&] {
     Status status = parts_.cursors.Declare(cursor, query.compiled, {query.parameters.begin(), query.parameters.end()});
+    if (status.ok() && own_writes_up_to != 0) parts_.portals.portals().at(cursor.name).view.sequence = own_writes_up_to;
     parts_.audit.Tell(*query.compiled, status);
     return status;
   });
