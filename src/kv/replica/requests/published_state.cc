@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "orrery/base/assert.h"
+#include "orrery/kv/api/key_span.h"
 
 namespace orrery::kv {
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "kv/replica/commit_part.h"
 #include "kv/replica/eval/eval.h"
 #include "kv/replica/eval/late_requests.h"
 #include "kv/replica/own_requests.h"
