@@ -25,7 +25,7 @@ class ConflictResolver {
   using AfterRow = std::function<Status()>;
   Status Resolve(ExecEnv& env, ExprEnv& expr, const std::vector<std::vector<Datum>>& rows, const Send& send,
                  kv::Batch& batch, std::vector<std::vector<Datum>>& affected, const AfterRow& after_row = {});
-  // Promises that all writes are sent before each Resolve, which has one row. The lookups then tell which keys exist,
+  // The caller must send all writes before each Resolve, and pass it one row. The lookups then show which keys exist,
   // also where a routine has changed what this statement wrote.
   void TrustLookups() { trusts_lookups_ = true; }
   // Replicates the locks of the rows that the last Resolve did not update because of the WHERE clause: no write will

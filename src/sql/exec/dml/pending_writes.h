@@ -23,7 +23,7 @@ class PendingWrites {
   PendingWrites() = default;
   explicit PendingWrites(Deferred deferred) : deferred_(deferred) {}
 
-  // Whoever adds a row's writes to it calls FinishRow afterwards.
+  // The caller must call FinishRow after adding a row's writes.
   kv::Batch& batch() { return batch_; }
   // Calls `send`, which flushes or holds the batch, if the row has filled it. One row can have thousands of index
   // entries, so those of a whole input batch may not fit in memory or in a command.
