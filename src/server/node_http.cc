@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "orrery/base/json_dump.h"
+#include "orrery/kv/cluster/membership.h"
 #include "server/api/public_status.h"
 #include "server/health/caught_up.h"
 #include "server/node.h"
@@ -78,7 +79,12 @@ void NodeImpl::RegisterHttp() {
   const auto progress = std::make_shared<CatchUpProgress>();
   http_.Handle("/readyz/replicas", [this, progress](const Context& context, const HttpRequest&) {
     if (progress->is_complete || phase_ != Phase::kReady) return Readiness();
-    const size_t behind = progress->CountBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
+    const StatusResponse status = status_->Collect(context, {StatusScope::kCluster, 1});
+    if (IsAwaitingStore(status, membership_->Peers(), kv::MembershipOptions().live_timeout)) {
+      const nlohmann::json body{{"ready", false}, {"reason", "waiting to hear from the other nodes"}};
+      return HttpResponse{503, "application/json", DumpJson(body) + "\n"};
+    }
+    const size_t behind = progress->CountBehind(status, self_);
     if (behind > 0) {
       const nlohmann::json body{{"ready", false}, {"reason", "replicas are catching up"}, {"ranges", behind}};
       return HttpResponse{503, "application/json", DumpJson(body) + "\n"};

@@ -19,6 +19,7 @@ from harness.run import ROOT, check, main
 COMPOSE = ROOT / "docker" / "docker-compose.yml"
 MANIFEST = ROOT / "kubernetes" / "orrery.yaml"
 TOOLS = ROOT / "build" / "deployment-tools" / "bin"
+LIVE_TIMEOUT_SECONDS = 3
 
 
 def translated(text, names):
@@ -107,6 +108,16 @@ def compose(run):
     run.say("compose: the console, the Redis port, and restores from S3 and from the shared volume")
 
 
+def check_view(pod, count):
+    """A ready pod has as many replicas as the others, and has heard each peer or waited until it counts as down."""
+    nodes = json.loads(fetch(pod, "/api/nodes"))["nodes"]
+    uptime = min(node["uptime_seconds"] for node in nodes if node["live"])
+    check(all(node["live"] for node in nodes) or uptime >= LIVE_TIMEOUT_SECONDS,
+          f"{pod.name} is ready before it can know which nodes are down: {nodes}")
+    counts = [node["ranges"] for node in nodes if node["ready"]]
+    check(counts == counts[:1] * count, f"{pod.name} is ready while the nodes have {counts} replicas: {nodes}")
+
+
 def rolling_update(run):
     """Does not wait for minReadySeconds, which only adds a margin."""
     documents = yaml.safe_load_all(MANIFEST.read_text(encoding="utf-8"))
@@ -134,8 +145,7 @@ def rolling_update(run):
         pod.launch()
         took = run.wait_until(lambda p=pod: fetch(p, probe), 120, f"{pod.name} is ready")
         run.say(f"{pod.name} is ready after {took:.1f} s")
-        counts = [node["ranges"] for node in json.loads(fetch(pod, "/api/nodes"))["nodes"] if node["ready"]]
-        check(counts == counts[:1] * len(pods), f"{pod.name} is ready while the nodes have {counts} replicas")
+        check_view(pod, len(pods))
     upgrade_check = ["bash", pod.entrypoint, "as-administrator", "dbctl", "upgrade", "check", "--host", pod.rpc]
     run.wait_until(lambda: attempt(upgrade_check, pod.env, **ACCOUNT)[0] == 0, 60, "the lost volume is no obstacle")
     for pod in pods:
