@@ -25,9 +25,7 @@ class SlowEngine final : public storage::CachedEngine {
   double Backlog() const override { return options_.backlog ? options_.backlog(node_) : 0; }
   uint64_t DamageMet() const override { return options_.damage_met ? options_.damage_met() : 0; }
   Status Write(const storage::WriteBatch& batch, storage::SyncMode sync) override {
-    if (sync == storage::SyncMode::kSync && sync_time_ > Duration(0)) {
-      (void)context_.runtime().scheduler().SleepFor(context_, sync_time_).ok();
-    }
+    if (sync == storage::SyncMode::kSync) AwaitSync();
     if (sync == storage::SyncMode::kSync && options_.disk_bytes_per_second != 0) {
       const Duration takes(batch.bytes().size() * 1'000'000'000 / options_.disk_bytes_per_second);
       (void)context_.runtime().scheduler().SleepFor(context_, takes).ok();
@@ -37,8 +35,16 @@ class SlowEngine final : public storage::CachedEngine {
     }
     return CachedEngine::Write(batch, sync);
   }
+  // A store with many CPUs syncs its log apart from its writes.
+  Status SyncAll() override {
+    AwaitSync();
+    return CachedEngine::SyncAll();
+  }
 
  private:
+  void AwaitSync() const {
+    if (sync_time_ > Duration(0)) (void)context_.runtime().scheduler().SleepFor(context_, sync_time_).ok();
+  }
   static bool WritesRows(const storage::WriteBatch& batch) {
     bool rows = false;
     batch.ForEach([&](const storage::WriteBatch::Op& op) { rows = rows || op.cf == storage::ColumnFamily::kMvcc; });
