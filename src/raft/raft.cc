@@ -284,6 +284,11 @@ Status Raft::NotLeaderError() const {
       .WithPayload(std::make_shared<NotLeader>(leader_, term_));
 }
 
+bool Raft::HasCommittedEntries(ReplicaId peer) const {
+  const auto progress = progress_.find(peer);
+  return progress != progress_.end() && progress->second.match >= log_.committed();
+}
+
 GroupStatus Raft::GetStatus() const {
   GroupStatus s{.id = config_.id,
                 .role = role_,

@@ -61,6 +61,7 @@ class Raft {
   void Wake(MonoTime now);
   GroupStatus GetStatus() const;
   RaftIndex CommitIndex() const { return log_.committed(); }
+  bool HasCommittedEntries(ReplicaId peer) const;
   EntryId NextEntry() const { return {term_, log_.last_index().Next()}; }
 
  private:

@@ -78,6 +78,7 @@ bool RawNode::PromiseWhileQuiet(RaftTerm term, Timestamp promise) {
 void RawNode::Wake(MonoTime now) { raft_->Wake(now); }
 GroupStatus RawNode::GetStatus() const { return raft_->GetStatus(); }
 RaftIndex RawNode::CommitIndex() const { return raft_->CommitIndex(); }
+bool RawNode::HasCommittedEntries(ReplicaId peer) const { return raft_->HasCommittedEntries(peer); }
 EntryId RawNode::NextEntry() const { return raft_->NextEntry(); }
 
 }  // namespace orrery::raft

@@ -285,6 +285,8 @@ class RawNode {
   GroupStatus GetStatus() const;
   // Of those in GetStatus, without the rest.
   RaftIndex CommitIndex() const;
+  // Leader: whether the peer has acknowledged every committed entry.
+  bool HasCommittedEntries(ReplicaId peer) const;
   // Leader: term and index that its next proposal will have.
   EntryId NextEntry() const;
 

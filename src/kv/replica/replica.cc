@@ -293,21 +293,22 @@ std::optional<ReplicaDescriptor> Replica::PeerOf(ReplicaId peer) const {
 
 namespace {
 
-// The node whose replica makes a majority of three voters with the leader's, if that is not `peer`. None: the peer may
-// be needed. Of the two others it is the one behind the leader's node, in a circle: so leaders on all nodes need all
-// alike.
-NodeId EnoughWithout(const RangeDescriptor* descriptor, NodeId leader, NodeId peer) {
+// Returns the node whose replica forms a majority of three voters with the leader's, or none if `peer` may be needed.
+// The leader prefers the follower whose node ID follows its own, in a circle, which spreads the work evenly. If that
+// follower lacks a committed entry, the commit has needed `peer`, and so may the next.
+NodeId EnoughWithout(const RaftGroup& group, NodeId leader, NodeId peer) {
   constexpr size_t kVoters = 3;
+  const RangeDescriptor* descriptor = group.descriptor().get();
   if (descriptor == nullptr || descriptor->replicas.size() != kVoters) return {};
-  NodeId needed;
+  ReplicaDescriptor needed;
   for (const ReplicaDescriptor& replica : descriptor->replicas) {
     if (replica.type != ReplicaType::kVoter) return {};
     if (replica.node == leader) continue;
     const bool is_behind = leader < replica.node;
-    const bool is_earlier = is_behind == (leader < needed) ? replica.node < needed : is_behind;
-    if (!needed || is_earlier) needed = replica.node;
+    const bool is_earlier = is_behind == (leader < needed.node) ? replica.node < needed.node : is_behind;
+    if (!needed.node || is_earlier) needed = replica;
   }
-  return needed == peer ? NodeId() : needed;
+  return needed.node != peer && group.raft()->HasCommittedEntries(needed.replica) ? needed.node : NodeId();
 }
 
 }  // namespace
@@ -331,7 +332,7 @@ void Replica::Route(std::vector<raft::Message> messages, std::map<NodeId, RaftMe
     // In a series of splits each range begins with the next split, and the spare's delays would add up.
     const bool is_young = group_.applied().index.value() < kInitialIndex.value() + kEntriesOfSplit;
     if (envelope.message.type == raft::MessageType::kApp && !range_lease_.is_leaving() && !is_young) {
-      envelope.enough = EnoughWithout(group_.descriptor().get(), host_.node(), peer->node);
+      envelope.enough = EnoughWithout(group_, host_.node(), peer->node);
     }
     if (envelope.message.type == raft::MessageType::kSnap) {
       host_.SendRaftSnapshot(shared_from_this(), std::move(envelope));
