@@ -79,12 +79,12 @@ void NodeImpl::RegisterHttp() {
   const auto progress = std::make_shared<CatchUpProgress>();
   http_.Handle("/readyz/replicas", [this, progress](const Context& context, const HttpRequest&) {
     if (progress->is_complete || phase_ != Phase::kReady) return Readiness();
-    const StatusResponse status = status_->Collect(context, {StatusScope::kCluster, 1});
-    if (IsAwaitingStore(status, membership_->Peers(), kv::MembershipOptions().live_timeout)) {
+    // The status omits an unheard peer, which may be the one with the newest entries.
+    if (membership_->IsAwaitingHeartbeat()) {
       const nlohmann::json body{{"ready", false}, {"reason", "waiting to hear from the other nodes"}};
       return HttpResponse{503, "application/json", DumpJson(body) + "\n"};
     }
-    const size_t behind = progress->CountBehind(status, self_);
+    const size_t behind = progress->CountBehind(status_->Collect(context, {StatusScope::kCluster, 1}), self_);
     if (behind > 0) {
       const nlohmann::json body{{"ready", false}, {"reason", "replicas are catching up"}, {"ranges", behind}};
       return HttpResponse{503, "application/json", DumpJson(body) + "\n"};

@@ -339,11 +339,21 @@ std::vector<PeerSilence> Membership::Peers() const {
     const MonoTime heard = peer.sound.value_or(std::max(peer.known_since, started_));
     peers.push_back({.node = id,
                      .silence = now - heard,
-                     .has_store = peer.descriptor.role != NodeRole::kSql || peer.load.range_count > 0,
+                     .has_store = peer.has_store(),
                      .is_distant = peer.locality.IsDistantFrom(locality_),
                      .is_ahead = peer.is_ahead});
   }
   return peers;
+}
+
+bool Membership::IsAwaitingHeartbeat() const {
+  const runtime::MutexLock lock(mutex_);
+  const MonoTime now = runtime_.clock().MonoNow();
+  for (const auto& [id, peer] : peers_) {
+    const bool is_overdue = now - std::max(peer.known_since, started_) > options_.live_timeout;
+    if (peer.has_store() && !peer.heard && !is_overdue) return true;
+  }
+  return false;
 }
 
 bool Membership::IsDistant(NodeId node) const {

@@ -5,25 +5,10 @@
 #include <cstddef>
 #include <map>
 #include <set>
-#include <vector>
 
-#include "orrery/kv/api/node_liveness.h"
 #include "orrery/server/admin_messages.h"
 
 namespace orrery::server {
-
-// Whether `status` lacks a store that may be up. A node that has just started hears each peer only with that peer's
-// next heartbeat. Until `live_timeout` has passed it cannot tell such a peer from one that is down, and the peer may be
-// the one with the newest entries.
-inline bool IsAwaitingStore(const StatusResponse& status, const std::vector<kv::PeerSilence>& peers,
-                            Duration live_timeout) {
-  std::set<NodeId> live;
-  for (const NodeReport& node : status.nodes)
-    if (node.live) live.insert(node.node.node);
-  return std::ranges::any_of(peers, [&](const kv::PeerSilence& peer) {
-    return peer.has_store && !live.contains(peer.node) && peer.silence <= live_timeout;
-  });
-}
 
 // Counts the ranges whose replica on `self` is incomplete or lags, and those that have yet to replace a replica of a
 // lost store. A node that is merely down does not count. `status` has the ranges of all nodes.

@@ -58,6 +58,28 @@ TEST(Membership, ASqlNodeHasAStoreWhileItHasReplicas) {
   EXPECT_TRUE(status.ok()) << status.ToString();
 }
 
+TEST(Membership, AwaitsTheFirstHeartbeatOfAStoreForOneTimeout) {
+  runtime::Simulator simulator(1, {.buggify = false});
+  const Status status = simulator.Run([](const runtime::Context& context) -> Status {
+    NodeDescriptor sql = Node(3, 10);
+    sql.role = NodeRole::kSql;
+    const MembershipOptions options{.self = Node(1, 10), .known = {Node(2, 10), sql}, .live_timeout = 5s};
+    Membership hears(context.runtime(), options, {});
+    Membership waits(context.runtime(), options, {});
+    EXPECT_TRUE(hears.IsAwaitingHeartbeat());
+    hears.Receive(wire::Encode(GossipMessage{.self = Node(2, 10)}));
+    EXPECT_FALSE(hears.IsAwaitingHeartbeat());
+
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 4s));
+    waits.NoteHeard(NodeId(2));  // other messages neither end the wait nor extend it
+    EXPECT_TRUE(waits.IsAwaitingHeartbeat());
+    RETURN_IF_ERROR(context.runtime().scheduler().SleepFor(context, 2s));
+    EXPECT_FALSE(waits.IsAwaitingHeartbeat());
+    return OkStatus();
+  });
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST(Membership, GossipSendsOnlyChanges) {
   constexpr uint64_t kNodes = 12;
   runtime::Simulator simulator(1, {.buggify = false});

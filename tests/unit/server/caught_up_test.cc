@@ -39,17 +39,5 @@ TEST(CaughtUp, WaitsForAThirdReplicaOnlyIfOneIsPossible) {
   EXPECT_EQ(RangesBehind({5, 5, 5, 0}, targets), 0U);
 }
 
-TEST(CaughtUp, WaitsForAnUnheardStoreUntilItCountsAsDown) {
-  StatusResponse status;
-  NodeReport& report = status.nodes.emplace_back();
-  report.node.node = NodeId(2);
-  EXPECT_TRUE(IsAwaitingStore(status, {{.node = NodeId(2), .silence = 400ms}}, 3s));
-  EXPECT_TRUE(IsAwaitingStore(status, {{.node = NodeId(3), .silence = 0s}}, 3s));
-  EXPECT_FALSE(IsAwaitingStore(status, {{.node = NodeId(2), .silence = 4s}}, 3s));
-  EXPECT_FALSE(IsAwaitingStore(status, {{.node = NodeId(2), .silence = 400ms, .has_store = false}}, 3s));
-  report.live = 1;
-  EXPECT_FALSE(IsAwaitingStore(status, {{.node = NodeId(2), .silence = 400ms}}, 3s));
-}
-
 }  // namespace
 }  // namespace orrery::server

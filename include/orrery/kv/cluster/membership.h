@@ -152,6 +152,9 @@ class Membership final : public NodeLiveness {
   // Since when nothing at all was heard of it; zero for this node, and for one that was never heard.
   Duration SilenceOf(NodeId node) const;
   std::vector<PeerSilence> Peers() const;
+  // Whether a store may be up although it does not count as live. A node that has just started hears each peer only
+  // with that peer's next heartbeat, and waits one `live_timeout` for it.
+  bool IsAwaitingHeartbeat() const;
   // How long ago this node last heard of enough nodes for a majority of the range's voters; zero if it is one by itself.
   // A node that was never heard counts as silent since this one started.
   Duration QuorumSilence(const RangeDescriptor& range) const;
@@ -179,6 +182,8 @@ class Membership final : public NodeLiveness {
     uint64_t learned_at = 0;      // the value of changes_ when its descriptor arrived
     uint64_t agreed_at = 0;       // and when this incarnation of it last had our directory
     uint64_t directory_hash = 0;  // of its last message
+
+    bool has_store() const { return descriptor.role != NodeRole::kSql || load.range_count > 0; }
   };
   Status Run(const runtime::Context& context);
   void Round(const runtime::Context& context);
