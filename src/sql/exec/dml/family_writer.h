@@ -3,7 +3,8 @@
 #pragma once
 
 #include <map>
-#include <utility>
+#include <span>
+#include <string_view>
 
 #include "orrery/sql/catalog/table_family.h"
 #include "sql/exec/dml/table_writer.h"
@@ -19,25 +20,29 @@ class FamilyWriter {
   const TableWriter& WriterOf(uint32_t member);
 
   // As in TableWriter. Admit and Complete set the `tableoid` of a new or moving row.
-  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after);
+  StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made);
   Status CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind);
   // An insertion has no `before`, and a deletion no `after`.
   Status Write(ExprEnv& expr, std::string_view key, std::span<const Datum> before, std::span<const Datum> after,
                kv::Batch& batch);
-  bool TakeLostRow() { return std::exchange(has_lost_row_, false); }
 
  private:
   Status Route(ExprEnv& expr, std::span<Datum> row);
   // Routes an updated row that no longer fits its partition, and returns whether it did.
   StatusOr<bool> Reroute(ExprEnv& expr, std::span<Datum> row);
   StatusOr<bool> Fire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after);
+  // Writes all of a moving row's removal from its partition, except for the row's own key.
+  Status Leave(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch);
+  // Removes a moving row from its partition, and then fires the BEFORE INSERT triggers of the next one.
+  StatusOr<bool> LeaveAndFire(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+                              kv::Batch& batch);
 
   const TableFamily& family_;
   const PhysicalRowRules& rules_;
   const PhysicalOnConflict* clause_ = nullptr;
   std::map<uint32_t, TableWriter> writers_;
-  bool has_lost_row_ = false;  // see TableWriter::DeleteIfLost
+  ExecState* left_in_ = nullptr;  // set from LeaveAndFire until that row is written
 };
 
 // Whether the row satisfies the bounds of its table and of that table's ancestors.

@@ -193,7 +193,7 @@ class ModifyOperator : public RowOperator {
   StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
                        std::span<const Datum> returned, RowBatch& out) {
     if (state.expr.hooks == nullptr) return true;
-    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state.expr, before, after));
+    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state, before, after, writes_.batch()));
     if (!goes_on && !before.empty()) skipped_.Add(writer_, before, after);
     if (!goes_on || !writer_.table().is_view()) return goes_on;
     RETURN_IF_ERROR(Return(state, returned, out));
@@ -446,7 +446,7 @@ class UpdateOperator final : public ModifyOperator {
     for (size_t i = 0; i < node_.set.size(); ++i) row[node_.set[i].ordinal] = values_[i];
     if (state.expr.hooks != nullptr) state.expr.hooks->SetAssigned(writer_.table(), node_.set);
     ASSIGN_OR_RETURN(const bool writes, Admit(state, before_, full, row, out));
-    if (!writes) return writer_.DeleteIfLost(state.expr, key, before_, writes_.batch());
+    if (!writes) return OkStatus();
     RETURN_IF_ERROR(writer_.Complete(state.env, state.expr, full, CheckKind::kUpdated));
     RETURN_IF_ERROR(writer_.Update(state.expr, key, before_, full, writes_.batch()));
     if (notes_changes()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "orrery/base/assert.h"
 #include "orrery/base/work_limits.h"
 #include "orrery/kv/api/errors.h"
 #include "orrery/sql/binder/user_code.h"
@@ -19,6 +20,7 @@
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
 #include "sql/exec/key_space.h"
+#include "sql/exec/operator.h"
 
 namespace orrery::sql {
 
@@ -169,16 +171,17 @@ Status TableWriter::CheckPolicies(ExprEnv& expr, std::span<const Datum> row, Che
 
 StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const {
   if (expr.hooks == nullptr) return true;
-  if (family_) return family_->Admit(expr, before, after);
+  ORRERY_ASSERT(!family_, "a row of a family may move, which needs a batch");
   ASSIGN_OR_RETURN(const bool goes_on, expr.hooks->BeforeChange(table_, before, after));
   if (goes_on && table_.is_view() && !after.empty())
     RETURN_IF_ERROR(CheckViewOptions(expr, after, before.empty() ? RowOrigin::kInserted : RowOrigin::kUpdated));
   return goes_on;
 }
 
-Status TableWriter::DeleteIfLost(ExprEnv& expr, std::string_view key, std::span<const Datum> row,
-                                 kv::Batch& batch) const {
-  return family_ && family_->TakeLostRow() ? Delete(expr, key, row, batch) : OkStatus();
+StatusOr<bool> TableWriter::Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+                                  kv::Batch& batch) const {
+  if (family_ && state.expr.hooks != nullptr) return family_->Admit(state, before, after, batch);
+  return Admit(state.expr, before, after);
 }
 
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {

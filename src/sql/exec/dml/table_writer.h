@@ -21,6 +21,7 @@
 
 namespace orrery::sql {
 
+struct ExecState;
 class FamilyWriter;
 class PendingPairs;
 
@@ -44,10 +45,11 @@ class TableWriter {
   const Table& table() const { return table_; }
   FamilyWriter* family() const { return family_.get(); }  // null unless it is a family table
   const PhysicalRowRules& rules() const { return rules_; }
-  // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange.
+  // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange, for a table without a family.
   StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
-  // Call when Admit has refused an update: a row that has left its partition, and that the next one skips, is deleted.
-  Status DeleteIfLost(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) const;
+  // The same for any table. A row that moves is deleted in `batch` before the BEFORE INSERT triggers of its new
+  // partition fire, and stays deleted if they skip it. A flush for a routine must reach `batch`.
+  StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;
@@ -72,6 +74,9 @@ class TableWriter {
                      kv::Batch& batch, uint64_t read_at = 0) const;
   Status FinishChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
                       std::span<const Datum> after) const;
+  // Tells triggers and foreign keys. `before` is empty for a new row, `after` for one that is deleted.
+  Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
+                    std::span<const Datum> after) const;
   // All that Delete writes except the row's own key.
   Status DeleteEntries(ExprEnv& expr, std::span<const Datum> row, kv::Batch& batch) const;
   // As Insert, for many rows that go together.
@@ -107,9 +112,6 @@ class TableWriter {
   static void DeleteUnique(const IndexEntries& entries, std::span<const Datum> row, std::string key, kv::Batch& batch);
   // Precedes the writes of a row: checks the memory that earlier writes hold, and that no routine has changed the row.
   Status BeginChange(ExprEnv& expr, std::string_view key, bool deletes, uint64_t read_at = 0) const;
-  // Tells triggers and foreign keys. `before` is empty for a new row, `after` for one that is deleted.
-  Status NoteChange(ExprEnv& expr, std::string_view key, std::span<const Datum> before,
-                    std::span<const Datum> after) const;
   Status BeginDeletion(ExprEnv& expr, std::string_view key) const;
   // Writes what differs; `before` is empty for a new row, `after` for one that is deleted.
   static Status UpdateInverted(const IndexEntries& entries, ExprEnv& expr, std::span<const Datum> before,
