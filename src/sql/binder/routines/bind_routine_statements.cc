@@ -10,6 +10,7 @@
 
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/routine_text.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/catalog/row_types.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/parser/parser.h"
@@ -209,6 +210,18 @@ StatusOr<BoundNode> BindPartAssignment(BindContext& context, ExpressionBinder& e
   return QueryOfValues(context, {std::move(value)});
 }
 
+namespace {
+
+// A trigger's function and condition are compiled apart from the statement, but their stable routines must not see its
+// changes either. A cast in the condition may call one through the check of a domain.
+bool MayCallStable(const TriggerDescriptor& trigger, const RoutineSet* routines) {
+  const RoutinePtr function = routines != nullptr ? routines->Find(trigger.function) : nullptr;
+  return (function && function->volatility != Volatility::kVolatile) || !RoutinesNamedBy(trigger.when_sql).empty() ||
+         !TypesNamedBy(trigger.when_sql).empty();
+}
+
+}  // namespace
+
 void NoteTriggers(const BindContext& context, const BoundNode& change) {
   if (context.options().routine_uses == nullptr) return;
   std::vector<TriggeredChange>& changes = context.options().routine_uses->changes;
@@ -217,9 +230,9 @@ void NoteTriggers(const BindContext& context, const BoundNode& change) {
     if (std::ranges::none_of(table->descriptor.triggers,
                              [&](const TriggerDescriptor& trigger) { return trigger.IsFor(event); }))
       return;
-    // Conditions are compiled apart from the statement, but their stable routines must not see its changes either.
+    RoutineUses& uses = *context.options().routine_uses;
     for (const TriggerDescriptor& trigger : table->descriptor.triggers)
-      if (!RoutinesNamedBy(trigger.when_sql).empty()) context.options().routine_uses->calls_stable = true;
+      uses.calls_stable = uses.calls_stable || MayCallStable(trigger, uses.routines.get());
     auto at = std::ranges::find_if(changes, [&](const TriggeredChange& other) {
       return other.table->id() == table->id() && other.event == event;
     });

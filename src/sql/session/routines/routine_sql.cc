@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "orrery/kv/api/errors.h"
+#include "orrery/kv/client/shared_view.h"
 #include "orrery/sql/binder/evaluate.h"
 #include "orrery/sql/exec/kv_errors.h"
 #include "sql/session/shared_sessions.h"
@@ -58,6 +59,14 @@ class RoutineSink final : public ResultSink {
 
 bool OnlyReads(const CompiledStatement& statement) {
   return statement.expressions || (statement.is_plan() && PlanOf(*statement.plan).read_only && statement.after.empty());
+}
+
+Status NotInStableRoutine(const CompiledStatement& statement) {
+  const RowLock lock =
+      statement.command == "SELECT" && statement.is_plan() ? PlanOf(*statement.plan).locks : RowLock::kNone;
+  return {Code::kUnimplemented, "0A000",
+          std::string(statement.command) + (lock != RowLock::kNone ? " " + std::string(NameOf(lock)) : "") +
+              " is not allowed in a non-volatile function"};
 }
 
 }  // namespace
@@ -144,20 +153,23 @@ Status RoutineSql::Nested(const CompiledStatement* statement, absl::FunctionRef<
   txn.BeginStatement();
   Status status;
   if (outer != nullptr && (statement == nullptr || !OnlyReads(*statement))) status = outer->HideLaterWrites();
+  const StatementHooks* const suspended = std::exchange(suspended_, outer);
   if (status.ok()) status = step();
+  suspended_ = suspended;
   txn.ResumeStatement();
   return status;
 }
 
+// A nested statement without hooks, such as CALL, does not share the view of the statement that it has suspended.
+uint32_t RoutineSql::CallersOwnWrites() const {
+  const StatementHooks* const caller = parts_.state.hooks;
+  return caller != nullptr && caller != suspended_ ? caller->own_writes_up_to() : 0;
+}
+
 StatusOr<uint64_t> RoutineSql::Run(const RoutineQuery& query, TakeRow take) {
   const CompiledStatement& compiled = *query.compiled;
-  if (!query.is_volatile && (!OnlyReads(compiled) || compiled.routines.procedure != nullptr)) {
-    const bool locks = compiled.command == "SELECT" && PlanOf(*compiled.plan).locks != RowLock::kNone;
-    return Status(Code::kUnimplemented, "0A000",
-                  std::string(compiled.command) +
-                      (locks ? " " + std::string(NameOf(PlanOf(*compiled.plan).locks)) : "") +
-                      " is not allowed in a non-volatile function");
-  }
+  if (!query.is_volatile && (!OnlyReads(compiled) || compiled.routines.procedure != nullptr))
+    return NotInStableRoutine(compiled);
   if (compiled.expressions && compiled.routines.procedure == nullptr) {
     RETURN_IF_ERROR(Evaluate(query, take));
     return uint64_t{1};
@@ -201,8 +213,7 @@ StatusOr<uint64_t> RoutineSql::RunPlan(const RoutineQuery& query, TakeRow take) 
   RunLimits limits;
   if (compiled.command == "SELECT" && !plan.hides_own_writes)
     limits = {.rows = query.rows_max, .feeds_loop = query.runs_loop && plan.calls_volatile};
-  if (!query.is_volatile && parts_.state.hooks != nullptr)
-    limits.own_writes_up_to = parts_.state.hooks->own_writes_up_to();
+  if (!query.is_volatile) limits.own_writes_up_to = CallersOwnWrites();
   kv::Txn& txn = transaction.OpenTxn();
   const bool may_retry = query.is_volatile && !compiled.routines.runs_routines() &&
                          transaction.isolation == kv::IsolationLevel::kReadCommitted;
@@ -251,13 +262,17 @@ StatusOr<uint64_t> RoutineSql::RunUtility(const RoutineQuery& query, TakeRow tak
 }
 
 Status RoutineSql::OpenCursor(const ParsedDeclareCursor& cursor, const RoutineQuery& query) {
-  // The cursor of a stable routine does not see the changes of the statement that has called it.
-  const StatementHooks* const caller = parts_.state.hooks;
-  const bool is_stable = !query.is_volatile && OnlyReads(*query.compiled) && caller != nullptr;
-  const uint32_t own_writes_up_to = is_stable ? caller->own_writes_up_to() : 0;
+  std::optional<kv::ReadView> view;  // the cursor of a stable routine reads as its caller does
+  if (!query.is_volatile) {
+    if (query.compiled->is_plan() && !OnlyReads(*query.compiled)) return NotInStableRoutine(*query.compiled);
+    RETURN_IF_ERROR(parts_.transaction.MakeCertain());  // T42: the cursor may outlive the statement
+    auto shared = kv::ShareView(parts_.state.context, parts_.transaction.OpenTxn(), CallersOwnWrites());
+    if (!shared.ok()) return ToSqlError(shared.status());
+    view = std::move(*shared);
+  }
   return Nested(nullptr, [&] {
     Status status = parts_.cursors.Declare(cursor, query.compiled, {query.parameters.begin(), query.parameters.end()});
-    if (status.ok() && own_writes_up_to != 0) parts_.portals.portals().at(cursor.name).view.sequence = own_writes_up_to;
+    if (status.ok() && view) parts_.portals.portals().at(cursor.name).view = std::move(*view);
     parts_.audit.Tell(*query.compiled, status);
     return status;
   });

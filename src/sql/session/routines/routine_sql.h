@@ -102,11 +102,14 @@ class RoutineSql {
  private:
   // Calls `step` with the enclosing statement suspended. A null `statement` may read and write anything.
   Status Nested(const CompiledStatement* statement, absl::FunctionRef<Status()> step);
+  // The own writes that a stable routine sees, as in ExecEnv.
+  uint32_t CallersOwnWrites() const;
   Status Evaluate(const RoutineQuery& query, TakeRow take);
   StatusOr<uint64_t> RunPlan(const RoutineQuery& query, TakeRow take);
   StatusOr<uint64_t> RunUtility(const RoutineQuery& query, TakeRow take);
 
   const SessionParts parts_;
+  const StatementHooks* suspended_ = nullptr;  // the statement around the innermost call of Nested
   uint64_t epoch_ = 1;
   std::tuple<uint64_t, uint64_t, size_t, TimestampUs> entered_;  // identifies the statement of the last Enter
   AccessPtr access_;                                             // for which the conversions were bound

@@ -112,13 +112,13 @@ Status StatementHooks::Begin() {
 
 Status StatementHooks::Finish(Step settle) {
   const std::vector<TriggeredChange>& changes = compiled_.routines.changes;
-  for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
-    for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
-      if (!trigger.for_each_row && Fires(trigger, *change, TriggerTiming::kAfter))
-        RETURN_IF_ERROR(owner_.Queue({change->table, &trigger, change->event}));
-    }
-  }
   RETURN_IF_ERROR(WhileActive([&] {
+    for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
+      for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
+        if (!trigger.for_each_row && Fires(trigger, *change, TriggerTiming::kAfter))
+          RETURN_IF_ERROR(owner_.Queue({change->table, &trigger, change->event}));
+      }
+    }
     RETURN_IF_ERROR(settle());
     return FireBefore(UINT64_MAX);
   }));
@@ -295,7 +295,12 @@ Status StatementHooks::FlushFor(const CompiledStatement* nested) {
 
 Status StatementHooks::HideLaterWrites() {
   for (StatementHooks* at = this; at != nullptr; at = at->outer_) {
-    if (at->env_ == nullptr || at->env_->own_writes_up_to != 0) continue;
+    if (at->own_writes_up_to() != 0) continue;
+    if (at->env_ == nullptr) {
+      if (!at->compiled_.routines.calls_stable) continue;
+      ASSIGN_OR_RETURN(at->own_writes_up_to_, transaction_.txn->OwnWritesSoFar(state_.context));
+      continue;
+    }
     const PhysicalPlan& plan = PlanOf(*at->compiled_.plan);
     const bool has_read = at->has_begun_ && (plan.direct || (plan.subplans.empty() && !MayReadLater(*plan.root)));
     if (has_read && !at->compiled_.routines.calls_stable) continue;
