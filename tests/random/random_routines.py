@@ -35,7 +35,8 @@ class Writer:
         return self.rng.choice([
             x, f"({x} + {y}) % 9", f"{x} * {y} % 11", f"{x} / (p - {y})", f"nullif({x}, {y})",
             f"(SELECT count(*) FROM {table})", f"(SELECT v FROM {table} WHERE id = {x})", f"twice({x}) % 7",
-            f"total({x}) % 5", f"(SELECT max(s) FROM upto({x}) s)", f"coalesce(list[{x}], 1)", *calls])
+            f"total({x}) % 5", f"(SELECT max(s) FROM upto({x}) s)", f"coalesce(list[{x}], 1)", *calls,
+            *(f"{call} + total({y}) % 5" for call in calls[:1])])
 
     def condition(self) -> str:
         return self.rng.choice(["FOUND", f"{self.number()} > {self.atom()}", f"{self.atom()} % 2 = 0", "a IS NULL"])
@@ -117,21 +118,35 @@ def trigger(rng: random.Random) -> list[str]:
     if each == "ROW":
         when = rng.choice(["", "WHEN (NEW.v % 3 > 0)"]) if "DELETE" not in events else ""
         result += rng.choice(["", "NEW.v := a; ", "IF b = 2 THEN RETURN NULL; END IF; "])
+    result += f"RAISE NOTICE '%', (SELECT sum(id * 16 + v) FROM t{level}); "
     result += "RETURN coalesce(NEW, OLD);" if each == "ROW" else "RETURN NULL;"
     body = routine_writer(rng, level).body("p int := coalesce(NEW.v, OLD.id, 1);", result)
+    # In PostgreSQL, a stable function that fires at commit sees the last statement's rows only in a transaction block.
+    body += rng.choice(["", "", "", "" if kind else " STABLE"])
     return [f"DROP FUNCTION IF EXISTS {name} CASCADE", f"CREATE FUNCTION {name}() RETURNS trigger AS {body}",
             f"CREATE {kind} TRIGGER {name} {timing} {events} ON t{level} {clause} FOR EACH {each} {when} "
             f"EXECUTE FUNCTION {name}()"]
 
 
+def table(rng: random.Random, name: str) -> list[str]:
+    if rng.random() < 0.6:
+        return [f"CREATE TABLE {name} (id int PRIMARY KEY, v int {rng.choice(['', '', 'UNIQUE', 'CHECK (v < 9)'])})"]
+    return [f"CREATE TABLE {name} (id int PRIMARY KEY, v int) PARTITION BY LIST (id)",
+            f"CREATE TABLE {name}_listed PARTITION OF {name} FOR VALUES IN (0, 1, 3, 4)",
+            f"CREATE TABLE {name}_rest PARTITION OF {name} DEFAULT"]
+
+
 def setup(rng: random.Random) -> list[str]:
     out = ["CREATE SCHEMA home1", "SET search_path = home1", "CREATE TABLE log (what text)"]
     for n in range(TABLES):
-        out += [f"CREATE TABLE t{n} (id int PRIMARY KEY, v int {rng.choice(['', '', 'UNIQUE', 'CHECK (v < 9)'])})",
-                f"INSERT INTO t{n} VALUES (1, 2), (2, 5), (4, 1), (6, 0)"]
+        out += [*table(rng, f"t{n}"), f"INSERT INTO t{n} VALUES (1, 2), (2, 5), (4, 1), (6, 0)"]
+    total = rng.choice([
+        "sql AS 'SELECT sum(v) FROM t0 WHERE id > $1'",
+        "plpgsql AS 'DECLARE c refcursor; s int; BEGIN OPEN c FOR SELECT sum(v) FROM t0 WHERE id > $1; "
+        "FETCH c INTO s; CLOSE c; RETURN s; END'"])
     out += ["CREATE INDEX ON t0 (v)",
             "CREATE FUNCTION twice(int) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT $1 + $1'",
-            "CREATE FUNCTION total(int) RETURNS int LANGUAGE sql STABLE AS 'SELECT sum(v) FROM t0 WHERE id > $1'",
+            f"CREATE FUNCTION total(int) RETURNS int STABLE LANGUAGE {total}",
             "CREATE FUNCTION upto(n int) RETURNS SETOF int LANGUAGE plpgsql AS "
             "'BEGIN RETURN NEXT 0; RETURN QUERY SELECT v FROM t1 WHERE id < n; END'",
             "CREATE PROCEDURE swap(INOUT x int, INOUT y int) LANGUAGE plpgsql AS 'BEGIN SELECT y, x INTO x, y; END'"]
