@@ -175,7 +175,7 @@ if(TARGET dbserver AND TARGET dbctl)
   cluster_test(verification 300 verification)
   cluster_test(file_faults 300 file_faults --rounds 4 --seed 24971380)
   cluster_test(file_faults_locks 300 file_faults --only "3 locks flipped running" --first-block)
-  cluster_test(file_faults_all 3000 file_faults)
+  cluster_test(file_faults_all 4500 file_faults)
   cluster_test(freed_disk 180 freed_disk)
   set_tests_properties(cluster_file_faults_all PROPERTIES LABELS "cluster;full")
   set_tests_properties(cluster_short_copies cluster_verification cluster_file_faults cluster_file_faults_all

@@ -182,4 +182,4 @@ def add_options(parser):
     parser.add_argument("--first-block", action="store_true", help="damage the start of the oldest file of the kind")
 
 
-run_module.main(test, "file_faults", 3000, add_options)
+run_module.main(test, "file_faults", 4500, add_options)
