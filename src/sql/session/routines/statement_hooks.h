@@ -50,7 +50,7 @@ class StatementHooks final : public RowHooks {
   Status FlushFor(const CompiledStatement* nested);
   // Hides the transaction's later writes from this statement and those around it.
   Status HideLaterWrites();
-  // The view of this statement's stable routines, as in ExecEnv. It also holds for an expression, and for AFTER triggers.
+  // The view of this statement's stable routines, as in ExecEnv. It also holds for an expression and AFTER triggers.
   uint32_t own_writes_up_to() const { return env_ != nullptr ? env_->own_writes_up_to : own_writes_up_to_; }
   bool IsExempt(Oid routine) const { return std::ranges::count(compiled_.routines.exempt, routine) > 0; }
   // Runs `step` when the outermost statement that may write one of the tables has finished. False: there is none.
