@@ -129,9 +129,11 @@ void Raft::LeaveRole() {
 
 // ---- messages ----
 
-Status Raft::CheckMessage(const Message& m) const {
-  if (m.to != config_.id) return InvalidArgumentError("raft message for another replica");
-  if (!m.from || m.from == config_.id) return InvalidArgumentError("raft message without a sender");
+namespace {
+
+Status CheckMessage(const Message& m, ReplicaId receiver) {
+  if (m.to != receiver) return InvalidArgumentError("raft message for another replica");
+  if (!m.from || m.from == receiver) return InvalidArgumentError("raft message without a sender");
   // A replica that never heard of any term may refuse a pre-vote.
   if (!m.term && m.type != MessageType::kPreVoteResp)
     return InvalidArgumentError("raft message without a term");
@@ -155,9 +157,11 @@ Status Raft::CheckMessage(const Message& m) const {
   return CheckConfState(m.snapshot->conf);
 }
 
+}  // namespace
+
 Status Raft::Step(Message m, MonoTime now) {
   Observe(now);
-  RETURN_IF_ERROR(CheckMessage(m));
+  RETURN_IF_ERROR(CheckMessage(m, config_.id));
   if (Rouses(m)) Rouse();
   if (SettleTerm(m)) return OkStatus();
   switch (m.type) {

@@ -75,7 +75,6 @@ class Raft {
   void BecomeFollower(RaftTerm term, ReplicaId leader);
   void LeaveRole();
   void TickLeader();
-  Status CheckMessage(const Message& m) const;
   bool BoundToLeader() const;
   // True if the message has been dealt with by its term alone.
   bool SettleTerm(const Message& m);
