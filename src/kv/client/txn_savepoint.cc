@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kv/client/txn_coordinator.h"
+#include "orrery/kv/client/shared_view.h"
 
 namespace orrery::kv {
 namespace {
@@ -30,6 +31,16 @@ Status OmitRewrittenRows(const runtime::Context& context, Txn& in_view, Batch& l
     if (seen && seen != locked[i]->value) locked[i]->value.reset();
   }
   return OkStatus();
+}
+
+// Marks the current view as read, which fixes its timestamp, and returns a copy.
+ReadView PinView(Txn& txn) {
+  ReadView current;
+  txn.ExchangeView(current);
+  current.has_read = true;
+  ReadView copy = current;
+  txn.ExchangeView(current);
+  return copy;
 }
 
 }  // namespace
@@ -176,6 +187,15 @@ void TxnCoordinator::ExchangeView(ReadView& view) {
   std::swap(view.uncertainty_limit, txn().uncertainty_limit);
   std::swap(view.started, txn().started);
   std::swap(view.observed, txn().observed);
+}
+
+StatusOr<ReadView> ShareView(const runtime::Context& context, Txn& txn, uint32_t own_writes_up_to) {
+  ReadView view = PinView(txn);
+  if (view.sequence == 0) view.sequence = own_writes_up_to;
+  if (view.sequence == 0) {
+    ASSIGN_OR_RETURN(view.sequence, txn.OwnWritesSoFar(context));
+  }
+  return view;
 }
 
 // Rows that a cursor locks are read as they are now: what has changed since it found them is for its owner to judge.
