@@ -15,6 +15,7 @@
 #include "orrery/sql/parser/parsed_names.h"
 #include "orrery/sql/types/encoding.h"
 #include "orrery/sql/types/large_objects.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/copy/database_copy.h"
 #include "sql/catalog/copy/template_source.h"

@@ -15,6 +15,7 @@
 #include "orrery/sql/catalog/privilege_rules.h"
 #include "orrery/sql/parser/parsed_roles.h"
 #include "orrery/sql/types/password.h"
+#include "orrery/sql/types/version_19.h"
 #include "sql/catalog/access/role_resolver.h"
 #include "sql/catalog/ddl/database_dialect.h"
 #include "sql/catalog/ddl/latest_tables.h"
