@@ -484,8 +484,9 @@ class SetOperationOperator final : public RowOperator {
   Status Count(std::span<const Datum> row, size_t side, RowSorter* overflow) {
     const bool inserts = overflow == nullptr && (side == 0 || node_.operation == SetOperation::kUnion);
     const int index = rows_.Find(row, inserts || may_be_unlike_ ? RowSet::Mode::kInsert : RowSet::Mode::kFind);
-    if (index < 0 && overflow == nullptr) return OkStatus();
-    if (index < 0) return overflow->Add(std::array{Datum::Int(int64_t(rows_.Hash(row))), Datum::Bool(side == 1)}, row);
+    if (index < 0 && overflow != nullptr)
+      return overflow->Add(std::array{Datum::Int(int64_t(rows_.Hash(row))), Datum::Bool(side == 1)}, row);
+    if (index < 0) return OkStatus();
     if (size_t(index) == counts_.size()) {
       counts_.emplace_back();
       RETURN_IF_ERROR(budget_->Add(BytesOf(rows_.row(size_t(index))) + 32));
