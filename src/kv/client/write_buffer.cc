@@ -1,7 +1,6 @@
 #include "kv/client/write_buffer.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "orrery/base/assert.h"
 #include "orrery/base/knobs.h"
@@ -198,7 +197,7 @@ std::vector<storage::Departure> WriteBuffer::DeparturesOf(const Entry& entry) co
     const auto move = std::ranges::lower_bound(moves_, value.sequence, {}, &storage::Departure::sequence);
     if (move != moves_.end() && move->sequence == value.sequence) {
       departures.push_back({.step = move->step, .to = move->to});
-    } else if (&value != &entry.values.back() && std::next(&value)->bytes) {  // a second deletion may name the move
+    } else if (&value != &entry.values.back()) {
       departures.push_back({.step = value.sequence, .to = {}});
     }
   }

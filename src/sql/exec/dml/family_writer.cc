@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "orrery/kv/api/index_of_key.h"
 #include "orrery/sql/exec/change_journal.h"
 #include "orrery/sql/exec/foreign_keys.h"
 #include "orrery/sql/exec/key_moves.h"
 #include "orrery/sql/exec/row_hooks.h"
 #include "orrery/sql/types/bounded_text.h"
 #include "orrery/sql/types/text_io.h"
-#include "sql/exec/operator.h"
 
 namespace orrery::sql {
 namespace {
@@ -47,16 +47,6 @@ bool HasBeforeInsertTrigger(const Table& table) {
   return std::ranges::any_of(table.descriptor.triggers, [](const TriggerDescriptor& trigger) {
     return trigger.for_each_row && trigger.timing == TriggerTiming::kBefore && trigger.IsFor(TriggerEvent::kInsert);
   });
-}
-
-// Whether a routine has stored a row under a key that this statement has deleted. `pending` has that deletion unless it
-// is empty, and no routine writes to the table before the deletion is sent.
-StatusOr<bool> IsRefilled(ExecState& state, const Table& table, std::string_view key, const kv::Batch& pending) {
-  if (!pending.requests.empty()) return false;
-  kv::Batch read;
-  read.Get(key);
-  RETURN_IF_ERROR(SendInTxn(*state.context, *state.env.txn, state.env.lock_timeout, read, &table));
-  return std::get<kv::GetResponse>(read.responses[0]).value.has_value();
 }
 
 }  // namespace
@@ -139,10 +129,9 @@ StatusOr<bool> FamilyWriter::Fire(ExprEnv& expr, std::span<const Datum> before, 
                 "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported");
 }
 
-StatusOr<bool> FamilyWriter::Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+StatusOr<bool> FamilyWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
                                    kv::Batch& batch) {
-  ExprEnv& expr = state.expr;
-  left_in_ = nullptr;
+  has_left_ = false;
   if (before.empty()) RETURN_IF_ERROR(Route(expr, after));
   ASSIGN_OR_RETURN(const bool goes_on, Fire(expr, before, after));
   if (!goes_on || before.empty() || after.empty()) return goes_on;
@@ -150,10 +139,11 @@ StatusOr<bool> FamilyWriter::Admit(ExecState& state, std::span<const Datum> befo
   if (!moves) return true;
   ASSIGN_OR_RETURN(const bool leaves, Fire(expr, before, {}));
   if (!leaves || !HasBeforeInsertTrigger(*family_.members[family_.MemberOfRow(after)].table)) return leaves;
-  return LeaveAndFire(state, before, after, batch);
+  return LeaveAndFire(expr, before, after, batch);
 }
 
-Status FamilyWriter::Leave(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch) {
+Status FamilyWriter::Leave(ExprEnv& expr, std::string_view key, std::string_view new_key, std::span<const Datum> row,
+                           kv::Batch& batch) {
   const uint32_t from = family_.MemberOfRow(row);
   const TableFamily::Member& member = family_.members[from];
   if (expr.hooks != nullptr) {
@@ -162,23 +152,20 @@ Status FamilyWriter::Leave(ExprEnv& expr, std::string_view key, std::span<const 
   }
   if (expr.journal != nullptr) expr.journal->Add(*member.table, JournalStep::Kind::kDelete, key);
   if (expr.key_moves != nullptr) RETURN_IF_ERROR(expr.key_moves->Note(*member.table, key, {}));
+  batch.DeleteMoved(key, new_key);
   return WriterOf(from).DeleteEntries(expr, member.Own(row), batch);
 }
 
-// The triggers must not see the row in its former partition. They may change its new key, so the deletion cannot name
-// that key yet, and Write repeats the deletion.
-StatusOr<bool> FamilyWriter::LeaveAndFire(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+// The triggers must not see the row in its former partition. They may change its new key, so the deletion withholds
+// that key, and a statement that waits for the row fails with 40001, as in PostgreSQL.
+StatusOr<bool> FamilyWriter::LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
                                           kv::Batch& batch) {
   const std::string key = KeyOfFamilyRow(family_, before);
-  batch.Delete(key);
-  RETURN_IF_ERROR(Leave(state.expr, key, before, batch));
-  ASSIGN_OR_RETURN(const bool arrives, Fire(state.expr, {}, after));
-  if (arrives) {
-    left_in_ = &state;
-    return true;
-  }
+  RETURN_IF_ERROR(Leave(expr, key, kv::IndexOfKey(key), before, batch));
+  ASSIGN_OR_RETURN(has_left_, Fire(expr, {}, after));
+  if (has_left_) return true;
   const uint32_t from = family_.MemberOfRow(before);
-  RETURN_IF_ERROR(WriterOf(from).NoteChange(state.expr, key, family_.members[from].Own(before), {}));
+  RETURN_IF_ERROR(WriterOf(from).NoteChange(expr, key, family_.members[from].Own(before), {}));
   return false;
 }
 
@@ -206,11 +193,7 @@ Status FamilyWriter::Write(ExprEnv& expr, std::string_view key, std::span<const 
   if (before.empty()) return WriterOf(to).Insert(expr, new_row, batch);
   if (after.empty()) return WriterOf(from).Delete(expr, key, old_row, batch);
   if (from == to) return WriterOf(to).Update(expr, key, old_row, new_row, batch);
-  ExecState* const left_in = std::exchange(left_in_, nullptr);
-  ASSIGN_OR_RETURN(const bool is_refilled,
-                   left_in != nullptr ? IsRefilled(*left_in, *family_.members[from].table, key, batch) : false);
-  if (!is_refilled) batch.DeleteMoved(key, WriterOf(to).Key(new_row));
-  if (left_in == nullptr) RETURN_IF_ERROR(Leave(expr, key, before, batch));
+  if (!std::exchange(has_left_, false)) RETURN_IF_ERROR(Leave(expr, key, WriterOf(to).Key(new_row), before, batch));
   RETURN_IF_ERROR(WriterOf(to).WriteInsert(expr, new_row, batch));
   // Row triggers see a deletion and an insertion; foreign keys and transition tables see an update.
   if (expr.hooks != nullptr) {

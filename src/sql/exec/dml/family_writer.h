@@ -20,7 +20,7 @@ class FamilyWriter {
   const TableWriter& WriterOf(uint32_t member);
 
   // As in TableWriter. Admit and Complete set the `tableoid` of a new or moving row.
-  StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
+  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made);
   Status CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind);
   // An insertion has no `before`, and a deletion no `after`.
@@ -32,17 +32,17 @@ class FamilyWriter {
   // Routes an updated row that no longer fits its partition, and returns whether it did.
   StatusOr<bool> Reroute(ExprEnv& expr, std::span<Datum> row);
   StatusOr<bool> Fire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after);
-  // Writes all of a moving row's removal from its partition, except for the row's own key.
-  Status Leave(ExprEnv& expr, std::string_view key, std::span<const Datum> row, kv::Batch& batch);
+  // Removes a moving row from its partition.
+  Status Leave(ExprEnv& expr, std::string_view key, std::string_view new_key, std::span<const Datum> row,
+               kv::Batch& batch);
   // Removes a moving row from its partition, and then fires the BEFORE INSERT triggers of the next one.
-  StatusOr<bool> LeaveAndFire(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
-                              kv::Batch& batch);
+  StatusOr<bool> LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
 
   const TableFamily& family_;
   const PhysicalRowRules& rules_;
   const PhysicalOnConflict* clause_ = nullptr;
   std::map<uint32_t, TableWriter> writers_;
-  ExecState* left_in_ = nullptr;  // set from LeaveAndFire until that row is written
+  bool has_left_ = false;  // set from LeaveAndFire until that row is written
 };
 
 // Whether the row satisfies the bounds of its table and of that table's ancestors.

@@ -200,7 +200,7 @@ class MergeOperator final : public RowOperator {
     const bool deletes = action.kind == Action::Kind::kDelete;
     if (!inserts) RETURN_IF_ERROR((deletes ? deleter_ : updater_).CheckPolicies(state.expr, old, CheckKind::kMatched));
     ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
-                                             .Admit(state, old.first(inserts ? 0 : width_),
+                                             .Admit(state.expr, old.first(inserts ? 0 : width_),
                                                     std::span(after).first(deletes ? 0 : width_), writes_.batch()));
     if (!goes_on && !inserts) skipped_.Add(updater_, old, std::span(after).first(deletes ? 0 : width_));
     if (!goes_on) return OkStatus();

@@ -193,7 +193,7 @@ class ModifyOperator : public RowOperator {
   StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
                        std::span<const Datum> returned, RowBatch& out) {
     if (state.expr.hooks == nullptr) return true;
-    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state, before, after, writes_.batch()));
+    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state.expr, before, after, writes_.batch()));
     if (!goes_on && !before.empty()) skipped_.Add(writer_, before, after);
     if (!goes_on || !writer_.table().is_view()) return goes_on;
     RETURN_IF_ERROR(Return(state, returned, out));

@@ -13,7 +13,7 @@ namespace orrery::sql {
 namespace {
 
 bool CanFollow(const Table& table, std::string_view new_key) {
-  if (kv::IndexOfKey(new_key) == new_key) return false;  // the key is withheld (R17)
+  if (kv::IndexOfKey(new_key) == new_key) return false;  // withheld (R17), or left to a trigger
   return table.family ? table.family->MemberOfKey(new_key) != nullptr : new_key.starts_with(table.key_prefix());
 }
 

@@ -20,7 +20,6 @@
 #include "sql/exec/dml/family_writer.h"
 #include "sql/exec/dml/pending_pairs.h"
 #include "sql/exec/key_space.h"
-#include "sql/exec/operator.h"
 
 namespace orrery::sql {
 
@@ -178,10 +177,10 @@ StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, 
   return goes_on;
 }
 
-StatusOr<bool> TableWriter::Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
+StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
                                   kv::Batch& batch) const {
-  if (family_ && state.expr.hooks != nullptr) return family_->Admit(state, before, after, batch);
-  return Admit(state.expr, before, after);
+  if (family_ && expr.hooks != nullptr) return family_->Admit(expr, before, after, batch);
+  return Admit(expr, before, after);
 }
 
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {

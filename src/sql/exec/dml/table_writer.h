@@ -21,7 +21,6 @@
 
 namespace orrery::sql {
 
-struct ExecState;
 class FamilyWriter;
 class PendingPairs;
 
@@ -49,7 +48,7 @@ class TableWriter {
   StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
   // The same for any table. A row that moves is deleted in `batch` before the BEFORE INSERT triggers of its new
   // partition fire, and stays deleted if they skip it. A flush for a routine must reach `batch`.
-  StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch) const;
+  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;
