@@ -3,6 +3,7 @@
 after every statement. Manual: docs/tests/random_sql.md.
 
 The order in which a statement visits rows is not promised. So a statement changes one row, or inserts a list of rows.
+Nor is the order of a statement's parts promised, so both parts of a WITH fire the same statement triggers.
 """
 
 import random
@@ -49,12 +50,16 @@ class Writer:
             f"{insert} ON CONFLICT (id) DO UPDATE SET v = (t.v + excluded.v) % 13",
             f"UPDATE {table} SET v = v + {x} WHERE id = {key}", f"UPDATE {table} SET v = {x} WHERE id = {key}",
             f"UPDATE {table} SET id = {x} WHERE id = {key}", f"DELETE FROM {table} WHERE id = {key}",
+            f"WITH moved AS (UPDATE {table} SET id = {x}, v = v WHERE id = {key} RETURNING 1) "
+            f"UPDATE {table} SET v = 7 WHERE id = (SELECT {key} + 0 * count(*)::int FROM moved)",
             f"MERGE INTO {table} t USING (SELECT {key} AS k) s ON id = k WHEN MATCHED AND v > 5 THEN DELETE "
             f"WHEN MATCHED THEN UPDATE SET v = v + 1 WHEN NOT MATCHED THEN INSERT VALUES (k, {x})"])
 
     def simple(self) -> str:
         rng, x, table = self.rng, self.atom(), f"t{self.rng.randrange(TABLES)}"
         target = rng.choice(["a", "b", "pair.v"])
+        if self.level and rng.random() < 0.04:
+            return f"CALL show(f{rng.randrange(self.level)}({x}), total(0))"
         if self.level and rng.random() < 0.4:
             change = self.change()
             returning = [] if change.startswith("MERGE") else [f" RETURNING v INTO {target}"]
@@ -111,7 +116,8 @@ def trigger(rng: random.Random) -> list[str]:
     kind = clause = when = ""
     result = "RAISE NOTICE '% % % % %', TG_NAME, TG_OP, OLD, NEW, pg_trigger_depth(); "
     if timing == "AFTER" and events in ("INSERT", "UPDATE", "DELETE"):
-        clause = f"REFERENCING {'OLD' if events == 'DELETE' else 'NEW'} TABLE AS changed"
+        rows = {"INSERT": "NEW", "DELETE": "OLD"}.get(events) or rng.choice(["OLD", "NEW"])
+        clause = f"REFERENCING {rows} TABLE AS changed"
         result += "RAISE NOTICE '%', (SELECT sum(v) FROM changed); "
     elif (timing, each) == ("AFTER", "ROW") and rng.random() < 0.4:
         kind, clause = "CONSTRAINT", "INITIALLY DEFERRED"
@@ -149,6 +155,7 @@ def setup(rng: random.Random) -> list[str]:
             f"CREATE FUNCTION total(int) RETURNS int STABLE LANGUAGE {total}",
             "CREATE FUNCTION upto(n int) RETURNS SETOF int LANGUAGE plpgsql AS "
             "'BEGIN RETURN NEXT 0; RETURN QUERY SELECT v FROM t1 WHERE id < n; END'",
+            "CREATE PROCEDURE show(x int, y int) LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE '% %', x, y; END$$",
             "CREATE PROCEDURE swap(INOUT x int, INOUT y int) LANGUAGE plpgsql AS 'BEGIN SELECT y, x INTO x, y; END'"]
     return out + [function(rng, level) for level in range(TABLES + 1)] + [s for _ in range(3) for s in trigger(rng)]
 

@@ -27,6 +27,9 @@ class RowHooks {
   // Queues AFTER row triggers. Their conditions may call routines, so a flush must be able to send the row's writes.
   virtual Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                              std::span<const Datum> after) = 0;
+  // The part of AfterChange that fills transition tables.
+  virtual Status AddToTransitionTables(const Table& table, TriggerEvent event, std::span<const Datum> before,
+                                       std::span<const Datum> after) = 0;
   // The next updates assign these columns of `table`. Each part of a statement has its own, which outlive the run.
   virtual void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) = 0;
   // While set, deletions and insertions are the halves of an update that moves a row to another partition.

@@ -220,6 +220,14 @@ bool MayCallStable(const TriggerDescriptor& trigger, const RoutineSet* routines)
          !TypesNamedBy(trigger.when_sql).empty();
 }
 
+// The actions of foreign keys leave their AFTER triggers to the statement, which does not know the tables they reach.
+bool MayCascadeToStable(const Table& table, TriggerEvent event, const RoutineSet* routines) {
+  if (event == TriggerEvent::kInsert || table.descriptor.referenced_by.empty() || routines == nullptr) return false;
+  return std::ranges::any_of(routines->all(), [](const RoutinePtr& routine) {
+    return routine->result == oid::kTrigger && routine->volatility != Volatility::kVolatile;
+  });
+}
+
 }  // namespace
 
 void NoteTriggers(const BindContext& context, const BoundNode& change) {
@@ -227,10 +235,11 @@ void NoteTriggers(const BindContext& context, const BoundNode& change) {
   std::vector<TriggeredChange>& changes = context.options().routine_uses->changes;
   const auto note_member = [&](const Table& named, const TablePtr& table, TriggerEvent event,
                                std::span<const BoundAssignment> set) {
+    RoutineUses& uses = *context.options().routine_uses;
+    uses.calls_stable = uses.calls_stable || MayCascadeToStable(*table, event, uses.routines.get());
     if (std::ranges::none_of(table->descriptor.triggers,
                              [&](const TriggerDescriptor& trigger) { return trigger.IsFor(event); }))
       return;
-    RoutineUses& uses = *context.options().routine_uses;
     for (const TriggerDescriptor& trigger : table->descriptor.triggers)
       uses.calls_stable = uses.calls_stable || MayCallStable(trigger, uses.routines.get());
     auto at = std::ranges::find_if(changes, [&](const TriggeredChange& other) {

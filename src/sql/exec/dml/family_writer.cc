@@ -129,16 +129,17 @@ StatusOr<bool> FamilyWriter::Fire(ExprEnv& expr, std::span<const Datum> before, 
                 "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported");
 }
 
-StatusOr<bool> FamilyWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
-                                   kv::Batch& batch) {
+StatusOr<Admission> FamilyWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
+                                        kv::Batch& batch) {
   has_left_ = false;
   if (before.empty()) RETURN_IF_ERROR(Route(expr, after));
   ASSIGN_OR_RETURN(const bool goes_on, Fire(expr, before, after));
-  if (!goes_on || before.empty() || after.empty()) return goes_on;
-  ASSIGN_OR_RETURN(const bool moves, Reroute(expr, after));
-  if (!moves) return true;
+  if (!goes_on) return Admission::kSkipped;
+  ASSIGN_OR_RETURN(const bool moves, before.empty() || after.empty() ? false : Reroute(expr, after));
+  if (!moves) return Admission::kGoesOn;
   ASSIGN_OR_RETURN(const bool leaves, Fire(expr, before, {}));
-  if (!leaves || !HasBeforeInsertTrigger(*family_.members[family_.MemberOfRow(after)].table)) return leaves;
+  if (!leaves) return Admission::kSkipped;
+  if (!HasBeforeInsertTrigger(*family_.members[family_.MemberOfRow(after)].table)) return Admission::kGoesOn;
   return LeaveAndFire(expr, before, after, batch);
 }
 
@@ -158,15 +159,19 @@ Status FamilyWriter::Leave(ExprEnv& expr, std::string_view key, std::string_view
 
 // The triggers must not see the row in its former partition. They may change its new key, so the deletion withholds
 // that key, and a statement that waits for the row fails with 40001, as in PostgreSQL.
-StatusOr<bool> FamilyWriter::LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
-                                          kv::Batch& batch) {
+StatusOr<Admission> FamilyWriter::LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
+                                               kv::Batch& batch) {
   const std::string key = KeyOfFamilyRow(family_, before);
   RETURN_IF_ERROR(Leave(expr, key, kv::IndexOfKey(key), before, batch));
   ASSIGN_OR_RETURN(has_left_, Fire(expr, {}, after));
-  if (has_left_) return true;
+  if (has_left_) return Admission::kGoesOn;
   const uint32_t from = family_.MemberOfRow(before);
+  const TableFamily::Member& root = family_.members[0];
+  expr.hooks->SetMovesRow(true);
   RETURN_IF_ERROR(WriterOf(from).NoteChange(expr, key, family_.members[from].Own(before), {}));
-  return false;
+  expr.hooks->SetMovesRow(false);
+  RETURN_IF_ERROR(expr.hooks->AddToTransitionTables(*root.table, TriggerEvent::kUpdate, root.Own(before), {}));
+  return Admission::kDeleted;
 }
 
 Status FamilyWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) {

@@ -20,7 +20,7 @@ class FamilyWriter {
   const TableWriter& WriterOf(uint32_t member);
 
   // As in TableWriter. Admit and Complete set the `tableoid` of a new or moving row.
-  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
+  StatusOr<Admission> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made);
   Status CheckPolicies(ExprEnv& expr, std::span<const Datum> row, CheckKind kind);
   // An insertion has no `before`, and a deletion no `after`.
@@ -36,7 +36,8 @@ class FamilyWriter {
   Status Leave(ExprEnv& expr, std::string_view key, std::string_view new_key, std::span<const Datum> row,
                kv::Batch& batch);
   // Removes a moving row from its partition, and then fires the BEFORE INSERT triggers of the next one.
-  StatusOr<bool> LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch);
+  StatusOr<Admission> LeaveAndFire(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
+                                   kv::Batch& batch);
 
   const TableFamily& family_;
   const PhysicalRowRules& rules_;

@@ -199,11 +199,13 @@ class MergeOperator final : public RowOperator {
     const bool inserts = action.kind == Action::Kind::kInsert;
     const bool deletes = action.kind == Action::Kind::kDelete;
     if (!inserts) RETURN_IF_ERROR((deletes ? deleter_ : updater_).CheckPolicies(state.expr, old, CheckKind::kMatched));
-    ASSIGN_OR_RETURN(const bool goes_on, (inserts ? inserter_ : updater_)
-                                             .Admit(state.expr, old.first(inserts ? 0 : width_),
-                                                    std::span(after).first(deletes ? 0 : width_), writes_.batch()));
-    if (!goes_on && !inserts) skipped_.Add(updater_, old, std::span(after).first(deletes ? 0 : width_));
-    if (!goes_on) return OkStatus();
+    const std::span<Datum> new_row = std::span(after).first(deletes ? 0 : width_);
+    const TableWriter& writer = inserts ? inserter_ : updater_;
+    ASSIGN_OR_RETURN(const Admission admission,
+                     writer.Admit(state.expr, old.first(inserts ? 0 : width_), new_row, writes_.batch()));
+    if (admission == Admission::kDeleted) return state.changed_rows->Add(state.env.memory, key);
+    if (admission == Admission::kSkipped && !inserts) skipped_.Add(updater_, old, new_row);
+    if (admission == Admission::kSkipped) return OkStatus();
     if (node_.table->is_view()) return Return(state, action, std::move(after), row);  // a trigger has done it
     switch (action.kind) {
       case Action::Kind::kNothing: return OkStatus();

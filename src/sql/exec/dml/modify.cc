@@ -193,9 +193,11 @@ class ModifyOperator : public RowOperator {
   StatusOr<bool> Admit(ExecState& state, std::span<const Datum> before, std::span<Datum> after,
                        std::span<const Datum> returned, RowBatch& out) {
     if (state.expr.hooks == nullptr) return true;
-    ASSIGN_OR_RETURN(const bool goes_on, writer_.Admit(state.expr, before, after, writes_.batch()));
-    if (!goes_on && !before.empty()) skipped_.Add(writer_, before, after);
-    if (!goes_on || !writer_.table().is_view()) return goes_on;
+    ASSIGN_OR_RETURN(const Admission admission, writer_.Admit(state.expr, before, after, writes_.batch()));
+    if (admission == Admission::kSkipped && !before.empty()) skipped_.Add(writer_, before, after);
+    if (admission == Admission::kDeleted) RETURN_IF_ERROR(NoteChanged(state, writer_.Key(before)));
+    if (admission != Admission::kGoesOn) return false;
+    if (!writer_.table().is_view()) return true;
     RETURN_IF_ERROR(Return(state, returned, out));
     return false;
   }

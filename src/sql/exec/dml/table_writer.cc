@@ -177,10 +177,11 @@ StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, 
   return goes_on;
 }
 
-StatusOr<bool> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
-                                  kv::Batch& batch) const {
+StatusOr<Admission> TableWriter::Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
+                                       kv::Batch& batch) const {
   if (family_ && expr.hooks != nullptr) return family_->Admit(expr, before, after, batch);
-  return Admit(expr, before, after);
+  ASSIGN_OR_RETURN(const bool goes_on, Admit(expr, before, after));
+  return goes_on ? Admission::kGoesOn : Admission::kSkipped;
 }
 
 Status TableWriter::Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made) const {

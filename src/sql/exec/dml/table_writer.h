@@ -36,6 +36,13 @@ bool IsFaultOfRow(const Status& status);
 // again with a later look. What cannot run again gets 40001, as in PostgreSQL.
 Status KeyCameMeanwhile(const ExecEnv& env);
 
+// What the BEFORE triggers have made of a row's change.
+enum class Admission : uint8_t {
+  kGoesOn,
+  kSkipped,
+  kDeleted,  // the row has left its partition, and the triggers of the next one have skipped it
+};
+
 class TableWriter {
  public:
   // `arbiters`: of ON CONFLICT, which looks at their keys first.
@@ -47,8 +54,9 @@ class TableWriter {
   // Fires BEFORE or INSTEAD OF row triggers, as RowHooks::BeforeChange, for a table without a family.
   StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after) const;
   // The same for any table. A row that moves is deleted in `batch` before the BEFORE INSERT triggers of its new
-  // partition fire, and stays deleted if they skip it. A flush for a routine must reach `batch`.
-  StatusOr<bool> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after, kv::Batch& batch) const;
+  // partition fire. A flush for a routine must reach `batch`.
+  StatusOr<Admission> Admit(ExprEnv& expr, std::span<const Datum> before, std::span<Datum> after,
+                            kv::Batch& batch) const;
   // Fills in the hidden row id and generated columns, and tests row security (42501), NOT NULL (23502) and CHECK
   // (23514). `made`: whether INSERT or UPDATE has made the row.
   Status Complete(ExecEnv& env, ExprEnv& expr, std::span<Datum> row, CheckKind made = CheckKind::kInserted) const;

@@ -423,8 +423,11 @@ class RoutineRunner final : public RoutineHost {
     if (call == nullptr || !compiled.expressions)
       return RunDo(*RoutineActionOf<DoBlock>(compiled.parsed->node), caller);
     std::vector<Datum> args;
-    for (const ExprPtr& expr : *compiled.expressions)
-      RETURN_IF_ERROR(EvaluateExpression(*expr, state_.eval, query.parameters, &args.emplace_back()));
+    RETURN_IF_ERROR(EvaluateArguments(state_, parts_.transaction, [&] {
+      for (const ExprPtr& expr : *compiled.expressions)
+        RETURN_IF_ERROR(EvaluateExpression(*expr, state_.eval, query.parameters, &args.emplace_back()));
+      return OkStatus();
+    }));
     std::vector<Datum> outputs(call->outputs.size());
     caller.result = call->scalar.result;
     caller.take = [&](PlValue& row) {

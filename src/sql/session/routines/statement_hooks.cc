@@ -210,17 +210,10 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
     if (!transaction_.savepoints.empty()) outer->undoable_.emplace_back(transaction_.savepoint_count, key);
     RETURN_IF_ERROR(outer->memory_.Charge(2 * (sizeof(std::string) + key.size())));
   }
-  for (const TriggeredChange& change : compiled_.routines.changes) {
-    const bool is_own = change.table->id() == table.id();
-    if (change.event != EventOf(before, after) ||
-        !(is_own || (change.family && change.family->by_id.contains(table.id()))))
-      continue;
-    bool keeps_rows = false;
-    for (const TriggerDescriptor& trigger : change.table->descriptor.triggers) {
-      if (!Fires(trigger, change, TriggerTiming::kAfter)) continue;
-      keeps_rows = keeps_rows || !trigger.old_table.empty() || !trigger.new_table.empty();
-      if (!trigger.for_each_row || !is_own) continue;
-      TriggerCall call{change.table, &trigger, change.event, OwnedValues(before), OwnedValues(after)};
+  if (const TriggeredChange* const change = FindChange(table, before, after)) {
+    for (const TriggerDescriptor& trigger : change->table->descriptor.triggers) {
+      if (!trigger.for_each_row || !Fires(trigger, *change, TriggerTiming::kAfter)) continue;
+      TriggerCall call{change->table, &trigger, change->event, OwnedValues(before), OwnedValues(after)};
       // PostgreSQL enforces foreign keys with triggers, and fires the triggers of a row by name.
       const bool is_early = trigger.name < "RI_ConstraintTrigger";
       if (&owner_ == this && env_->foreign_keys != nullptr) {
@@ -229,9 +222,23 @@ Status StatementHooks::AfterChange(const Table& table, std::string_view key, std
       }
       RETURN_IF_ERROR(owner_.Queue(std::move(call)));
     }
-    if (!keeps_rows || (moves_row_ && change.event != TriggerEvent::kUpdate)) continue;
-    RETURN_IF_ERROR(KeepTransition({change.table, nullptr, change.event, AsRowOf(*change.table, table, before),
-                                    AsRowOf(*change.table, table, after)}));
+  }
+  const TriggerEvent event = EventOf(before, after);
+  return moves_row_ && event != TriggerEvent::kUpdate ? OkStatus() : AddToTransitionTables(table, event, before, after);
+}
+
+Status StatementHooks::AddToTransitionTables(const Table& table, TriggerEvent event, std::span<const Datum> before,
+                                             std::span<const Datum> after) {
+  for (const TriggeredChange& change : compiled_.routines.changes) {
+    if (change.event != event) continue;
+    if (change.table->id() != table.id() && !(change.family && change.family->by_id.contains(table.id()))) continue;
+    const auto keeps_rows = [&](const TriggerDescriptor& trigger) {
+      return (!trigger.old_table.empty() || !trigger.new_table.empty()) &&
+             Fires(trigger, change, TriggerTiming::kAfter);
+    };
+    if (std::ranges::none_of(change.table->descriptor.triggers, keeps_rows)) continue;
+    RETURN_IF_ERROR(KeepTransition(
+        {change.table, nullptr, event, AsRowOf(*change.table, table, before), AsRowOf(*change.table, table, after)}));
   }
   return OkStatus();
 }
@@ -322,6 +329,15 @@ void StatementHooks::AppendTablesInUse(std::vector<DescriptorId>& out) const {
       if (use.table && !use.is_named) out.push_back(use.table->id());
     for (const auto& [change, rows] : at->begun_) out.push_back(change.first);
   }
+}
+
+Status EvaluateArguments(SessionState& state, CurrentTransaction& transaction, StatementHooks::Step evaluate) {
+  static const CompiledStatement* const kArguments = [] {
+    auto* const arguments = new CompiledStatement();
+    arguments->routines.calls_stable = true;
+    return arguments;
+  }();
+  return StatementHooks(state, transaction, *kArguments, state.frames.top().memory()).Run(nullptr, evaluate);
 }
 
 Status FireDeferredTriggers(SessionState& state, CurrentTransaction& transaction, DeferredTriggers which) {

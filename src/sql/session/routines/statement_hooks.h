@@ -64,6 +64,8 @@ class StatementHooks final : public RowHooks {
   Status CheckChange(const Table& table, std::string_view key, bool deletes, uint64_t read_at) const override;
   Status AfterChange(const Table& table, std::string_view key, std::span<const Datum> before,
                      std::span<const Datum> after) override;
+  Status AddToTransitionTables(const Table& table, TriggerEvent event, std::span<const Datum> before,
+                               std::span<const Datum> after) override;
   void SetAssigned(const Table& table, const std::vector<PhysicalAssignment>& set) override {
     assigned_ = {&table, &set};
   }
@@ -110,6 +112,8 @@ class StatementHooks final : public RowHooks {
   std::map<std::vector<DescriptorId>, std::function<Status()>> postponed_;
 };
 
+// Calls `evaluate` for the arguments of CALL or EXECUTE, whose stable routines must not see what the others write.
+Status EvaluateArguments(SessionState& state, CurrentTransaction& transaction, StatementHooks::Step evaluate);
 bool IsEnabled(TriggerFiring firing, const Settings& settings);
 // Fires the deferred triggers: all of them, or those that SET CONSTRAINTS has made immediate.
 enum class DeferredTriggers : uint8_t { kAll, kImmediate };

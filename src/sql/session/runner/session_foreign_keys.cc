@@ -19,6 +19,7 @@
 #include "orrery/sql/catalog/generated_sql.h"
 #include "orrery/sql/catalog/names.h"
 #include "orrery/sql/catalog/partitions.h"
+#include "orrery/sql/catalog/routines.h"
 #include "orrery/sql/exec/executor.h"
 #include "orrery/sql/exec/foreign_key_audit.h"
 #include "orrery/sql/exec/foreign_keys.h"
@@ -180,6 +181,14 @@ bool IsOnlyRuleOfColumns(const ForeignKeyWork& work) {
          std::ranges::none_of(child.foreign_keys, shares) && std::ranges::none_of(work.key().columns, is_generated);
 }
 
+// Such a trigger sees the actions for earlier keys, each of which is a statement in PostgreSQL.
+bool HasStableBeforeTrigger(const Table& child, const Access& access) {
+  return std::ranges::any_of(child.descriptor.triggers, [&](const TriggerDescriptor& trigger) {
+    const RoutinePtr function = FindRoutine(access, trigger.function);
+    return trigger.timing == TriggerTiming::kBefore && function && function->volatility != Volatility::kVolatile;
+  });
+}
+
 // Whether a check, a key or a missing value may make SET DEFAULT of the column fail.
 bool MayRejectDefault(const Table& child, const ColumnDescriptor& column) {
   const auto is_checked = [&](const CheckDescriptor& check) { return UsesColumn(check.sql, column.name); };
@@ -317,10 +326,11 @@ class ForeignKeyEnforcer::Round {
     // A default may refer to a key that goes, too: whether that is a fault follows from which of them goes first.
     ASSIGN_OR_RETURN(const bool is_ordered,
                      work.action() == ForeignKeyAction::kSetDefault ? MayDependOnOrder(work) : false);
-    const size_t at_once = is_ordered ? 1 : work.action() >= ForeignKeyAction::kCascade ? kActedOnMax : kAtOnceMax;
+    const bool acts = work.action() >= ForeignKeyAction::kCascade;
+    const bool is_watched = acts && state_.access && HasStableBeforeTrigger(*work.use.child, *state_.access);
+    const size_t at_once = is_ordered || is_watched ? 1 : acts ? kActedOnMax : kAtOnceMax;
     for (size_t begin = 0; begin < all.size(); begin += at_once) {
       const Changes some = all.subspan(begin, std::min(at_once, all.size() - begin));
-      const bool acts = work.action() >= ForeignKeyAction::kCascade;
       if (acts) RETURN_IF_ERROR(ChangeChildren(work, some));
       // A default may be the very key that has gone, and a rule may exempt rows from the action.
       const bool may_remain = !acts || work.action() == ForeignKeyAction::kSetDefault ||

@@ -37,6 +37,7 @@
 #include "sql/session/online/online_change.h"
 #include "sql/session/portals/current_row.h"
 #include "sql/session/portals/portal_set.h"
+#include "sql/session/routines/statement_hooks.h"
 #include "sql/session/runner/cached_scans.h"
 #include "sql/session/runner/custom_plans.h"
 #include "sql/session/runner/plan_cache.h"
@@ -524,11 +525,14 @@ StatusOr<PreparedCall> StatementCompiler::BindCall(const ParsedExecute& execute,
   }
   Binder binder = NewBinder(BindAs::kServer);
   std::vector<Datum> parameters;
-  for (size_t i = 0; i < types.size(); ++i) {
-    ASSIGN_OR_RETURN(const ExprPtr expr, binder.BindExpression(state_.context, *execute.arguments[i], types[i]));
-    ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(state_.eval, *expr));
-    parameters.push_back(value.Owned());
-  }
+  RETURN_IF_ERROR(EvaluateArguments(state_, transaction_, [&]() -> Status {
+    for (size_t i = 0; i < types.size(); ++i) {
+      ASSIGN_OR_RETURN(const ExprPtr expr, binder.BindExpression(state_.context, *execute.arguments[i], types[i]));
+      ASSIGN_OR_RETURN(const Datum value, EvaluateConstant(state_.eval, *expr));
+      parameters.push_back(value.Owned());
+    }
+    return OkStatus();
+  }));
   return PreparedCall(std::move(compiled), std::move(parameters));
 }
 
