@@ -33,6 +33,7 @@ class CommonTable {
     round_begin_ = round_end_ = 0;
     opened_ = false;
     ended_ = false;
+    error_ = OkStatus();
   }
 
   // Null unless its query returns batches. Otherwise all readers must use these.
@@ -87,7 +88,14 @@ class CommonTable {
     return true;
   }
 
+  // A reader may put off an error, and an operator that has failed cannot go on. Later readers get the same error, and
+  // so does the end of the statement if the query changes data.
   Status Read(ExecState& state, RowOperator& from) {
+    if (error_.ok()) error_ = ReadBatch(state, from);
+    return error_;
+  }
+
+  Status ReadBatch(ExecState& state, RowOperator& from) {
     RETURN_IF_ERROR(CheckStackDepth());  // each common table of a chain reads the one before
     if (!opened_) RETURN_IF_ERROR(from.Open(state));
     opened_ = true;
@@ -129,6 +137,7 @@ class CommonTable {
   CommonQuery query_;
   std::shared_ptr<columnar::SharedBatches> batches_;
   RowBatch batch_;
+  Status error_;
   std::optional<RowStore> rows_;
   std::unordered_multimap<uint64_t, size_t> seen_;  // hash of a row → its index
   size_t round_begin_ = 0;                          // the rows that the step reads; it runs once there are any

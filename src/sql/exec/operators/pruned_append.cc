@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/catalog/placement_options.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/exec/operator.h"
@@ -34,8 +35,10 @@ class PrunedAppend final : public RowOperator {
       Datum value;
       const Status status = Evaluate(expr, state.expr, {}, &value);
       if (status.ok()) return value.Owned();
-      // A scan reports an error in the data if a row gets that far.
-      if (!IsErrorOfExpression(status)) fault = status;
+      // A scan reports an error in the data if a row gets that far. Subqueries and routines may have changed data.
+      if (!IsErrorOfExpression(status) || HasSubquery(expr) || CallsUserCode(expr) ||
+          std::ranges::any_of(expr.args, ContainsUserCode))
+        fault = status;
       return std::nullopt;
     };
     std::vector<OperatorPtr> chosen;
