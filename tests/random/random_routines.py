@@ -164,6 +164,8 @@ def step(rng: random.Random) -> list[str]:
     def use() -> str:
         change = Writer(rng, TABLES, []).change()
         return rng.choice([change, change, f"SELECT f{rng.randint(0, TABLES)}(g) FROM generate_series(1, 2) g",
+                           f"SELECT x FROM (VALUES (1), (1)) v (k), f{rng.randint(0, TABLES)}(k) x",
+                           f"SELECT (SELECT x FROM f{rng.randint(0, TABLES)}(k) x) FROM (VALUES (2), (2)) v (k)",
                            f"DO {routine_writer(rng, TABLES).body('p int := 4;', '')}"])
 
     block = ["BEGIN", use(), "SAVEPOINT s", use(), rng.choice(["ROLLBACK TO s", "SET CONSTRAINTS ALL IMMEDIATE"]),

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/user_code.h"
+
 namespace orrery::sql {
 
 void VisitExprs(const Relation& relation, const std::function<void(const ExprPtr&)>& visit) {
@@ -50,12 +52,14 @@ bool HasSideEffects(const Expr& expr) {
   // A subquery is as its own expressions are; anything else says it itself.
   if (expr.kind == Expr::Kind::kSubquery && expr.query && HasSideEffects(*expr.query)) return true;
   if (expr.kind != Expr::Kind::kSubquery && OwnVolatility(expr) == Volatility::kVolatile) return true;
+  if (std::ranges::any_of(expr.operators, IsVolatileRoutine, &Operator::function)) return true;
   return std::any_of(expr.args.begin(), expr.args.end(),
                      [](const ExprPtr& arg) { return arg && HasSideEffects(*arg); });
 }
 
 bool HasSideEffects(const Relation& relation) {
   bool found = relation.lock.strength != RowLock::kNone || relation.kind == Relation::Kind::kChange;
+  for (const SetCall& call : relation.sets) found = found || IsVolatileRoutine(call.function);
   VisitExprs(relation, [&](const ExprPtr& expr) { found = found || HasSideEffects(*expr); });
   return found || std::any_of(relation.inputs.begin(), relation.inputs.end(),
                               [](const RelationPtr& input) { return HasSideEffects(*input); });

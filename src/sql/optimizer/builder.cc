@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orrery/base/stack_limit.h"
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/binder/varying_input.h"
 #include "orrery/sql/optimizer/partition_pruning.h"
 #include "sql/optimizer/alternatives.h"
@@ -266,6 +267,7 @@ StatusOr<Built> Builder::BuildProjectSet(const Path& path, double demand) {
   node->with_ordinality = r.with_ordinality;
   for (const SetCall& call : r.sets) {
     node->sets.push_back(call);
+    if (IsVolatileRoutine(call.function)) ++volatile_parts_;
     ASSIGN_OR_RETURN(node->sets.back().args, TranslateAll(call.args, built.slots));
     for (const RelationColumn& output : call.outputs) AddOutput(*node, output);
   }
@@ -532,14 +534,16 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
     variable->index = it->second;
     return ExprPtr(variable);
   }
-  for (const Operator* const op : expr->operators)
+  for (const Operator* const op : expr->operators) {
     plan_.is_immutable &= op->function->volatility == Volatility::kImmutable;
+    if (op->function->volatility == Volatility::kVolatile) ++volatile_parts_;
+  }
   if (expr->kind == Expr::Kind::kSubquery && expr->query) return TranslateSubquery(expr, slots);
   if (expr->kind == Expr::Kind::kOr) {
     const ExprPtr joined = JoinAlternatives(expr);
     if (joined != expr) return Translate(joined, slots);
   }
-  if (expr->function && expr->function->volatility == Volatility::kVolatile) ++volatile_parts_;
+  if ((expr->function || expr->cast) && OwnVolatility(*expr) == Volatility::kVolatile) ++volatile_parts_;
   if (OwnVolatility(*expr) != Volatility::kImmutable || VaryingJsonType(*expr)) plan_.is_immutable = false;
   Status failed;
   ExprPtr mapped = MapChildren(expr, [&](const ExprPtr& child) -> ExprPtr {

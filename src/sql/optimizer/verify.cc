@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/catalog/entry_columns.h"
 #include "orrery/sql/catalog/table_family.h"
 #include "orrery/sql/optimizer/lock_rows.h"
@@ -29,10 +30,6 @@ bool FitsValue(const Datum& value, Oid type) {
     case Form::kNumeric: return value.kind() == Datum::Kind::kNumeric;
     default: return value.kind() == Datum::Kind::kBytes;
   }
-}
-
-bool IsVolatileRoutine(const Function* f) {
-  return f && f->oid >= kFirstUserOid && f->volatility == Volatility::kVolatile;
 }
 
 Status Fault(const std::string& rule) { return InternalError("invalid plan: " + rule); }
@@ -313,6 +310,7 @@ Status Verifier::Expression(const ExprPtr& expr, const Row& row) {
   for (const ExprPtr& arg : e.args) RETURN_IF_ERROR(Expression(arg, row));
   if (effects_.Add(e.function)) ++calls_;
   if (IsVolatileRoutine(e.function) || (e.cast && (e.cast->domain || IsVolatileRoutine(e.cast->function)))) ++calls_;
+  for (const Operator* const op : e.operators) calls_ += uint64_t(IsVolatileRoutine(op->function));
   return e.kind == Kind::kSubquery ? Subquery(e, row) : Shape(e);
 }
 
@@ -601,9 +599,11 @@ Status Verifier::ProjectSet(const PhysicalProjectSet& sets) {
   size_t added = size_t(sets.with_ordinality);
   for (const SetCall& call : sets.sets) added += call.outputs.size();
   RETURN_IF_ERROR(Require(sets.output.size() == row.size() + added, "set-returning functions add their columns"));
+  const bool runs_per_row =
+      !sets.inputs.empty() || std::ranges::count(variables_, oid::kInvalid) < std::ssize(variables_);
   for (const SetCall& call : sets.sets) {
     RETURN_IF_ERROR(Require(!call.outputs.empty(), "no column of", std::string_view(call.function_name)));
-    if (IsVolatileRoutine(call.function) && !sets.inputs.empty()) ++calls_;
+    if (IsVolatileRoutine(call.function) && runs_per_row) ++calls_;
     const bool gives_rows = call.function && call.function->rows;
     RETURN_IF_ERROR(Require(call.kind != SetFunction::kRows || gives_rows, "no way to call function",
                             std::string_view(call.function_name)));

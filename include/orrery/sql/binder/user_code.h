@@ -9,6 +9,10 @@
 
 namespace orrery::sql {
 
+inline bool IsVolatileRoutine(const Function* function) {
+  return function != nullptr && function->oid >= kFirstUserOid && function->volatility == Volatility::kVolatile;
+}
+
 // Of the node itself. The check of a domain counts as such code.
 inline bool CallsUserCode(const Expr& e) {
   const auto is_routine = [](const Function* f) { return f != nullptr && f->evaluate.routine() != nullptr; };
