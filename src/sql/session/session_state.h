@@ -91,6 +91,21 @@ struct SessionState {
   Status WithOutputFailure(Status outcome) {
     return output_failure.ok() ? std::move(outcome) : std::exchange(output_failure, OkStatus());
   }
+  // The error of a routine that had changed data, until a rollback undoes those changes.
+  struct FailedRoutine {
+    Status error;
+    uint64_t savepoint_count = 0;
+  } failed_routine;
+  // Runs `step`, a statement or a loop over a query. It may drop an error that it has found ahead of need, but not one
+  // that leaves a routine half done.
+  template <class Step>
+  Status WithFailedRoutine(const Step& step) {
+    FailedRoutine outer = std::exchange(failed_routine, {});
+    Status outcome = step();
+    if (outcome.ok()) outcome = failed_routine.error;
+    if (!outer.error.ok()) failed_routine = std::move(outer);  // else the caller inherits it, and may drop `outcome`
+    return outcome;
+  }
 
   bool IsActive(kv::Feature feature) const;
   // Of the current transaction. It is the same when the transaction is replayed.

@@ -244,7 +244,8 @@ StatusOr<uint64_t> CursorRunner::ReadOn(Portal& portal, uint64_t count, RowSink*
   const Turn turn(*transaction_.txn, portal.view);
   portal.is_running = true;
   state_.transition.swap(portal.transition);
-  Status status = portal.running->execution.Run(state_.context, count == kAll ? 0 : count, passing);
+  const Status status = state_.WithFailedRoutine(
+      [&] { return portal.running->execution.Run(state_.context, count == kAll ? 0 : count, passing); });
   state_.transition.swap(portal.transition);
   portal.is_running = false;
   portal.has_failed = !status.ok();

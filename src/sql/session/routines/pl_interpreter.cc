@@ -141,7 +141,7 @@ Status PlInterpreter::Statement(const PlStatement& statement) {
     case Kind::kCase: return Branches(statement);
     case Kind::kLoop: return Loop(statement);
     case Kind::kForInteger: return ForInteger(statement);
-    case Kind::kForQuery: return ForQuery(statement);
+    case Kind::kForQuery: return sql_.parts().state.WithFailedRoutine([&] { return ForQuery(statement); });
     case Kind::kForCursor: return ForCursor(statement);
     case Kind::kForEach: return ForEach(statement);
     case Kind::kExit: {

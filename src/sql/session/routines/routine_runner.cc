@@ -471,8 +471,10 @@ class RoutineRunner final : public RoutineHost {
     const std::span<const Oid> argument_types = std::exchange(state_.eval.argument_types, {});
     ++state_.routine_depth;
     ++state_.routines_run;
+    const uint64_t changes = sql_.changes_run();
     Status status =
         routine.security_definer || !routine.settings.empty() ? RunAsDeclared(routine, interpreter) : interpreter.Run();
+    sql_.NoteOutcome(status, changes);
     --state_.routine_depth;
     state_.eval.argument_types = argument_types;
     interpreter_ = outer;

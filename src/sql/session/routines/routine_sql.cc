@@ -175,6 +175,7 @@ StatusOr<uint64_t> RoutineSql::Run(const RoutineQuery& query, TakeRow take) {
     return uint64_t{1};
   }
   if (!query.is_volatile) return RunPlan(query, take);
+  if (!OnlyReads(compiled)) ++changes_run_;
   if (query.runs_loop && parts_.state.hooks != nullptr) RETURN_IF_ERROR(parts_.state.hooks->FlushFor(nullptr));
   uint64_t count = 0;
   RETURN_IF_ERROR(Nested(compiled.is_plan() ? &compiled : nullptr, [&]() -> Status {
@@ -326,6 +327,11 @@ Status RoutineSql::Convert(Datum& value, Type from, Type to) {
   return OkStatus();
 }
 
+void RoutineSql::NoteOutcome(const Status& outcome, uint64_t changes_before) {
+  if (outcome.ok() || changes_run_ == changes_before || !parts_.state.failed_routine.error.ok()) return;
+  parts_.state.failed_routine = {outcome, parts_.transaction.savepoint_count};
+}
+
 // The writes of enclosing statements must precede the savepoint, or a rollback would undo them.
 StatusOr<size_t> RoutineSql::BeginBlock() {
   if (parts_.state.hooks != nullptr) RETURN_IF_ERROR(Nested(nullptr, [] { return OkStatus(); }));
@@ -336,7 +342,9 @@ StatusOr<size_t> RoutineSql::BeginBlock() {
 Status RoutineSql::RollBackBlock(size_t position) {
   const size_t changes = parts_.catalog.Get().change_count();
   RETURN_IF_ERROR(parts_.controller.RollBackToSavepoint(position));
-  if (parts_.state.hooks != nullptr) parts_.state.hooks->OnRollback(parts_.transaction.savepoints[position].number);
+  const uint64_t savepoint = parts_.transaction.savepoints[position].number;
+  if (parts_.state.hooks != nullptr) parts_.state.hooks->OnRollback(savepoint);
+  if (parts_.state.failed_routine.savepoint_count >= savepoint) parts_.state.failed_routine = {};
   if (changes == parts_.transaction.catalog->change_count()) return OkStatus();
   parts_.state.frames.DropCatalogInfo();
   Invalidate();

@@ -99,6 +99,10 @@ class RoutineSql {
   Status EndTransaction(const ParsedTransaction& how);
   Status Notify(const ClientNotice& notice);
 
+  // Counts the statements so far that may have changed data. A routine reports its end with the count at its start.
+  uint64_t changes_run() const { return changes_run_; }
+  void NoteOutcome(const Status& outcome, uint64_t changes_before);
+
  private:
   // Calls `step` with the enclosing statement suspended. A null `statement` may read and write anything.
   Status Nested(const CompiledStatement* statement, absl::FunctionRef<Status()> step);
@@ -110,6 +114,7 @@ class RoutineSql {
 
   const SessionParts parts_;
   const StatementHooks* suspended_ = nullptr;  // the statement around the innermost call of Nested
+  uint64_t changes_run_ = 0;
   uint64_t epoch_ = 1;
   std::tuple<uint64_t, uint64_t, size_t, TimestampUs> entered_;  // identifies the statement of the last Enter
   AccessPtr access_;                                             // for which the conversions were bound

@@ -68,7 +68,7 @@ bool IsEnabled(TriggerFiring firing, const Settings& settings) {
 
 Status StatementHooks::WhileActive(Step step) {
   outer_ = std::exchange(state_.hooks, this);
-  Status status = state_.WithOutputFailure(step());
+  Status status = state_.WithOutputFailure(state_.WithFailedRoutine(step));
   state_.hooks = std::exchange(outer_, nullptr);
   return status;
 }
