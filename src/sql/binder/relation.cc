@@ -59,7 +59,8 @@ bool HasSideEffects(const Expr& expr) {
 
 bool HasSideEffects(const Relation& relation) {
   bool found = relation.lock.strength != RowLock::kNone || relation.kind == Relation::Kind::kChange;
-  for (const SetCall& call : relation.sets) found = found || IsVolatileRoutine(call.function);
+  // A routine in FROM is called for each row that it refers to, in any order of joins, and so does not count.
+  if (!relation.inputs.empty()) found |= std::ranges::any_of(relation.sets, IsVolatileRoutine, &SetCall::function);
   VisitExprs(relation, [&](const ExprPtr& expr) { found = found || HasSideEffects(*expr); });
   return found || std::any_of(relation.inputs.begin(), relation.inputs.end(),
                               [](const RelationPtr& input) { return HasSideEffects(*input); });

@@ -267,7 +267,6 @@ StatusOr<Built> Builder::BuildProjectSet(const Path& path, double demand) {
   node->with_ordinality = r.with_ordinality;
   for (const SetCall& call : r.sets) {
     node->sets.push_back(call);
-    if (IsVolatileRoutine(call.function)) ++volatile_parts_;
     ASSIGN_OR_RETURN(node->sets.back().args, TranslateAll(call.args, built.slots));
     for (const RelationColumn& output : call.outputs) AddOutput(*node, output);
   }
@@ -278,6 +277,8 @@ StatusOr<Built> Builder::BuildProjectSet(const Path& path, double demand) {
     built.slots.push_back(r.columns.back().id);
   }
   if (built.node) node->inputs.push_back(std::move(built.node));
+  for (const SetCall& call : node->sets)
+    if (IsVolatileRoutine(call.function) && !IsCalledOnce(*node, call)) ++volatile_parts_;
   return Built{.node = std::move(node), .slots = std::move(built.slots)};
 }
 
@@ -490,8 +491,8 @@ StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
   Built built;
   node->common = r.commons[0];
   node->name = r.alias;
-  // A step of a recursive query finds other rows each time.
-  if (std::find(made_commons_.begin(), made_commons_.end(), r.commons[0]) != made_commons_.end()) ++volatile_parts_;
+  // A step of a recursive query finds other rows each time. So may a query that runs again for each outer row.
+  if (std::ranges::contains(made_commons_, r.commons[0]) || !r.exprs.empty()) ++volatile_parts_;
   // Whoever reads the table depends on the outer columns that it is made of, and runs again when they change.
   RETURN_IF_ERROR(TranslateAll(r.exprs, {}).status());
   for (const auto& column : r.columns) {

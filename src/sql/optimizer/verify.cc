@@ -599,11 +599,9 @@ Status Verifier::ProjectSet(const PhysicalProjectSet& sets) {
   size_t added = size_t(sets.with_ordinality);
   for (const SetCall& call : sets.sets) added += call.outputs.size();
   RETURN_IF_ERROR(Require(sets.output.size() == row.size() + added, "set-returning functions add their columns"));
-  const bool runs_per_row =
-      !sets.inputs.empty() || std::ranges::count(variables_, oid::kInvalid) < std::ssize(variables_);
   for (const SetCall& call : sets.sets) {
     RETURN_IF_ERROR(Require(!call.outputs.empty(), "no column of", std::string_view(call.function_name)));
-    if (IsVolatileRoutine(call.function) && runs_per_row) ++calls_;
+    if (IsVolatileRoutine(call.function) && !IsCalledOnce(sets, call)) ++calls_;
     const bool gives_rows = call.function && call.function->rows;
     RETURN_IF_ERROR(Require(call.kind != SetFunction::kRows || gives_rows, "no way to call function",
                             std::string_view(call.function_name)));

@@ -13,6 +13,25 @@ inline bool IsVolatileRoutine(const Function* function) {
   return function != nullptr && function->oid >= kFirstUserOid && function->volatility == Volatility::kVolatile;
 }
 
+// Whether the query has a volatile routine in a FROM clause, not counting subqueries in expressions.
+inline bool ScansVolatileRoutine(const Relation& query) {
+  return std::ranges::any_of(query.sets, IsVolatileRoutine, &SetCall::function) ||
+         std::ranges::any_of(query.inputs, [](const RelationPtr& input) { return ScansVolatileRoutine(*input); });
+}
+
+// Of an expression in a plan: whether it may read a row of an outer query.
+inline bool MayBeCorrelated(const ExprPtr& expr) {
+  return expr && (expr->kind == Expr::Kind::kVariable || expr->kind == Expr::Kind::kSubquery ||
+                  std::ranges::any_of(expr->args, MayBeCorrelated));
+}
+
+// As in PostgreSQL, a function in FROM without lateral references is called once, however often its rows are read. The
+// node of a function in the select list has an input.
+template <class ProjectSet>
+bool IsCalledOnce(const ProjectSet& node, const SetCall& call) {
+  return node.inputs.empty() && std::ranges::none_of(call.args, MayBeCorrelated);
+}
+
 // Of the node itself. The check of a domain counts as such code.
 inline bool CallsUserCode(const Expr& e) {
   const auto is_routine = [](const Function* f) { return f != nullptr && f->evaluate.routine() != nullptr; };

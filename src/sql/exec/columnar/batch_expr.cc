@@ -21,8 +21,9 @@ constexpr uint64_t kComputedBytesMax = uint64_t{2} << 20;
 constexpr size_t kCallsPerCheck = 256;
 
 bool IsSameForAllRows(const Expr& e, const PhysicalPlan& plan) {
-  if (e.kind == Expr::Kind::kSubquery)
-    return e.args.empty() && plan.subplans[e.index].variables.empty() && plan.subplans[e.index].repeatable;
+  if (e.kind == Expr::Kind::kSubquery)  // a volatile routine in its FROM must not be called ahead of need
+    return e.args.empty() && !plan.calls_volatile && plan.subplans[e.index].variables.empty() &&
+           plan.subplans[e.index].repeatable;
   if (e.kind == Expr::Kind::kSlot || CallsUserCode(e) || OwnVolatility(e) == Volatility::kVolatile) return false;
   return std::ranges::all_of(e.args, [&](const ExprPtr& arg) { return arg && IsSameForAllRows(*arg, plan); });
 }

@@ -20,6 +20,7 @@ class CommonTable {
  public:
   explicit CommonTable(CommonQuery query) : query_(std::move(query)) {}
 
+  bool is_recursive() const { return query_.step != nullptr; }
   // While its step runs, the table is the working table, which has other rows in each round.
   uint64_t version() const { return restarts_ + (reading_ ? rounds_ : 0); }
 
@@ -168,8 +169,9 @@ class WithOperator final : public RowOperator {
       state.commons[number] = tables_[i].get();
       if (ChangesData(node_.inputs[i + 1]->kind)) state.changes.push_back(tables_[i].get());
     }
-    if (state.plan.calls_volatile && !state.plan.read_only && state.own_writes_up_to == 0)
-      RETURN_IF_ERROR(state.HideOwnWrites());
+    // These must run only as far as they are read.
+    const bool is_lazy = state.plan.calls_volatile || std::ranges::any_of(tables_, &CommonTable::is_recursive);
+    if (is_lazy && !state.plan.read_only && state.own_writes_up_to == 0) RETURN_IF_ERROR(state.HideOwnWrites());
     RowBatch none;
     // A statement that writes reads what was there before.
     for (size_t i = 0; i < tables_.size() && !state.plan.read_only && state.own_writes_up_to == 0; ++i)

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "orrery/base/work_limits.h"
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/compare.h"
 #include "orrery/sql/types/infinite_interval.h"
@@ -18,34 +19,22 @@ Status BadArgument(std::string_view message) { return {Code::kInvalidArgument, "
 // The values of one function for one input row.
 class SetValues {
  public:
-  explicit SetValues(const SetCall& call) : call_(call), is_rows_(call.kind == SetFunction::kRows) {
+  SetValues(const PhysicalProjectSet& node, const SetCall& call)
+      : call_(call), is_rows_(call.kind == SetFunction::kRows) {
     for (const ExprPtr& arg : call.args) types_.push_back(arg->type.oid);
+    const bool is_volatile = call.kind == SetFunction::kValue ? VolatilityOf(*call.args[0]) == Volatility::kVolatile
+                                                              : IsVolatileRoutine(call.function);
+    keeps_result_ = is_volatile && IsCalledOnce(node, call);
   }
   size_t width() const { return call_.outputs.size(); }
 
   Status Start(ExecState& state, std::span<const Datum> row) {
     done_ = false;
     next_ = 0;
-    args_.resize(call_.args.size());
-    const bool takes_nulls = call_.kind == SetFunction::kValue || (is_rows_ && !call_.function->strict);
-    for (size_t i = 0; i < args_.size(); ++i) {
-      RETURN_IF_ERROR(Evaluate(*call_.args[i], state.expr, row, &args_[i]));
-      args_[i] = args_[i].Owned();
-      // Nothing comes of NULL, but where it is the value itself.
-      done_ = done_ || (args_[i].is_null() && !takes_nulls);
-    }
-    elements_.clear();
-    state.env.memory.Release(charged_bytes_);
-    charged_bytes_ = 0;
-    if (done_ || call_.kind == SetFunction::kValue) return OkStatus();
-    if (is_rows_) return ComputeRows(state);
-    if (call_.kind == SetFunction::kElements) {
-      return Interruptibly(0, [&] {
-        elements_ = Array::Unpack(args_[0]).elements;
-        return OkStatus();
-      });
-    }
-    return StartSeries();
+    if (has_result_) return OkStatus();
+    RETURN_IF_ERROR(Call(state, row));
+    has_result_ = keeps_result_;
+    return OkStatus();
   }
 
   // False: there are no more. `out` has a cell for each output.
@@ -53,7 +42,8 @@ class SetValues {
     if (done_) return false;
     if (is_rows_) {
       done_ = next_ >= elements_.size();
-      for (size_t i = 0; !done_ && i < width(); ++i) out[i] = std::move(elements_[next_++]);
+      for (size_t i = 0; !done_ && i < width(); ++i, ++next_)
+        out[i] = keeps_result_ ? elements_[next_] : std::move(elements_[next_]);
       return !done_;
     }
     if (call_.kind == SetFunction::kValue) {
@@ -76,6 +66,29 @@ class SetValues {
 
  private:
   Oid type() const { return call_.outputs[0].type.oid; }
+
+  Status Call(ExecState& state, std::span<const Datum> row) {
+    args_.resize(call_.args.size());
+    const bool takes_nulls = call_.kind == SetFunction::kValue || (is_rows_ && !call_.function->strict);
+    for (size_t i = 0; i < args_.size(); ++i) {
+      RETURN_IF_ERROR(Evaluate(*call_.args[i], state.expr, row, &args_[i]));
+      args_[i] = args_[i].Owned();
+      // Nothing comes of NULL, but where it is the value itself.
+      done_ = done_ || (args_[i].is_null() && !takes_nulls);
+    }
+    elements_.clear();
+    state.env.memory.Release(charged_bytes_);
+    charged_bytes_ = 0;
+    if (done_ || call_.kind == SetFunction::kValue) return OkStatus();
+    if (is_rows_) return ComputeRows(state);
+    if (call_.kind == SetFunction::kElements) {
+      return Interruptibly(0, [&] {
+        elements_ = Array::Unpack(args_[0]).elements;
+        return OkStatus();
+      });
+    }
+    return StartSeries();
+  }
 
   // All rows of a function at once.
   Status ComputeRows(ExecState& state) {
@@ -164,13 +177,15 @@ class SetValues {
   size_t next_ = 0;
   bool ascending_ = true;
   bool done_ = true;
+  bool keeps_result_ = false;  // for later scans
+  bool has_result_ = false;
 };
 
 class ProjectSetOperator final : public RowOperator {
  public:
   ProjectSetOperator(const PhysicalProjectSet& node, OperatorPtr input)
       : node_(node), input_(std::move(input)), input_width_(input_ ? node.inputs[0]->output.size() : 0) {
-    for (const SetCall& call : node.sets) sets_.emplace_back(call);
+    for (const SetCall& call : node.sets) sets_.emplace_back(node, call);
   }
 
   Status Open(ExecState& state) override {

@@ -643,7 +643,9 @@ Status SchemaChangeRunner::Validate(const BoundDdl::Validation& validation) {
 StatusOr<CompiledStatement> SchemaChangeRunner::PlanRows(const BoundStatement& rows, const RoutineUses& uses,
                                                          std::span<const Datum> values) {
   RETURN_IF_ERROR(CheckMayStoreMore(state_, roles_.acting()));
-  ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(rows, {.functions = state_.shared.services.functions}));
+  BoundStatement planned = rows;
+  planned.calls_volatile = uses.calls_volatile;
+  ASSIGN_OR_RETURN(PhysicalPlanPtr plan, Optimize(planned, {.functions = state_.shared.services.functions}));
   CompiledStatement compiled;
   compiled.uses = rows.uses;
   compiled.routines = uses;
@@ -669,7 +671,11 @@ Status SchemaChangeRunner::RefreshTable(const BoundStatement& deletion, const Bo
     ExecEnv env = runner_.MakeEnv({}, transaction_.txn.get(), memory);
     const std::unique_ptr<VirtualContext> virtual_context = runner_.NewVirtualContext(compiled.uses);
     env.virtual_context = virtual_context.get();
-    ASSIGN_OR_RETURN(const bool is_done, RefreshByDifference(state_.context, compiled.plan, env, sink));
+    bool is_done = false;
+    RETURN_IF_ERROR(state_.WithFailedRoutine([&]() -> Status {
+      ASSIGN_OR_RETURN(is_done, RefreshByDifference(state_.context, compiled.plan, env, sink));
+      return OkStatus();
+    }));
     if (is_done) return OkStatus();
   }
   uint64_t count = 0;
@@ -684,7 +690,7 @@ Status SchemaChangeRunner::FillTable(const BoundStatement& rows, const RoutineUs
   const TablePtr table = root.kind == PhysicalKind::kInsert ? root.As<PhysicalInsert>().table : nullptr;
   const bool changes_others = PlanOf(*compiled.plan).hides_own_writes;  // inside WITH
   if (table && !changes_others && !uses.calls_volatile && transaction_.MayCopyBeside(*table))
-    return FillBeside(compiled, values, *table, row_count);
+    return state_.WithFailedRoutine([&] { return FillBeside(compiled, values, *table, row_count); });
   RunResult result;
   RETURN_IF_ERROR(runner_.RunPlanOnce(compiled, values, Commit::kLater, transaction_.txn.get(), sink, result));
   row_count = result.row_count;
