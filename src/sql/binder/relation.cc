@@ -1,6 +1,7 @@
 #include "orrery/sql/binder/relation.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -57,14 +58,23 @@ bool HasSideEffects(const Expr& expr) {
                      [](const ExprPtr& arg) { return arg && HasSideEffects(*arg); });
 }
 
-bool HasSideEffects(const Relation& relation) {
+namespace {
+
+enum class RoutinesInFrom : uint8_t { kCount, kDoNotCount };
+
+bool FindSideEffects(const Relation& relation, RoutinesInFrom in_from) {
   bool found = relation.lock.strength != RowLock::kNone || relation.kind == Relation::Kind::kChange;
-  // A routine in FROM is called for each row that it refers to, in any order of joins, and so does not count.
-  if (!relation.inputs.empty()) found |= std::ranges::any_of(relation.sets, IsVolatileRoutine, &SetCall::function);
+  if (in_from == RoutinesInFrom::kCount || !relation.inputs.empty())
+    found = found || std::ranges::any_of(relation.sets, IsVolatileRoutine, &SetCall::function);
   VisitExprs(relation, [&](const ExprPtr& expr) { found = found || HasSideEffects(*expr); });
-  return found || std::any_of(relation.inputs.begin(), relation.inputs.end(),
-                              [](const RelationPtr& input) { return HasSideEffects(*input); });
+  return found || std::ranges::any_of(relation.inputs,
+                                      [&](const RelationPtr& input) { return FindSideEffects(*input, in_from); });
 }
+
+}  // namespace
+
+bool HasSideEffects(const Relation& relation) { return FindSideEffects(relation, RoutinesInFrom::kCount); }
+bool HasSideEffectsInJoins(const Relation& relation) { return FindSideEffects(relation, RoutinesInFrom::kDoNotCount); }
 
 bool IsShallow(const Relation& root) {
   constexpr size_t kDepthMax = 1000;

@@ -491,8 +491,8 @@ StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
   Built built;
   node->common = r.commons[0];
   node->name = r.alias;
-  // A step of a recursive query finds other rows each time. So may a query that runs again for each outer row.
-  if (std::ranges::contains(made_commons_, r.commons[0]) || !r.exprs.empty()) ++volatile_parts_;
+  // A step of a recursive query finds other rows each time.
+  if (std::ranges::contains(made_commons_, r.commons[0])) ++volatile_parts_;
   // Whoever reads the table depends on the outer columns that it is made of, and runs again when they change.
   RETURN_IF_ERROR(TranslateAll(r.exprs, {}).status());
   for (const auto& column : r.columns) {

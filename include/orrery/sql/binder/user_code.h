@@ -13,11 +13,9 @@ inline bool IsVolatileRoutine(const Function* function) {
   return function != nullptr && function->oid >= kFirstUserOid && function->volatility == Volatility::kVolatile;
 }
 
-// Whether the query has a volatile routine in a FROM clause, not counting subqueries in expressions.
-inline bool ScansVolatileRoutine(const Relation& query) {
-  return std::ranges::any_of(query.sets, IsVolatileRoutine, &SetCall::function) ||
-         std::ranges::any_of(query.inputs, [](const RelationPtr& input) { return ScansVolatileRoutine(*input); });
-}
+// HasSideEffects, except for volatile routines in FROM. Those are called for each row that they refer to, or once, in any
+// order of joins and also if their subquery becomes a join.
+bool HasSideEffectsInJoins(const Relation& relation);
 
 // Of an expression in a plan: whether it may read a row of an outer query.
 inline bool MayBeCorrelated(const ExprPtr& expr) {

@@ -7,7 +7,6 @@
 #include <unordered_map>
 #include <utility>
 
-#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/parser/parsed_merge.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
@@ -191,8 +190,7 @@ StatusOr<RelationPtr> QueryBinder::FromCte(CteFrame& frame, const ParsedFrom& it
     return context_.Error("0A000", "WITH query \"" + name + "\" does not have a RETURNING clause", item.position);
   const bool in_place =
       frame.cte->materialized == ParsedCte::Materialized::kNever && !frame.is_recursive && !ReadsWorkingTable(frame);
-  if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root) &&
-      !ScansVolatileRoutine(*frame.output.root)) {
+  if (in_place && InlinedDepth().MayInline(*frame.output.root) && !HasSideEffects(*frame.output.root)) {
     // Put in place for every reader, each with columns of its own.
     Output output = frame.output;
     if (!frame.scans.empty()) RETURN_IF_ERROR(BindCte(frame));
@@ -233,7 +231,7 @@ RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
     const RelationPtr& query = frame->output.root;
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
         frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
-        HasSideEffects(*query) || ScansVolatileRoutine(*query) || ReadsWorkingTable(*frame)) {
+        HasSideEffects(*query) || ReadsWorkingTable(*frame)) {
       with->commons.push_back(frame->number);
       with->inputs.push_back(query);
       continue;

@@ -25,7 +25,7 @@ class CommonTable {
   uint64_t version() const { return restarts_ + (reading_ ? rounds_ : 0); }
 
   void Restart(ExecState& state) {
-    if (state.recursions > 0) ++restarts_;
+    ++restarts_;
     batches_.reset();
     rows_.reset();
     seen_.clear();
@@ -144,7 +144,7 @@ class CommonTable {
   size_t round_begin_ = 0;                          // the rows that the step reads; it runs once there are any
   size_t round_end_ = 0;
   uint64_t charged_bytes_ = 0;
-  uint64_t restarts_ = 0;  // inside recursive steps
+  uint64_t restarts_ = 0;  // a volatile query has other rows after each
   uint64_t rounds_ = 0;
   bool opened_ = false;
   bool reading_ = false;

@@ -4,6 +4,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "orrery/sql/binder/user_code.h"
 #include "sql/optimizer/constants.h"
 #include "sql/optimizer/expression_growth.h"
 #include "sql/optimizer/guards.h"
@@ -112,7 +113,8 @@ class Taker {
 }  // namespace
 
 bool IsInnerJoin(const Relation& r) {
-  return r.kind == NodeKind::kJoin && r.join == JoinType::kInner && (!r.lateral || !HasSideEffects(*r.inputs[1]));
+  return r.kind == NodeKind::kJoin && r.join == JoinType::kInner &&
+         (!r.lateral || !HasSideEffectsInJoins(*r.inputs[1]));
 }
 
 JoinInputs TakeApart(const Relation& join, std::vector<ExprPtr> above) {

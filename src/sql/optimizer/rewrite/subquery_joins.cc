@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/alike.h"
 #include "orrery/sql/types/hashed_equality.h"
 #include "orrery/sql/types/record.h"
@@ -156,7 +157,8 @@ std::optional<SemiJoin> TrySemiJoin(const FunctionCatalog& functions, const Rela
   const auto asked = AsRowsAsked(e);
   if (!asked || e->guards) return std::nullopt;
   const Expr& subquery = *asked->subquery;
-  if (HasSideEffects(*subquery.query) && ReadsOutside(*subquery.query)) return std::nullopt;  // runs for each row
+  if (HasSideEffectsInJoins(*subquery.query) && ReadsOutside(*subquery.query))
+    return std::nullopt;  // runs for each row
   SemiJoin join{.type = asked->exists ? JoinType::kSemi : JoinType::kAnti};
   const RelationPtr query = subquery.subquery_kind == SubqueryKind::kExists
                                 ? OnlyWhetherRows(std::const_pointer_cast<Relation>(subquery.query))
@@ -209,7 +211,7 @@ class ScalarJoins {
     if (e->subquery_kind != SubqueryKind::kScalar || !e->query) return e;
     const Relation& project = *e->query;
     if (project.kind != Kind::kProject || project.exprs.size() != 1 || !CanSubstitute(project.exprs[0]) ||
-        HasSideEffects(project))
+        HasSideEffectsInJoins(project))
       return e;
     ExprPtr& value = values_[&project];  // BETWEEN repeats its operand
     if (!value) value = project.inputs[0]->kind == Kind::kAggregate ? JoinGroups(project) : JoinRow(project, e->type);

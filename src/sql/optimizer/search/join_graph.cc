@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/alike.h"
 #include "sql/optimizer/guards.h"
 #include "sql/optimizer/properties.h"
@@ -31,7 +32,7 @@ bool IsReorderable(const Relation& r) {
   switch (r.kind) {
     case Relation::Kind::kJoin:
       return r.join != JoinType::kFull && r.join != JoinType::kRight && CanFloat(r.condition) &&
-             !(r.lateral && HasSideEffects(*r.inputs[1]));
+             !(r.lateral && HasSideEffectsInJoins(*r.inputs[1]));
     case Relation::Kind::kFilter: return IsReorderable(*r.inputs[0]) && CanFloat(r.condition);
     case Relation::Kind::kProject:
       for (size_t i = 0; i < r.columns.size(); ++i)
