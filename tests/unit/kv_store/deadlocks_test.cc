@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "orrery/base/knobs.h"
+#include "orrery/kv/api/planted_bug.h"
 #include "unit/kv_store/cluster.h"
 
 namespace orrery::kv {
@@ -78,9 +79,9 @@ constexpr Timestamp kLostAt{1, 0};
 
 // Sends `request` while a rival holds `held` on its key, and returns the SQLSTATE. A wait ends with 55P03.
 std::string MeetRival(const Request& request, LockStrength held, bool has_same_owner = false,
-                      const std::vector<Request>& earlier = {}) {
+                      const std::vector<Request>& earlier = {}, PlantedBug planted = PlantedBug::kNone) {
   std::string state;
-  Cluster cluster({});
+  Cluster cluster({.planted = planted});
   const Status status = cluster.Run([&](const runtime::Context& context) -> Status {
     RETURN_IF_ERROR(cluster.Put(context, kLostKey, "x"));
     BatchRequest rival;
@@ -110,6 +111,11 @@ TEST(LostLockWaits, AWriteLeavesTheRowToAnotherSession) {
   EXPECT_EQ(MeetRival(PutRequest{.key = kLostKey, .value = "y", .locked_at = kLostAt}, LockStrength::kExclusive),
             "40001");
   EXPECT_EQ(MeetRival(PutRequest{.key = kLostKey, .value = "y"}, LockStrength::kExclusive), "55P03");
+}
+
+TEST(LostLockWaits, AWriteWaitsWithThePlantedBug) {
+  const PutRequest write{.key = kLostKey, .value = "y", .locked_at = kLostAt};
+  EXPECT_EQ(MeetRival(write, LockStrength::kExclusive, false, {}, PlantedBug::kAwaitsLostLocks), "55P03");
 }
 
 TEST(LostLockWaits, AWriteWaitsForItsFormerId) {
