@@ -13,8 +13,8 @@ inline bool IsVolatileRoutine(const Function* function) {
   return function != nullptr && function->oid >= kFirstUserOid && function->volatility == Volatility::kVolatile;
 }
 
-// HasSideEffects, except for volatile routines in FROM. Those are called for each row that they refer to, or once, in any
-// order of joins and also if their subquery becomes a join.
+// HasSideEffects, except for volatile routines in FROM. Those are called for each row that they refer to, or once, in
+// any order of joins and also if their subquery becomes a join.
 bool HasSideEffectsInJoins(const Relation& relation);
 
 // Of an expression in a plan: whether it may read a row of an outer query.

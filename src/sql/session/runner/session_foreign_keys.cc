@@ -702,7 +702,8 @@ Status ForeignKeyEnforcer::Settle(ForeignKeyChanges& changes) {
       continue;
     }
     ASSIGN_OR_RETURN(const bool is_ordered, DependsOnOrder(all, Round(*this, changes)));
-    RETURN_IF_ERROR(SettleOneByOne(is_ordered ? RowByRow(all) : std::move(all), changes));
+    if (is_ordered) all = RowByRow(all);
+    RETURN_IF_ERROR(SettleOneByOne(all, changes));
   }
   return OkStatus();
 }
