@@ -11,11 +11,13 @@ from harness import run as run_module
 from harness import suite
 from harness.regions import KEYS_OF_REGION, ORDER, REGIONS, RegionalCluster, create_shop, distant_requests
 from harness.run import check
-from harness.wire import NotConnected
+from harness.wire import NotConnected, ServerError
 from harness.zones import expect, outcome
 
 LEVELS = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 ORDERS = itertools.count()
+PRODUCTS_LEASEHOLDER = ("SELECT leaseholder FROM orrery.ranges WHERE 'products'::regclass = ANY (relations) "
+                        "AND leaseholder IS NOT NULL")
 ROLE_CACHE_SECONDS = 6  # kAccessHoldDuration
 
 
@@ -234,19 +236,51 @@ def live_regions(cluster, number):
     return {cluster.region_of(int(peer)) for peer in peers}
 
 
+class Survivors:
+    """The regions that remain connected. The cut itself must not cost them an order."""
+
+    def __init__(self, run, cluster, sessions, lost):
+        self.run, self.cluster = run, cluster
+        self.sessions = {region: session for region, session in zip(REGIONS, sessions) if region != lost}
+        self.explained_losses = self.lost_locks()
+
+    def lost_locks(self):
+        return sum(self.cluster.metric(number, "orrery_kv_locks_lost_total") for number in self.cluster.nodes
+                   if self.cluster.region_of(number) in self.sessions)
+
+    def place_orders(self):
+        for level, region in itertools.product(LEVELS * 3, self.sessions):
+            while not self.is_placed(region, level):
+                self.sessions[region].query("ROLLBACK")
+
+    def is_placed(self, region, level):
+        """A busy machine can stall a gateway while a survivor loses a lease, which may cost an order (T33)."""
+        try:
+            place_order(self.sessions[region], region, level)
+        except ServerError as error:
+            if error.sqlstate != "40001":
+                raise
+            self.run.wait_until(lambda: self.lost_locks() > self.explained_losses, 30,
+                                f"a survivor's lost lease explains {error}")
+            self.explained_losses = self.lost_locks()
+            return False
+        return True
+
+
 def cut_off(run, cluster, sessions):
     """The region that holds the lease of the products is the hardest one to lose. The cut outlasts its connections."""
-    holder = sessions[0].rows("SELECT leaseholder FROM orrery.ranges WHERE 'products'::regclass = ANY (relations)")
-    lost = cluster.region_of(int(holder[0][0]))
-    others = [(session, region) for session, region in zip(sessions, REGIONS) if region != lost]
+    leaseholders = []
+    run.wait_until(lambda: leaseholders.extend(sessions[0].rows(PRODUCTS_LEASEHOLDER)) or leaseholders, 30,
+                   "the products have a leaseholder")
+    lost = cluster.region_of(int(leaseholders[0][0]))
+    survivors = Survivors(run, cluster, sessions, lost)
+    region, session = next(iter(survivors.sessions.items()))
     cluster.relay.command(f"cut {lost}")
-    for level, (session, region) in itertools.product(LEVELS * 3, others):
-        place_order(session, region, level)
-    others[0][0].query("UPDATE products SET price = 77 WHERE id = 5")
-    survivor = REGIONS.index(others[0][1]) + 1
-    run.wait_until(lambda: live_regions(cluster, survivor) == set(REGIONS) - {lost}, 30, f"only {lost} is silent")
-    for level, (session, region) in itertools.product(LEVELS * 3, others):
-        place_order(session, region, level)
+    survivors.place_orders()
+    session.query("UPDATE products SET price = 77 WHERE id = 5")
+    run.wait_until(lambda: live_regions(cluster, REGIONS.index(region) + 1) == set(survivors.sessions), 30,
+                   f"only {lost} is silent")
+    survivors.place_orders()
     cluster.relay.command("heal")
     expect(sessions[REGIONS.index(lost)], "SELECT price FROM products WHERE id = 5", "77")
 
