@@ -13,6 +13,7 @@
 #include "orrery/sql/types/ordered_set.h"
 #include "sql/exec/checkpoint.h"
 #include "sql/exec/operator.h"
+#include "sql/exec/operators/shared_arguments.h"
 #include "sql/exec/operators/sorted_inputs.h"
 #include "sql/exec/spill/row_sorter.h"
 
@@ -262,7 +263,10 @@ class AggregateState {
 class AggregateOperator final : public RowOperator {
  public:
   AggregateOperator(const PhysicalAggregate& node, OperatorPtr input)
-      : node_(node), input_(std::move(input)), groups_(TypesOfGroups(node)),
+      : node_(node),
+        input_(std::move(input)),
+        arguments_(node),
+        groups_(TypesOfGroups(node)),
         groups_are_slots_(std::all_of(node.groups.begin(), node.groups.end(),
                                       [](const ExprPtr& e) { return e->kind == Expr::Kind::kSlot; })) {}
 
@@ -348,7 +352,7 @@ class AggregateOperator final : public RowOperator {
   }
   Status FillFromOverflow(ExecState& state) {
     ClearGroups();
-    const size_t width = node_.inputs[0]->output.size();
+    const size_t width = arguments_.width();
     RETURN_IF_ERROR(TakeHashSegment(*overflow_, RowBatch::kRowsMax, [&](std::span<const Datum> row) {
       return AddToGroup(state, row.first(row.size() - width), row.last(width), KeptPins::Cells::kCopied);
     }));
@@ -360,14 +364,15 @@ class AggregateOperator final : public RowOperator {
     const bool may_reorder = ++rows_ > RowBatch::kRowsMax || node_.presorted.empty();
     if (!overflow_ && may_reorder && budget_->IsExceeded()) overflow_ = std::make_unique<RowSorter>(state);
     for (size_t i = 0; i < group.size(); ++i) RETURN_IF_ERROR(Evaluate(*node_.groups[i], state.expr, row, &group[i]));
+    if (node_.grouping_sets.empty()) return group.empty() ? Update(state, 0, row) : Route(state, group, row, cells);
+    ASSIGN_OR_RETURN(const std::span<const Datum> extended, arguments_.Extend(state, row));
     for (size_t i = 0; i < node_.grouping_sets.size(); ++i) {
       in_set_.assign(group.size() + 1, Datum());
       for (const uint32_t at : node_.grouping_sets[i]) in_set_[at] = group[at];
       in_set_.back() = Datum::Int(int64_t(i) + 1);
-      RETURN_IF_ERROR(Route(state, in_set_, row, cells));
+      RETURN_IF_ERROR(Route(state, in_set_, extended, cells));
     }
-    if (!node_.grouping_sets.empty()) return OkStatus();
-    return group.empty() ? Update(state, 0, row) : Route(state, group, row, cells);
+    return OkStatus();
   }
 
   Status Route(ExecState& state, std::span<const Datum> group, std::span<const Datum> row, KeptPins::Cells cells) {
@@ -411,7 +416,7 @@ class AggregateOperator final : public RowOperator {
     size_t index = size_t(groups_.Find(group, RowSet::Mode::kInsert, cells));
     if (groups_.size() == before) return index;
     uint64_t bytes = BytesOf(groups_.row(index)) + 32;
-    for (const PhysicalAggregateCall& call : node_.aggregates) {
+    for (const PhysicalAggregateCall& call : arguments_.calls()) {
       states_.emplace_back(call, spaces_[states_.size() % spaces_.size()], index);
       bytes += call.args.size() * sizeof(Datum) + (call.distinct ? 2 * sizeof(RowSet) : 0);
       bytes += sizeof(AggregateState) + (call.function->aggregate ? call.function->aggregate->state_bytes() : 0);
@@ -422,13 +427,14 @@ class AggregateOperator final : public RowOperator {
 
   const PhysicalAggregate& node_;
   OperatorPtr input_;
+  SharedArguments arguments_;
   RowSet groups_;
   const bool groups_are_slots_;
   RowBatch batch_;
   KeptPins kept_;                       // what the groups borrow from
   std::optional<SpillBudget> budget_;
   std::vector<CallSpace> spaces_;
-  std::unique_ptr<RowSorter> overflow_;  // hash, group, input row
+  std::unique_ptr<RowSorter> overflow_;  // hash, group, extended input row
   OwnedRow head_;
   uint64_t rows_ = 0;
   std::vector<AggregateState> states_;  // group by group
