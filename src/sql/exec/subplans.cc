@@ -75,10 +75,22 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
       return OkStatus();
     }
   }
-  for (size_t i = 0; i < variables; ++i) state_->variables[plan.variables[i].variable] = values[i].Owned();
-  RETURN_IF_ERROR(Run(e, subplan));
+  if (const auto given = std::span<const Datum>(values).first(variables); !HasRowsFor(subplan, given)) {
+    for (size_t i = 0; i < variables; ++i) state_->variables[plan.variables[i].variable] = values[i].Owned();
+    subplan.known = false;
+    RETURN_IF_ERROR(Run(e, subplan));
+    subplan.known = plan.repeatable && !left.empty();  // without a left side, the memo has the answer
+    if (subplan.known) subplan.given = CopyOwned(given);
+  }
   RETURN_IF_ERROR(Answer(e, subplan, left, out));
   return plan.repeatable ? Remember(subplan, values, hash, *out) : OkStatus();
+}
+
+// The variables of `x IN (subquery)` may belong to a query further out, and then change less often than x.
+bool Subplans::HasRowsFor(const Subplan& subplan, std::span<const Datum> variables) const {
+  if (!subplan.known || !ValueMemo::AreIdentical(subplan.given, variables)) return false;
+  const Workspace* const workspace = state_->env.workspace;
+  return workspace == nullptr || !SeedChooses(workspace->settings.seed, SeededChoice::kRerunSubquery);
 }
 
 bool Subplans::RunsOnce(const Expr& subquery) const {

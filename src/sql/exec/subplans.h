@@ -23,7 +23,8 @@ class Subplans final : public SubplanRunner {
     RowBatch batch;
     std::vector<OwnedRow> rows;  // of the last run; of EXISTS none are kept, of `= ANY` one of those that are the same
     bool any_row = false;
-    bool known = false;          // `rows` are those of every run
+    bool known = false;          // another run for `given` would return the same `rows`
+    OwnedRow given;              // the variables of the last run
     uint64_t charged_bytes = 0;  // for `rows`
     // For `= ANY`, once there are many: `rows` by hash, and which of them have NULLs.
     HashIndex index;
@@ -36,6 +37,7 @@ class Subplans final : public SubplanRunner {
   };
 
   void ForgetAnswers(Subplan& subplan);
+  bool HasRowsFor(const Subplan& subplan, std::span<const Datum> variables) const;
   Status Run(const Expr& e, Subplan& subplan);
   Status Keep(const Expr& e, Subplan& subplan, std::span<const Datum> row);
   uint64_t HashOf(const Expr& e, std::span<const Datum> row) const;

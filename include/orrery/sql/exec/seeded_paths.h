@@ -26,6 +26,7 @@ enum class SeededChoice : uint8_t {
   kGatewayBounds,   // a vector search computes the bounds of remote entries on the gateway
   kAllVectorLists,  // a vector search also reads the lists beyond the target's cluster
   kQueriedParents,  // a foreign key to a partitioned table is checked by a query for each key
+  kRerunSubquery,   // a correlated subquery runs again although its variables have not changed
 };
 
 // True for about two seeds in three.
