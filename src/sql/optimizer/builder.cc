@@ -473,8 +473,9 @@ StatusOr<Built> Builder::BuildWith(const Path& path, double demand) {
   node->inputs.push_back(std::move(built.node));
   for (size_t i = 1; i < r.inputs.size(); ++i) {
     const Relation& common = *r.inputs[i];
-    made_commons_.push_back(r.commons[i - 1]);
+    made_commons_.push_back({.number = r.commons[i - 1]});
     ASSIGN_OR_RETURN(Built table, BuildArranged(*path.inputs[i], 0, common.columns));
+    volatile_parts_ -= made_commons_.back().own_scans;  // the recursion as a whole is repeatable
     made_commons_.pop_back();
     node->inputs.push_back(std::move(table.node));
     ColumnSet outer;
@@ -492,7 +493,11 @@ StatusOr<Built> Builder::BuildCommonScan(const Relation& r) {
   node->common = r.commons[0];
   node->name = r.alias;
   // A step of a recursive query finds other rows each time.
-  if (std::ranges::contains(made_commons_, r.commons[0])) ++volatile_parts_;
+  const auto made = std::ranges::find(made_commons_, r.commons[0], &MadeCommon::number);
+  if (made != made_commons_.end()) {
+    ++made->own_scans;
+    ++volatile_parts_;
+  }
   // Whoever reads the table depends on the outer columns that it is made of, and runs again when they change.
   RETURN_IF_ERROR(TranslateAll(r.exprs, {}).status());
   for (const auto& column : r.columns) {

@@ -121,7 +121,11 @@ class Builder {
     uint32_t number = 0;
   };
   std::vector<SharedSubplan> shared_subplans_;
-  std::vector<uint32_t> made_commons_;  // common tables whose own query is being built
+  struct MadeCommon {
+    uint32_t number = 0;
+    uint32_t own_scans = 0;  // by its recursive step; these are among `volatile_parts_`
+  };
+  std::vector<MadeCommon> made_commons_;  // common tables whose own query is being built
 };
 
 // For nodes that the search does not choose: data changes, accesses by key and rearrangements.
