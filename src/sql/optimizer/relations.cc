@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/user_code.h"
 #include "orrery/sql/types/array.h"
 #include "orrery/sql/types/hashed_equality.h"
 #include "orrery/sql/types/record.h"
@@ -77,6 +78,35 @@ bool IsMovable(const ExprPtr& expr) {
   if (!expr) return true;
   if (expr->query ? HasSideEffects(*expr->query) : OwnVolatility(*expr) == Volatility::kVolatile) return false;
   return std::ranges::all_of(expr->args, IsMovable);
+}
+
+namespace {
+
+bool LocksOrChanges(const Relation& r);
+
+bool LocksOrChanges(const ExprPtr& expr) {
+  return expr && ((expr->query && LocksOrChanges(*expr->query)) ||
+                  std::ranges::any_of(expr->args, [](const ExprPtr& arg) { return LocksOrChanges(arg); }));
+}
+
+bool LocksOrChanges(const Relation& r) {
+  bool found = r.lock.strength != RowLock::kNone || r.kind == Relation::Kind::kChange;
+  VisitExprs(r, [&](const ExprPtr& expr) { found = found || LocksOrChanges(expr); });
+  return found || std::ranges::any_of(r.inputs, [](const RelationPtr& input) { return LocksOrChanges(*input); });
+}
+
+}  // namespace
+
+bool CanPushDown(const ExprPtr& condition) {
+  if (!condition) return true;
+  if (!condition->query) {
+    if (OwnVolatility(*condition) == Volatility::kVolatile) return false;
+  } else if (HasSideEffectsInJoins(*condition->query)) {
+    ColumnSet outer;
+    AddOuterReads(*condition->query, outer);
+    if (!outer.empty() || LocksOrChanges(*condition->query)) return false;
+  }
+  return std::ranges::all_of(condition->args, CanPushDown);
 }
 
 bool IsOperator(const Expr& expr, std::string_view name) {

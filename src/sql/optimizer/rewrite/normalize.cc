@@ -75,7 +75,7 @@ RelationPtr Normalizer::PushThroughProject(const Relation& r, Conjuncts conjunct
     if (!PassesThrough(r, i)) computed.insert(r.columns[i].id);
   }
   const Conjuncts movable = Extract(conjuncts, [&](const ExprPtr& e) {
-    return IsMovable(e) && !Intersects(Reads(e), unmovable) && !WouldOutgrow(*e, with) &&
+    return CanPushDown(e) && !Intersects(Reads(e), unmovable) && !WouldOutgrow(*e, with) &&
            !Intersects(SubqueryReads(e), computed);
   });
   Conjuncts below;
@@ -171,8 +171,8 @@ RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts
   if (copy->join == JoinType::kFull || copy->join == JoinType::kRight) return StopAt(*copy, std::move(conjuncts));
   const ColumnSet left = Outputs(*copy->inputs[0]);
   const ColumnSet right = Outputs(*copy->inputs[1]);
-  const auto is_of_left = [&](const ExprPtr& e) { return IsMovable(e) && !Intersects(Reads(e), right); };
-  const auto is_of_right = [&](const ExprPtr& e) { return IsMovable(e) && !Intersects(Reads(e), left); };
+  const auto is_of_left = [&](const ExprPtr& e) { return CanPushDown(e) && !Intersects(Reads(e), right); };
+  const auto is_of_right = [&](const ExprPtr& e) { return CanPushDown(e) && !Intersects(Reads(e), left); };
   Conjuncts on = ConjunctsOf(copy->condition);
   Conjuncts to_left = Extract(conjuncts, is_of_left);
   for (const ExprPtr& e : conjuncts) AddImplied(*e, left, to_left);
@@ -197,7 +197,7 @@ RelationPtr Normalizer::PushIntoOuterJoin(const Relation& r, Conjuncts conjuncts
 
 RelationPtr Normalizer::PushIntoInnerJoin(const Relation& r, Conjuncts conjuncts) {
   JoinInputs tree = TakeApart(r, std::move(conjuncts));
-  Conjuncts pinned = Extract(tree.conjuncts, [](const ExprPtr& e) { return !IsMovable(e); });
+  Conjuncts pinned = Extract(tree.conjuncts, [](const ExprPtr& e) { return !CanPushDown(e); });
   std::unordered_map<ColumnId, size_t> owners;
   for (size_t i = 0; i < tree.relations.size(); ++i)
     for (const RelationColumn& column : tree.relations[i]->columns) owners.emplace(column.id, i);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "orrery/sql/binder/user_code.h"
 #include "sql/optimizer/rewrite/late_subqueries.h"
 #include "sql/optimizer/search/join_search.h"
 #include "sql/optimizer/search/planner.h"
@@ -171,10 +172,10 @@ void Planner::HedgeFirstRows(const Goal& goal, Candidates& scans) {
 void Planner::AddHashedFilters(const RelationPtr& input, Conjuncts conjuncts, const Goal& goal, Candidates& out) {
   const ColumnSet columns = Outputs(*input);
   const Conjuncts own =
-      Extract(conjuncts, [&](const ExprPtr& e) { return IsSubset(Reads(e), columns) && IsMovable(e); });
+      Extract(conjuncts, [&](const ExprPtr& e) { return IsSubset(Reads(e), columns) && CanPushDown(e); });
   Conjuncts keys = conjuncts;
   std::erase_if(keys, [&](const ExprPtr& e) { return !AsOuterEquality(e, columns); });
-  if (keys.empty() || HasSideEffects(*input)) return;
+  if (keys.empty() || HasSideEffectsInJoins(*input)) return;
   ColumnSet outer;
   AddOuterReads(*input, outer);
   if (!outer.empty()) return;

@@ -25,7 +25,7 @@ constexpr size_t kEquivalentColumnsMax = 12;  // the number of implied edges is 
 constexpr double kPartOfBand = 0.02;          // two inequalities usually describe a narrow range
 constexpr double kUnmatchedPart = 0.1;
 
-bool CanFloat(const ExprPtr& condition) { return IsMovable(condition) && !HasGuard(ConjunctsOf(condition)); }
+bool CanFloat(const ExprPtr& condition) { return CanPushDown(condition) && !HasGuard(ConjunctsOf(condition)); }
 
 // Whether the node can be dissolved into a graph.
 bool IsReorderable(const Relation& r) {

@@ -36,7 +36,7 @@ bool ReachesIndex(const Relation& r) {
 
 bool MayRunAgain(const Relation& r) {
   bool may = r.kind != Relation::Kind::kLock && r.kind != Relation::Kind::kChange && r.kind != Relation::Kind::kWith;
-  VisitExprs(r, [&](const ExprPtr& e) { may = may && IsMovable(e); });
+  VisitExprs(r, [&](const ExprPtr& e) { may = may && CanPushDown(e) && IsSteady(e); });
   return may && std::ranges::all_of(r.inputs, [](const RelationPtr& input) { return MayRunAgain(*input); });
 }
 
