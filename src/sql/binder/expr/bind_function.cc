@@ -353,7 +353,7 @@ Status ExpressionBinder::AggregateOrder(const ParsedExpr& expr, const Scope& sco
   const auto argument = [&](const ExprPtr& key) {
     return std::find_if(call.args.begin(), call.args.end(), [&](const ExprPtr& arg) {
       const bool cast = arg->kind == Expr::Kind::kCast && arg->cast->context == CastContext::kImplicit;
-      return SameExpr(*arg, *key) || (cast && SameExpr(*arg->args[0], *key));
+      return SameMeaning(*arg, *key) || (cast && SameMeaning(*arg->args[0], *key));
     });
   };
   std::vector<bool> sorted(call.args.size());

@@ -97,6 +97,7 @@ struct CallSpace {
   SpillBudget& budget;
   // Once memory is short, the inputs of a DISTINCT call that are not in its set: the group, then the arguments.
   std::unique_ptr<RowSorter> unseen;
+  std::vector<Datum> arguments;  // of the current row
 };
 
 // One aggregate call within one group.
@@ -122,7 +123,7 @@ class AggregateState {
       if (!counts) return OkStatus();
     }
     if (set_) return Keep(state, row, {});
-    std::vector<Datum>& args = scratch_;
+    std::vector<Datum>& args = space_->arguments;
     args.resize(call_->args.size());
     for (size_t i = 0; i < args.size(); ++i) RETURN_IF_ERROR(Evaluate(*call_->args[i], state.expr, row, &args[i]));
     if (aggregate().skips_nulls() && !args.empty() && args[0].is_null()) return OkStatus();
@@ -255,7 +256,6 @@ class AggregateState {
   std::unique_ptr<uint64_t[]> memory_;
   std::unique_ptr<RowSet> seen_;
   std::vector<Datum> cells_;  // of the rows that wait for their order
-  std::vector<Datum> scratch_;
   std::optional<OrderedSet> set_;
   std::vector<Datum> direct_;  // arguments of an ordered set
 };
@@ -265,7 +265,6 @@ class AggregateOperator final : public RowOperator {
   AggregateOperator(const PhysicalAggregate& node, OperatorPtr input)
       : node_(node),
         input_(std::move(input)),
-        arguments_(node),
         groups_(TypesOfGroups(node)),
         groups_are_slots_(std::all_of(node.groups.begin(), node.groups.end(),
                                       [](const ExprPtr& e) { return e->kind == Expr::Kind::kSlot; })) {}
@@ -273,7 +272,8 @@ class AggregateOperator final : public RowOperator {
   Status Open(ExecState& state) override {
     state.env.memory.Release(kept_.pins().pinned_bytes());
     if (!budget_) budget_.emplace(state.env.memory, state.env.workspace);
-    while (spaces_.size() < node_.aggregates.size()) spaces_.push_back({*budget_, nullptr});
+    if (!arguments_) arguments_.emplace(node_, state.plan);
+    while (spaces_.size() < node_.aggregates.size()) spaces_.push_back({*budget_, nullptr, {}});
     kept_.Clear();
     ClearGroups();
     overflow_.reset();
@@ -352,7 +352,7 @@ class AggregateOperator final : public RowOperator {
   }
   Status FillFromOverflow(ExecState& state) {
     ClearGroups();
-    const size_t width = arguments_.width();
+    const size_t width = arguments_->width();
     RETURN_IF_ERROR(TakeHashSegment(*overflow_, RowBatch::kRowsMax, [&](std::span<const Datum> row) {
       return AddToGroup(state, row.first(row.size() - width), row.last(width), KeptPins::Cells::kCopied);
     }));
@@ -364,13 +364,15 @@ class AggregateOperator final : public RowOperator {
     const bool may_reorder = ++rows_ > RowBatch::kRowsMax || node_.presorted.empty();
     if (!overflow_ && may_reorder && budget_->IsExceeded()) overflow_ = std::make_unique<RowSorter>(state);
     for (size_t i = 0; i < group.size(); ++i) RETURN_IF_ERROR(Evaluate(*node_.groups[i], state.expr, row, &group[i]));
+    if (!arguments_->empty()) {
+      ASSIGN_OR_RETURN(row, arguments_->Extend(state, row));
+    }
     if (node_.grouping_sets.empty()) return group.empty() ? Update(state, 0, row) : Route(state, group, row, cells);
-    ASSIGN_OR_RETURN(const std::span<const Datum> extended, arguments_.Extend(state, row));
     for (size_t i = 0; i < node_.grouping_sets.size(); ++i) {
       in_set_.assign(group.size() + 1, Datum());
       for (const uint32_t at : node_.grouping_sets[i]) in_set_[at] = group[at];
       in_set_.back() = Datum::Int(int64_t(i) + 1);
-      RETURN_IF_ERROR(Route(state, in_set_, extended, cells));
+      RETURN_IF_ERROR(Route(state, in_set_, row, cells));
     }
     return OkStatus();
   }
@@ -416,9 +418,9 @@ class AggregateOperator final : public RowOperator {
     size_t index = size_t(groups_.Find(group, RowSet::Mode::kInsert, cells));
     if (groups_.size() == before) return index;
     uint64_t bytes = BytesOf(groups_.row(index)) + 32;
-    for (const PhysicalAggregateCall& call : arguments_.calls()) {
+    for (const PhysicalAggregateCall& call : arguments_->calls()) {
       states_.emplace_back(call, spaces_[states_.size() % spaces_.size()], index);
-      bytes += call.args.size() * sizeof(Datum) + (call.distinct ? 2 * sizeof(RowSet) : 0);
+      bytes += call.distinct ? 2 * sizeof(RowSet) : 0;
       bytes += sizeof(AggregateState) + (call.function->aggregate ? call.function->aggregate->state_bytes() : 0);
     }
     RETURN_IF_ERROR(budget_->Add(bytes));
@@ -427,7 +429,7 @@ class AggregateOperator final : public RowOperator {
 
   const PhysicalAggregate& node_;
   OperatorPtr input_;
-  SharedArguments arguments_;
+  std::optional<SharedArguments> arguments_;
   RowSet groups_;
   const bool groups_are_slots_;
   RowBatch batch_;

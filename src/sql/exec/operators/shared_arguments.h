@@ -1,5 +1,6 @@
-// SharedArguments evaluates the arguments of aggregate calls once for all the grouping sets that a row belongs to.
-// Subtotals of a volatile expression would otherwise not add up. State of one operator; not thread-safe.
+// SharedArguments evaluates the volatile arguments of aggregate calls once for each row, although several grouping sets
+// or a sort key use them. Subtotals would otherwise not add up, and values would be sorted by other values. State of
+// one operator; not thread-safe.
 #pragma once
 
 #include <span>
@@ -11,10 +12,11 @@ namespace orrery::sql {
 
 class SharedArguments {
  public:
-  explicit SharedArguments(const PhysicalAggregate& node);
+  SharedArguments(const PhysicalAggregate& node, const PhysicalPlan& plan);
 
+  bool empty() const { return values_.empty(); }
   // The node's calls, which read the rows that Extend returns.
-  const std::vector<PhysicalAggregateCall>& calls() const { return values_.empty() ? node_.aggregates : calls_; }
+  const std::vector<PhysicalAggregateCall>& calls() const { return empty() ? node_.aggregates : calls_; }
   size_t width() const { return node_.inputs[0]->output.size() + values_.size(); }
   // Returns the input row followed by the shared values. The result is valid until the next call.
   StatusOr<std::span<const Datum>> Extend(ExecState& state, std::span<const Datum> row);
@@ -23,11 +25,14 @@ class SharedArguments {
   struct Value {
     ExprPtr expr;
     ExprPtr filter;  // may be null; a row that fails it must not evaluate `expr`
+    ExprPtr slot;
   };
-  // Replaces `expr` by the slot of a new value, unless it is a slot or a constant.
-  void Share(ExprPtr& expr, const ExprPtr& filter);
+  bool IsVolatile(const ExprPtr& expr) const;
+  // Returns what replaces `expr`. It takes the slot of the same expression among `known`, if there is one.
+  ExprPtr Share(const ExprPtr& expr, const ExprPtr& filter, std::span<const Value> known = {});
 
   const PhysicalAggregate& node_;
+  const PhysicalPlan& plan_;
   std::vector<PhysicalAggregateCall> calls_;
   std::vector<Value> values_;
   std::vector<Datum> row_;
