@@ -60,7 +60,7 @@ void BindContext::NoteCall(const Function& function) {
 }
 
 Status BindContext::CheckCalls() {
-  return options_.eval != nullptr ? options_.eval->routines->CheckMayCall(required_.functions()) : OkStatus();
+  return options_.eval != nullptr ? options_.eval->routines->CheckMayCall(required_.Calls()) : OkStatus();
 }
 
 StatusOr<Datum> BindContext::EvaluateNow(const Expr& expr) {

@@ -131,7 +131,7 @@ StatusOr<BoundStatement> StatementBinder::Statement(const ParsedStatement& state
   RETURN_IF_ERROR(context_.FinishParameters(out));
   out.uses = std::move(context_.uses());
   out.privileges = context_.required().Take();
-  out.functions = context_.required().functions();
+  out.functions = context_.required().Calls();
   out.made_for = context_.policies().made_for;
   out.cacheable = context_.cacheable();
   out.names_types = context_.names_types();
@@ -229,10 +229,10 @@ StatusOr<ExprPtr> Binder::BindExpression(const runtime::Context& context, const 
   return bound;
 }
 
-StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base) {
+StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base, std::vector<Oid>* calls) {
   StatementBinder binder(statement.options(), statement.runtime_context(), "", {}, 0);
   ASSIGN_OR_RETURN(ExprPtr condition, binder.expressions().DomainCondition(check, base));
-  for (const Oid function : binder.context().required().functions()) statement.required().Call(function);
+  calls->append_range(binder.context().required().Calls());
   return condition;
 }
 

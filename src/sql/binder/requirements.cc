@@ -43,7 +43,16 @@ void Requirements::Need(uint32_t mention, Privileges one, uint32_t column_id) {
 void Requirements::Call(const Function& function) { Call(function.oid); }
 
 void Requirements::Call(Oid function) {
-  if (is_called_ && function != 0 && std::ranges::count(functions_, function) == 0) functions_.push_back(function);
+  if (is_called_ && function != 0) calls_.emplace_back(common_, function);
+}
+
+std::vector<Oid> Requirements::Calls() const {
+  const std::set<int> read = ReadFrom({0, common_});
+  std::set<Oid> seen;
+  std::vector<Oid> functions;
+  for (const auto& [common, function] : calls_)
+    if (read.contains(common) && seen.insert(function).second) functions.push_back(function);
+  return functions;
 }
 
 bool Requirements::Reads(uint32_t mention) const {
@@ -57,15 +66,19 @@ void Requirements::ForgetSubquery(const Relation& query) {
   }
 }
 
-std::vector<RequiredPrivilege> Requirements::Take() const {
+std::set<int> Requirements::ReadFrom(std::set<int> commons) const {
   const std::multimap<int, int> reads(readers_.begin(), readers_.end());
-  std::set<int> read = {0};
-  for (std::vector<int> rest = {0}; !rest.empty();) {  // a common table may read others
+  for (std::vector<int> rest(commons.begin(), commons.end()); !rest.empty();) {
     const auto [first, last] = reads.equal_range(rest.back());
     rest.pop_back();
     for (auto next = first; next != last; ++next)
-      if (read.insert(next->second).second) rest.push_back(next->second);
+      if (commons.insert(next->second).second) rest.push_back(next->second);
   }
+  return commons;
+}
+
+std::vector<RequiredPrivilege> Requirements::Take() const {
+  const std::set<int> read = ReadFrom({0});
   std::vector<const Mentioned*> ordered;
   for (const Mentioned& m : mentions_)
     if (read.contains(m.common)) ordered.push_back(&m);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -106,7 +107,8 @@ class Requirements {
   void Call(const Function& function);
   void Call(Oid function);
   bool is_called() const { return is_called_; }
-  const std::vector<Oid>& functions() const { return functions_; }
+  // The functions that the statement calls so far, with those of the common table that is being bound.
+  std::vector<Oid> Calls() const;
   // Whether SELECT is among it.
   bool Reads(uint32_t mention) const;
   // A mention that asks for nothing, and only collects the columns that are read.
@@ -140,10 +142,13 @@ class Requirements {
     size_t begin = 0, end = 0;  // in mentions_
     int common = 0;
   };
+  // Returns these common tables and those that they read, directly or not.
+  std::set<int> ReadFrom(std::set<int> commons) const;
+
   std::vector<Mentioned> mentions_;
   std::vector<Subquery> subqueries_;
   std::vector<std::pair<int, int>> readers_;  // of common tables: 0, the statement itself, or another one; and which
-  std::vector<Oid> functions_;
+  std::vector<std::pair<int, Oid>> calls_;    // the common table, or 0, and the function
   uint32_t target_ = 0;
   int depth_ = 0, common_ = 0;
   RoleId acting_ = 0;

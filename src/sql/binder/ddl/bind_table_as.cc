@@ -91,7 +91,7 @@ StatusOr<BoundDdl> ViewDdlBinder::RowsOf(Output output, const TablePtr& table) {
   RETURN_IF_ERROR(context_.FinishParameters(*rows));
   rows->uses = std::move(context_.uses());
   rows->privileges = context_.required().Take();
-  rows->functions = context_.required().functions();
+  rows->functions = context_.required().Calls();
   rows->made_for = context_.policies().made_for;
   rows->cacheable = false;
   BoundDdl out;

@@ -16,8 +16,8 @@
 
 namespace orrery::sql {
 
-StatusOr<std::shared_ptr<const DomainRules>> TypeCoercer::RulesOf(Oid domain) {
-  if (const auto known = domains_.find(domain); known != domains_.end()) return known->second;
+StatusOr<TypeCoercer::Domain> TypeCoercer::BindDomain(Oid domain) {
+  Domain out;
   const UserType* const made = FindDomain(domain);
   ASSIGN_OR_RETURN(const AccessPtr access, context_.options().catalog.FindAccess(context_.runtime_context()));
   bool not_null = false;
@@ -30,18 +30,28 @@ StatusOr<std::shared_ptr<const DomainRules>> TypeCoercer::RulesOf(Oid domain) {
     for (const DomainCheck& check : descriptor->checks) {
       ASSIGN_OR_RETURN(const ParsedExprPtr parsed, ParseExpression(check.sql));
       ASSIGN_OR_RETURN(ExprPtr condition,
-                       BindDomainCheck(context_, *parsed, {descriptor->base, descriptor->base_typmod}));
+                       BindDomainCheck(context_, *parsed, {descriptor->base, descriptor->base_typmod}, &out.calls));
       own.push_back({check.name, std::move(condition)});
     }
     std::sort(own.begin(), own.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
     conditions.insert(conditions.begin(), own.begin(), own.end());  // base domains come first
     level = descriptor->base;
   }
-  std::shared_ptr<const DomainRules> rules;
   const std::string name = TypeNameOnPath(domain, context_.options().catalog.SearchPath());
   if (not_null || !conditions.empty())
-    rules = std::make_shared<BoundDomain>(made->schema, made->name, name, not_null, std::move(conditions));
-  return domains_.emplace(domain, std::move(rules)).first->second;
+    out.rules = std::make_shared<BoundDomain>(made->schema, made->name, name, not_null, std::move(conditions));
+  return out;
+}
+
+StatusOr<std::shared_ptr<const DomainRules>> TypeCoercer::RulesOf(Oid domain) {
+  auto known = domains_.find(domain);
+  if (known == domains_.end()) {
+    ASSIGN_OR_RETURN(Domain bound, BindDomain(domain));
+    known = domains_.emplace(domain, std::move(bound)).first;
+  }
+  // Every use asks for EXECUTE, because the first may be in a part of the statement that does not run.
+  for (const Oid function : known->second.calls) context_.required().Call(function);
+  return known->second.rules;
 }
 
 StatusOr<ExprPtr> TypeCoercer::CoerceToDomain(const ExprPtr& expr, Oid domain, CastContext context) {

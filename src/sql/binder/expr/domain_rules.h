@@ -27,8 +27,8 @@ inline const UserType* FindComposite(Oid oid) {
 
 class BindContext;
 
-// Binds a domain's CHECK condition with a separate binder, which shares only its calls with the statement (binder.cc).
-StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base);
+// Binds a domain's CHECK condition with a separate binder, and adds the functions it calls to `calls` (binder.cc).
+StatusOr<ExprPtr> BindDomainCheck(BindContext& statement, const ParsedExpr& check, Type base, std::vector<Oid>* calls);
 
 // VALUE in a condition: what EvalContext::checked_value has.
 const Function& CheckedValue();

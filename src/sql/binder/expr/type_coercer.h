@@ -52,6 +52,11 @@ class TypeCoercer {
   StatusOr<ExprPtr> CoerceUnknown(const ExprPtr& expr, Type target, CastContext context);
 
   // coerce_domains.cc
+  struct Domain {
+    std::shared_ptr<const DomainRules> rules;  // null if the domain has no constraints
+    std::vector<Oid> calls;                    // the functions in them
+  };
+  StatusOr<Domain> BindDomain(Oid domain);
   StatusOr<std::shared_ptr<const DomainRules>> RulesOf(Oid domain);
   StatusOr<std::shared_ptr<const CastPath>> RulesWithin(Oid type);
   Status AddRules(CastPath& path);
@@ -60,7 +65,7 @@ class TypeCoercer {
   CatalogResolver& catalog_;
   CollationResolver& collations_;
   bool assigns_stored_ = false;
-  std::map<Oid, std::shared_ptr<const DomainRules>> domains_;  // null if a domain has no constraints
+  std::map<Oid, Domain> domains_;
 };
 
 }  // namespace orrery::sql
