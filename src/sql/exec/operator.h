@@ -29,6 +29,9 @@ struct ExecState {
   ExecEnv& env;
   const PhysicalPlan& plan;
   std::vector<Datum> variables;
+  // By variable: which outer row its value comes from. Later rows have higher numbers, also if the values are equal.
+  std::vector<uint64_t> variable_rows;
+  uint64_t last_variable_row = 0;
   ExprEnv expr;
   uint64_t rows_changed = 0;  // by the root, if it changes data
   std::vector<CommonTable*> commons;  // by number; null until its kWith is opened
@@ -53,6 +56,7 @@ struct ExecState {
       : env(e),
         plan(p),
         variables(p.variable_count),
+        variable_rows(p.variable_count),
         expr{{.eval = e.eval, .parameters = e.parameters, .variables = variables, .subplans = subplans},
              e.foreign_keys,
              e.key_moves,
@@ -62,6 +66,11 @@ struct ExecState {
         [this](kv::Batch& batch) { return CentroidSource::ReadLatest(*context, env.database, batch); }, e.workspace);
   }
 
+  void SetVariable(const VariableBinding& binding, Datum value) {
+    const bool is_passed_on = binding.value->kind == Expr::Kind::kVariable;
+    variable_rows[binding.variable] = is_passed_on ? variable_rows[binding.value->index] : ++last_variable_row;
+    variables[binding.variable] = std::move(value);
+  }
   // Before the first operator is opened.
   Status HideOwnWrites();
   Status Charge(uint64_t bytes) { return env.memory.Charge(bytes); }

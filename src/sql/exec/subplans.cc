@@ -1,6 +1,7 @@
 #include "sql/exec/subplans.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
@@ -35,6 +36,16 @@ bool HasNull(std::span<const Datum> values) {
   return std::any_of(values.begin(), values.end(), [](const Datum& d) { return d.is_null(); });
 }
 
+// Returns the latest row of the queries further out that a subquery uses, or none if it uses the row around it.
+std::optional<uint64_t> OuterRowOf(const ExecState& state, const PhysicalSubplan& plan) {
+  uint64_t row = 0;
+  for (const VariableBinding& binding : plan.variables) {
+    if (binding.value->kind != Expr::Kind::kVariable) return std::nullopt;
+    row = std::max(row, state.variable_rows[binding.value->index]);
+  }
+  return row;
+}
+
 }  // namespace
 
 void Subplans::Start(ExecState& state, OperatorBuilder& builder) {
@@ -62,31 +73,32 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
   }
   const auto left = std::span<const Datum>(values).subspan(variables);
   if (VersionOfCommons(*state_, plan.commons) != subplan.commons_version) ForgetAnswers(subplan);
-  if (variables == 0) {
-    if (!subplan.known) RETURN_IF_ERROR(Run(e, subplan));
-    subplan.known = true;
-    return Answer(e, subplan, left, out);
-  }
+  const bool remembers = plan.repeatable && variables > 0;
   uint64_t hash = 0;
-  if (plan.repeatable) {
+  if (remembers) {
     hash = ValueMemo::Hash(values, types);
     if (const auto known = subplan.memo.Find(values, hash)) {
       *out = subplan.answers[*known];
       return OkStatus();
     }
   }
-  if (const auto given = std::span<const Datum>(values).first(variables); !HasRowsFor(subplan, given)) {
-    for (size_t i = 0; i < variables; ++i) state_->variables[plan.variables[i].variable] = values[i].Owned();
+  // As in PostgreSQL, even a volatile subquery runs only once for each row of the innermost query that it uses.
+  const std::optional<uint64_t> outer_row = OuterRowOf(*state_, plan);
+  const auto given = std::span<const Datum>(values).first(variables);
+  if (!(outer_row && outer_row == subplan.outer_row) && !HasRowsFor(subplan, given)) {
+    for (size_t i = 0; i < variables; ++i) state_->SetVariable(plan.variables[i], values[i].Owned());
     subplan.known = false;
+    subplan.outer_row.reset();
     RETURN_IF_ERROR(Run(e, subplan));
+    subplan.outer_row = outer_row;
     subplan.known = plan.repeatable && !left.empty();  // without a left side, the memo has the answer
     if (subplan.known) subplan.given = CopyOwned(given);
   }
   RETURN_IF_ERROR(Answer(e, subplan, left, out));
-  return plan.repeatable ? Remember(subplan, values, hash, *out) : OkStatus();
+  return remembers ? Remember(subplan, values, hash, *out) : OkStatus();
 }
 
-// The variables of `x IN (subquery)` may belong to a query further out, and then change less often than x.
+// The variables of `x IN (subquery)` may change less often than x, above all once an outer subquery has become a join.
 bool Subplans::HasRowsFor(const Subplan& subplan, std::span<const Datum> variables) const {
   if (!subplan.known || !ValueMemo::AreIdentical(subplan.given, variables)) return false;
   const Workspace* const workspace = state_->env.workspace;
@@ -103,6 +115,7 @@ bool Subplans::RunsOnce(const Expr& subquery) const {
 
 void Subplans::ForgetAnswers(Subplan& subplan) {
   subplan.known = false;
+  subplan.outer_row.reset();
   subplan.memo.Clear();
   subplan.answers.clear();
   state_->env.memory.Release(std::exchange(subplan.memo_bytes, 0));

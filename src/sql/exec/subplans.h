@@ -1,8 +1,9 @@
-// Subplans: answers subquery expressions by running their subplans. One that depends on nothing runs once; one that
-// depends on the row around it runs once for each combination of values it is given, as far as there is room to
-// remember the answers. State of one execution; not thread-safe.
+// Subplans: answers subquery expressions by running their subplans. One that depends on nothing runs once, and any
+// other once for each row of the innermost query that it uses. A repeatable one runs once for each combination of
+// values it is given, as far as there is room to remember the answers. State of one execution; not thread-safe.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "orrery/sql/types/hash_index.h"
@@ -23,9 +24,10 @@ class Subplans final : public SubplanRunner {
     RowBatch batch;
     std::vector<OwnedRow> rows;  // of the last run; of EXISTS none are kept, of `= ANY` one of those that are the same
     bool any_row = false;
-    bool known = false;          // another run for `given` would return the same `rows`
-    OwnedRow given;              // the variables of the last run
-    uint64_t charged_bytes = 0;  // for `rows`
+    std::optional<uint64_t> outer_row;  // OuterRowOf at the last run
+    bool known = false;                 // another run for `given` would return the same `rows`
+    OwnedRow given;                     // the variables of the last run
+    uint64_t charged_bytes = 0;         // for `rows`
     // For `= ANY`, once there are many: `rows` by hash, and which of them have NULLs.
     HashIndex index;
     std::vector<size_t> null_rows;

@@ -444,7 +444,7 @@ class LockRowsOperator final : public RowOperator {
     for (const VariableBinding& binding : node_.again.variables) {
       Datum value;
       RETURN_IF_ERROR(Evaluate(*binding.value, state.expr, seen, &value));
-      state.variables[binding.variable] = value.Owned();
+      state.SetVariable(binding, value.Owned());
     }
     if (!again_) again_ = builder_.Build(*node_.again.root);
     RETURN_IF_ERROR(again_->Open(state));

@@ -92,7 +92,7 @@ class NestedLoopJoinOperator final : public RowOperator {
       RETURN_IF_ERROR(Evaluate(*binding.value, state.expr, left, &values_[i]));
       values_[i] = values_[i].Owned();
       types_[i] = Comparator::ForOperand(binding.value->type);
-      state.variables[binding.variable] = values_[i];
+      state.SetVariable(binding, values_[i]);
     }
     opened_ = false;
     keeping_ = node_.repeatable_right && state.recursions == 0;
