@@ -238,11 +238,12 @@ def live_regions(cluster, number):
 
 class Survivors:
     """The regions that remain connected. The cut itself must not cost them an order."""
+    REPEATS_MAX = 3
 
     def __init__(self, run, cluster, sessions, lost):
         self.run, self.cluster = run, cluster
         self.sessions = {region: session for region, session in zip(REGIONS, sessions) if region != lost}
-        self.explained_losses = self.lost_locks()
+        self.explained_losses, self.repeats = self.lost_locks(), 0
 
     def lost_locks(self):
         return sum(self.cluster.metric(number, "orrery_kv_locks_lost_total") for number in self.cluster.nodes
@@ -258,7 +259,8 @@ class Survivors:
         try:
             place_order(self.sessions[region], region, level)
         except ServerError as error:
-            if error.sqlstate != "40001":
+            self.repeats += 1
+            if error.sqlstate != "40001" or self.repeats > self.REPEATS_MAX:
                 raise
             self.run.wait_until(lambda: self.lost_locks() > self.explained_losses, 30,
                                 f"a survivor's lost lease explains {error}")
