@@ -82,6 +82,13 @@ bool ReadsWorkingTable(const CteFrame& frame) {
   return false;
 }
 
+// Of the query and those around it.
+size_t CountAggregates(const Scope* scope) {
+  size_t count = 0;
+  for (; scope != nullptr; scope = scope->parent) count += scope->query ? scope->query->aggregates.size() : 0;
+  return count;
+}
+
 }  // namespace
 
 std::vector<ExprPtr> OuterColumns(const Relation& relation) {
@@ -119,13 +126,13 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
     frame->outer = context_.nesting().ctes;
     frame->parent = parent;
     frame->number = next_common_++;
+    const size_t aggregates = CountAggregates(parent);
     RETURN_IF_ERROR(BindCte(*frame));
-    if (cte.change) {  // it runs, whoever reads it
-      context_.required().ReadCommon(int(frame->number) + 1);
-      if (&ctes != top_ctes_)
-        return context_.Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
-                              cte.position);
-    }
+    // A data change runs whoever reads it, and so do the aggregates that belong to an outer query.
+    if (cte.change || CountAggregates(parent) != aggregates) context_.required().ReadCommon(int(frame->number) + 1);
+    if (cte.change && &ctes != top_ctes_)
+      return context_.Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
+                            cte.position);
     context_.nesting().hidden_ctes.pop_back();
     context_.nesting().ctes = frame.get();
     frames.push_back(std::move(frame));
@@ -232,6 +239,7 @@ RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
         frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
         HasSideEffects(*query) || ReadsWorkingTable(*frame)) {
+      context_.required().ReadCommon(int(frame->number) + 1);  // it may run, although its readers are left out
       with->commons.push_back(frame->number);
       with->inputs.push_back(query);
       continue;
