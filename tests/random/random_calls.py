@@ -20,6 +20,10 @@ SETUP = [
     "SET search_path = calls",
     "CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL)",
     "INSERT INTO t VALUES (1, 1), (2, 1), (3, 2)",  # equal neighbours, which a cache would take for one row
+    "CREATE TABLE p (LIKE t INCLUDING ALL) PARTITION BY LIST (id)",
+    "CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)",
+    "CREATE TABLE p2 PARTITION OF p DEFAULT",
+    "INSERT INTO p TABLE t",
     *(f"CREATE SEQUENCE s{number} CACHE 10000" for number in range(COUNTERS)),
     "CREATE FUNCTION counted(s regclass, n int8) RETURNS int8 LANGUAGE plpgsql VOLATILE"
     " AS 'BEGIN PERFORM nextval(s); RETURN n % 5; END'",
@@ -52,7 +56,17 @@ class Query:
             return self._call(own) if self._rng.random() < 0.8 else own
         return " + ".join([own, *(self._subquery(tables, depth - 1) for _ in range(self._rng.randint(1, 2)))])
 
+    def _search(self, tables: list[str]) -> str:
+        """The planner may copy the condition to each partition, move it into a join, or make it an index key."""
+        table, value = self._table(), f"(SELECT {self._call(self._sum_of_some(tables))})"
+        source = self._rng.choice(("t", "p", "(TABLE t UNION ALL TABLE p)"))
+        join = self._rng.choice(("", " JOIN p USING (id, n)", f" LEFT JOIN t ON t.id = {table}.n"))
+        condition = f"{table}.{self._rng.choice(('id', 'n'))} {self._rng.choice(('=', '<', '<>'))} {value}"
+        return f"(SELECT count(*) FROM {source} AS {table}{join} WHERE {condition})"
+
     def _subquery(self, tables: list[str], depth: int) -> str:
+        if self._rng.random() < 0.2:
+            return self._search(tables)
         table = self._table()
         value = self._value([*tables, table], depth)
         # The table's own column keeps the aggregate in this query.
@@ -76,7 +90,7 @@ class Query:
 
 
 def difference(pair: Pair, query: str, seed: int) -> str:
-    statements = [f"SET orrery.execution_seed = {seed}", query, READ_COUNTERS]
+    statements = [f"SET orrery.execution_seed = {seed}; SET orrery.plan_seed = {seed}", query, READ_COUNTERS]
     answers = pair.run(statements)
     for ours, theirs in answers:
         if ours.error or ours.end or theirs.error or ours.rows != theirs.rows:
@@ -99,7 +113,7 @@ def main() -> int:
                 count += 1
                 if finding := difference(pair, query, execution_seed):
                     findings += 1
-                    print(f"-- seed {seed}, execution seed {execution_seed}\n{query};\n{finding}\n", file=sys.stderr)
+                    print(f"-- seed {seed}, server's seeds {execution_seed}\n{query};\n{finding}\n", file=sys.stderr)
     summary = {"queries": count, "findings": findings}
     print(json.dumps(summary) if chosen.format == "json" else f"{count} queries, {findings} findings")
     return int(findings > 0)

@@ -67,8 +67,11 @@ struct ExecState {
   }
 
   void SetVariable(const VariableBinding& binding, Datum value) {
-    const bool is_passed_on = binding.value->kind == Expr::Kind::kVariable;
-    variable_rows[binding.variable] = is_passed_on ? variable_rows[binding.value->index] : ++last_variable_row;
+    if (binding.value->kind == Expr::Kind::kVariable) {  // a query further out has set it
+      ORRERY_ASSERT(binding.value->index == binding.variable, "a column has one variable in all inner scopes");
+      return;
+    }
+    variable_rows[binding.variable] = ++last_variable_row;
     variables[binding.variable] = std::move(value);
   }
   // Before the first operator is opened.

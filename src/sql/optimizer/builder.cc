@@ -527,17 +527,10 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
   if (expr->kind == Expr::Kind::kColumn) {
     const auto slot = std::find(slots.begin(), slots.end(), expr->column);
     if (slot != slots.end()) return MakeSlot(uint32_t(slot - slots.begin()), expr->type, expr->name, expr->qualifier);
-    if (scopes_.empty()) return InternalError("optimizer: column " + expr->name + " is not in its row");
-    Scope& scope = scopes_.back();
-    const auto [it, added] = scope.variables.try_emplace(expr->column, plan_.variable_count);
-    if (added) {
-      ++plan_.variable_count;
-      scope.exprs[expr->column] = expr;
-    }
-    ++scope.variable_reads;
     auto variable = std::make_shared<Expr>(*expr);
     variable->kind = Expr::Kind::kVariable;
-    variable->index = it->second;
+    ASSIGN_OR_RETURN(variable->index, VariableOf(expr));
+    ++scopes_.back().variable_reads;
     return ExprPtr(variable);
   }
   for (const Operator* const op : expr->operators) {
@@ -562,7 +555,24 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
   return mapped;
 }
 
+// The scope that runs for the column's row sets the variable. Scopes inside it only list it as what they depend on.
+StatusOr<uint32_t> Builder::VariableOf(const ExprPtr& column) {
+  const ColumnId id = column->column;
+  const auto source = std::find_if(scopes_.rbegin(), scopes_.rend(), [&](const Scope& scope) {
+    return scope.variables.contains(id) || std::ranges::contains(scope.around, id);
+  });
+  if (source == scopes_.rend()) return InternalError("optimizer: column " + column->name + " is not in its row");
+  const uint32_t variable = source->variables.contains(id) ? source->variables.at(id) : plan_.variable_count++;
+  for (Scope* const scope : {&*source, &scopes_.back()}) {
+    scope->variables.try_emplace(id, variable);
+    scope->exprs.try_emplace(id, column);
+  }
+  return variable;
+}
+
 namespace {
+
+bool IsPassedOn(const VariableBinding& binding) { return binding.value->kind == Expr::Kind::kVariable; }
 
 bool WantsAllRows(const Expr& subquery) {
   return subquery.subquery_kind != Expr::SubqueryKind::kExists && subquery.subquery_kind != Expr::SubqueryKind::kScalar;
@@ -570,18 +580,31 @@ bool WantsAllRows(const Expr& subquery) {
 
 }  // namespace
 
+StatusOr<std::optional<uint32_t>> Builder::FindSharedSubplan(const Expr& subquery, const std::vector<ColumnId>& slots) {
+  for (const SharedSubplan& shared : shared_subplans_) {
+    if (shared.query != subquery.query || shared.all_rows != WantsAllRows(subquery)) continue;
+    ASSIGN_OR_RETURN(const std::vector<ExprPtr> values, TranslateAll(shared.outer_columns, slots));
+    const auto is_same = [](const ExprPtr& value, const VariableBinding& binding) {
+      return value->kind == Expr::Kind::kVariable && value->index == binding.variable;
+    };
+    if (std::ranges::equal(values, plan_.subplans[shared.number].variables, is_same))
+      return std::optional(shared.number);
+  }
+  return std::optional<uint32_t>();
+}
+
 StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vector<ColumnId>& slots) {
   auto copy = std::make_shared<Expr>(*expr);
   copy->query = nullptr;
-  const bool all_rows = WantsAllRows(*expr);
-  for (const SharedSubplan& shared : shared_subplans_) {
-    if (shared.query != expr->query || shared.all_rows != all_rows) continue;
-    copy->index = shared.number;
-    for (const uint32_t common : plan_.subplans[shared.number].commons) common_scans_.push_back(common);
+  ASSIGN_OR_RETURN(const std::optional<uint32_t> shared, FindSharedSubplan(*expr, slots));
+  if (shared) {
+    copy->index = *shared;
+    common_scans_.append_range(plan_.subplans[*shared].commons);
+    if (!plan_.subplans[*shared].variables.empty()) ++volatile_parts_;
     ASSIGN_OR_RETURN(copy->args, TranslateAll(expr->args, slots));
     return ExprPtr(copy);
   }
-  scopes_.emplace_back();
+  scopes_.push_back({.around = slots});
   const uint32_t volatile_parts = volatile_parts_;
   const size_t common_scans = common_scans_.size();
   const PathPtr path = planner_.PlanSubquery(*expr, evaluations_);
@@ -593,9 +616,13 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   subplan.root = std::move(built.node);
   subplan.commons = CommonsSince(common_scans);
   subplan.repeatable = volatile_parts_ == volatile_parts;
+  std::vector<ExprPtr> outer_columns;
+  for (const auto& [column, variable] : scopes_.back().variables)
+    outer_columns.push_back(scopes_.back().exprs.at(column));
   ASSIGN_OR_RETURN(subplan.variables, CloseScope(slots));
   copy->index = uint32_t(plan_.subplans.size());
-  if (subplan.variables.empty()) shared_subplans_.push_back({expr->query, all_rows, copy->index});
+  if (subplan.variables.empty() || (!subplan.repeatable && std::ranges::all_of(subplan.variables, IsPassedOn)))
+    shared_subplans_.push_back({expr->query, WantsAllRows(*expr), copy->index, std::move(outer_columns)});
   plan_.subplans.push_back(std::move(subplan));
   ASSIGN_OR_RETURN(copy->args, TranslateAll(expr->args, slots));
   return ExprPtr(copy);

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <unordered_map>
 #include <vector>
 
@@ -41,8 +43,9 @@ class Builder {
  private:
   // The inside of a subquery or of a lateral join's right side.
   struct Scope {
-    std::map<ColumnId, uint32_t> variables;
-    std::unordered_map<ColumnId, ExprPtr> exprs;  // the column as it was met, for its type
+    std::span<const ColumnId> around;  // the row for which it runs
+    std::map<ColumnId, uint32_t> variables = {};
+    std::unordered_map<ColumnId, ExprPtr> exprs = {};  // the column as it was met, for its type
     uint32_t variable_reads = 0;
   };
   // How much of what was built so far varies. Unchanged by a part: that part gives the same rows whenever it runs.
@@ -101,7 +104,9 @@ class Builder {
                     const std::vector<ColumnId>& seen, PhysicalLockRows& node);
 
   StatusOr<std::vector<SortKey>> TranslateKeys(std::vector<SortKey> keys, const std::vector<ColumnId>& slots);
+  StatusOr<uint32_t> VariableOf(const ExprPtr& column);
   StatusOr<ExprPtr> TranslateSubquery(const ExprPtr& expr, const std::vector<ColumnId>& slots);
+  StatusOr<std::optional<uint32_t>> FindSharedSubplan(const Expr& subquery, const std::vector<ColumnId>& slots);
   StatusOr<std::vector<VariableBinding>> CloseScope(const std::vector<ColumnId>& slots);
 
   PhysicalPlan& plan_;
@@ -113,12 +118,14 @@ class Builder {
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
   std::vector<uint32_t> common_scans_;  // the common table of each scan so far
-  // Subqueries that read no outer columns, by whether only some of their rows are looked at: such a one runs once,
-  // however often its expression stands in the plan. The pointers keep the keys from being used again.
+  // Subqueries that must have one value however often their expression stands in the plan: those that read no outer
+  // columns, and volatile ones that read only columns of queries further out. They are told apart by whether only some
+  // of their rows are looked at. The pointers keep the keys from being used again.
   struct SharedSubplan {
     std::shared_ptr<const Relation> query;
     bool all_rows = false;
     uint32_t number = 0;
+    std::vector<ExprPtr> outer_columns;  // one for each variable of the subplan
   };
   std::vector<SharedSubplan> shared_subplans_;
   struct MadeCommon {

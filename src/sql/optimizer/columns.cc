@@ -78,9 +78,7 @@ ColumnSet Outputs(const Relation& relation) {
 bool IsSteady(const ExprPtr& expr) {
   if (!expr) return true;
   if (expr->kind == Expr::Kind::kSubquery) {
-    ColumnSet outer;
-    if (expr->query) AddOuterReads(*expr->query, outer);
-    if (!expr->query || (!outer.empty() && HasSideEffects(*expr->query))) return false;
+    if (!expr->query) return false;
   } else if (OwnVolatility(*expr) == Volatility::kVolatile) {
     return false;
   }

@@ -22,8 +22,8 @@ ColumnSet Outputs(const Relation& relation);
 // Every column read anywhere below: what has to be produced. Subqueries add their own when they are planned.
 void AddAllReads(const Relation& relation, ColumnSet& out);
 
-// Whether the expression is worth the same however often it is evaluated for the same columns. A subquery that reads no
-// column of outer queries is run once, whatever it does.
+// Whether one evaluation of the expression may serve for all rows that it does not read, as in an index key. As in
+// PostgreSQL, that holds for any subquery: it need run only once for each row that it reads, whatever it does.
 bool IsSteady(const ExprPtr& expr);
 
 // The expressions of an index of the scan's table; null if it has none.

@@ -104,7 +104,7 @@ StatusOr<Built> Builder::BuildLookupJoin(const Path& path, double demand) {
 
 StatusOr<Built> Builder::BuildLateralJoin(const Path& path, double demand) {
   ASSIGN_OR_RETURN(Built left, BuildInput(path, demand));
-  scopes_.emplace_back();
+  scopes_.push_back({.around = left.slots});
   const uint32_t volatile_parts = volatile_parts_;
   const double runs = std::exchange(runs_, std::min(evaluations_, runs_ * path.inputs[0]->rows));
   ASSIGN_OR_RETURN(Built right, BuildPath(*path.inputs[1], ReturnsLeftOnly(path.join) ? 1 : demand));

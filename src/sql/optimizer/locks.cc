@@ -211,7 +211,7 @@ StatusOr<Built> Builder::BuildLockRows(const Path& path, double demand) {
 Status Builder::BuildAgain(const RelationPtr& again, const std::vector<RelationColumn>& given,
                            const std::vector<ColumnId>& seen, PhysicalLockRows& node) {
   const size_t first_subplan = plan_.subplans.size();
-  scopes_.emplace_back();
+  scopes_.push_back({.around = seen});
   ASSIGN_OR_RETURN(Built built, Build(*again));
   std::vector<ColumnId> columns;
   for (const RelationColumn& column : given) columns.push_back(column.id);

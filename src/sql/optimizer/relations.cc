@@ -99,13 +99,8 @@ bool LocksOrChanges(const Relation& r) {
 
 bool CanPushDown(const ExprPtr& condition) {
   if (!condition) return true;
-  if (!condition->query) {
-    if (OwnVolatility(*condition) == Volatility::kVolatile) return false;
-  } else if (HasSideEffectsInJoins(*condition->query)) {
-    ColumnSet outer;
-    AddOuterReads(*condition->query, outer);
-    if (!outer.empty() || LocksOrChanges(*condition->query)) return false;
-  }
+  if (condition->query ? LocksOrChanges(*condition->query) : OwnVolatility(*condition) == Volatility::kVolatile)
+    return false;
   return std::ranges::all_of(condition->args, CanPushDown);
 }
 

@@ -283,7 +283,7 @@ RelationPtr AttachScalarJoins(Normalizer& normalizer, RelationPtr r, std::vector
 std::optional<EquiPair> AsEquiPair(const ExprPtr& e, const ColumnSet& left, const ColumnSet& right) {
   if (e->kind != Expr::Kind::kFunction || !e->op || !IsHashedEquality(*e->op) || LacksCollation(*e))
     return std::nullopt;
-  if (HasSubquery(*e) && !IsSteady(e) && !CanPushDown(e)) return std::nullopt;
+  if (HasSubquery(*e) && !IsSteady(e)) return std::nullopt;
   const ColumnSet a = Reads(e->args[0]);
   const ColumnSet b = Reads(e->args[1]);
   if (a.empty() || b.empty()) return std::nullopt;

@@ -34,9 +34,17 @@ bool ReachesIndex(const Relation& r) {
   return std::ranges::any_of(r.inputs, [](const RelationPtr& input) { return ReachesIndex(*input); });
 }
 
+// Whether a subquery in the expression may give another value when the same row is read again.
+bool HasVaryingSubquery(const ExprPtr& e) {
+  if (!e) return false;
+  ColumnSet outer;
+  if (e->query && HasSideEffects(*e->query)) AddOuterReads(*e->query, outer);
+  return !outer.empty() || std::ranges::any_of(e->args, HasVaryingSubquery);
+}
+
 bool MayRunAgain(const Relation& r) {
   bool may = r.kind != Relation::Kind::kLock && r.kind != Relation::Kind::kChange && r.kind != Relation::Kind::kWith;
-  VisitExprs(r, [&](const ExprPtr& e) { may = may && CanPushDown(e) && IsSteady(e); });
+  VisitExprs(r, [&](const ExprPtr& e) { may = may && CanPushDown(e) && !HasVaryingSubquery(e); });
   return may && std::ranges::all_of(r.inputs, [](const RelationPtr& input) { return MayRunAgain(*input); });
 }
 
