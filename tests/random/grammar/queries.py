@@ -321,6 +321,8 @@ class Queries:
         items = ", ".join(self.expressions.scalar(scope, kind, 1) for kind in kinds)
         more = f" AND {self.expressions.scalar(scope, 'bool', 1)}" if rng.random() < 0.5 else ""
         step = f"SELECT w.n + 1, {items} FROM {source.text} WHERE w.n < {rng.choice((1, 2, 2))}{more}"
+        if len(kinds) > 1:
+            begin = f"WITH first_rows AS ({begin}) SELECT * FROM first_rows"
         both = f"{begin} {rng.choice(('UNION ALL', 'UNION ALL', 'UNION'))} {step}"
         return Query(f"WITH RECURSIVE w(n, {names}) AS ({both}) SELECT * FROM w", ("int4", *kinds))
 

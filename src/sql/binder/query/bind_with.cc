@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "orrery/base/stack_limit.h"
 #include "orrery/sql/parser/parsed_merge.h"
 #include "orrery/sql/parser/parser.h"
 #include "sql/binder/bind_context.h"
@@ -111,6 +112,7 @@ const std::vector<ParsedCte>* TopCtes(const ParsedNode& node) {
 }
 
 Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* parent, CteFrames& frames) {
+  RETURN_IF_ERROR(CheckStackDepth());
   if (ctes.empty()) return OkStatus();
   std::set<std::string_view> names;
   for (const ParsedCte& cte : ctes)
@@ -121,6 +123,10 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
   context_.nesting().hidden_ctes.insert(context_.nesting().hidden_ctes.end(), order.ctes.rbegin(), order.ctes.rend());
   for (const ParsedCte* const next : order.ctes) {
     const ParsedCte& cte = *next;
+    CteFrame* const visible = context_.nesting().ctes;
+    // Both terms of a recursive query may read its own WITH queries, so these are computed beside it.
+    if (cte.query && !cte.query->ctes.empty() && ReadsItself(cte))
+      RETURN_IF_ERROR(EnterWith(cte.query->ctes, parent, frames));
     auto frame = std::make_unique<CteFrame>();
     frame->cte = &cte;
     frame->outer = context_.nesting().ctes;
@@ -134,6 +140,7 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
       return context_.Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
                             cte.position);
     context_.nesting().hidden_ctes.pop_back();
+    frame->outer = visible;
     context_.nesting().ctes = frame.get();
     frames.push_back(std::move(frame));
   }
@@ -169,8 +176,8 @@ Status QueryBinder::BindCte(CteFrame& frame) {
   const ParsedCte& cte = *frame.cte;
   CteFrame* const saved = context_.nesting().ctes;
   context_.nesting().ctes = frame.outer;
-  const bool may_recur =
-      cte.query && cte.recursive && cte.query->set_operation == SetOperation::kUnion && cte.query->ctes.empty();
+  const bool may_recur = cte.query && cte.recursive && cte.query->set_operation == SetOperation::kUnion &&
+                         (cte.query->ctes.empty() || ReadsItself(cte));
   auto output = cte.change  ? Change(cte)
                 : may_recur ? RecursiveUnion(frame)
                             : Select(*cte.query, frame.parent, Unknowns::kToText);

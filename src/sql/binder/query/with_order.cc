@@ -39,6 +39,11 @@ class References {
     found.Change(ClausesOfChange(cte.change->node));
     return std::move(found.found_);
   }
+  static std::vector<Reference> Of(const std::vector<ParsedCte>& ctes) {
+    References found;
+    found.With(ctes);
+    return std::move(found.found_);
+  }
 
  private:
   static Place Within(Place around, Place here) { return around == Place::kPlain ? here : around; }
@@ -175,6 +180,9 @@ void CheckForm(const ParsedCte& cte, WithOrder& out) {
         cte.position);
   }
   const std::string fault = "recursive reference to query \"" + cte.name + "\" must not appear ";
+  for (const Reference& r : References::Of(query.ctes)) {
+    if (r.name == cte.name) return Fail(out, fault + "within a subquery", r.position);
+  }
   for (const Reference& r : References::Of(*query.left)) {
     if (r.name == cte.name) return Fail(out, fault + "within its non-recursive term", r.position);
   }
@@ -188,6 +196,10 @@ void CheckForm(const ParsedCte& cte, WithOrder& out) {
 }
 
 }  // namespace
+
+bool ReadsItself(const ParsedCte& cte) {
+  return cte.recursive && cte.query && Reads(References::Of(*cte.query), cte.name);
+}
 
 WithOrder OrderOf(const std::vector<ParsedCte>& ctes) {
   WithOrder out;
@@ -219,7 +231,7 @@ WithOrder OrderOf(const std::vector<ParsedCte>& ctes) {
     return out;
   }
   for (const ParsedCte& cte : ctes) {
-    if (!cte.recursive || !cte.query || !Reads(References::Of(*cte.query), cte.name)) continue;
+    if (!ReadsItself(cte)) continue;
     CheckForm(cte, out);
     if (!out.message.empty()) return out;
   }

@@ -21,4 +21,7 @@ struct WithOrder {
 // Without RECURSIVE the order is the one written. Precondition: no name stands twice.
 WithOrder OrderOf(const std::vector<ParsedCte>& ctes);
 
+// Whether a query of WITH RECURSIVE refers to its own name.
+bool ReadsItself(const ParsedCte& cte);
+
 }  // namespace orrery::sql
