@@ -69,12 +69,15 @@ RelationPtr Normalizer::PushThroughProject(const Relation& r, Conjuncts conjunct
   Substitution with;
   ColumnSet unmovable;
   ColumnSet computed;
+  bool is_volatile = false;
   for (size_t i = 0; i < r.columns.size() && !conjuncts.empty(); ++i) {
     with[r.columns[i].id] = r.exprs[i];
     if (!CanSubstitute(r.exprs[i])) unmovable.insert(r.columns[i].id);
     if (!PassesThrough(r, i)) computed.insert(r.columns[i].id);
+    is_volatile = is_volatile || !IsMovable(r.exprs[i]);
   }
   const Conjuncts movable = Extract(conjuncts, [&](const ExprPtr& e) {
+    if (is_volatile && !SubqueryReads(e).empty()) return false;  // PostgreSQL computes such outputs for all rows
     return CanPushDown(e) && !Intersects(Reads(e), unmovable) && !WouldOutgrow(*e, with) &&
            !Intersects(SubqueryReads(e), computed);
   });

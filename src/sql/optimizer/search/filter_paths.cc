@@ -172,7 +172,7 @@ void Planner::HedgeFirstRows(const Goal& goal, Candidates& scans) {
 void Planner::AddHashedFilters(const RelationPtr& input, Conjuncts conjuncts, const Goal& goal, Candidates& out) {
   const ColumnSet columns = Outputs(*input);
   const Conjuncts own =
-      Extract(conjuncts, [&](const ExprPtr& e) { return IsSubset(Reads(e), columns) && CanPushDown(e); });
+      Extract(conjuncts, [&](const ExprPtr& e) { return IsSubset(Reads(e), columns) && IsMovable(e); });
   Conjuncts keys = conjuncts;
   std::erase_if(keys, [&](const ExprPtr& e) { return !AsOuterEquality(e, columns); });
   if (keys.empty() || HasSideEffectsInJoins(*input)) return;

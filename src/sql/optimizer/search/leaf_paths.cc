@@ -42,10 +42,16 @@ bool HasVaryingSubquery(const ExprPtr& e) {
   return !outer.empty() || std::ranges::any_of(e->args, HasVaryingSubquery);
 }
 
-bool MayRunAgain(const Relation& r) {
-  bool may = r.kind != Relation::Kind::kLock && r.kind != Relation::Kind::kChange && r.kind != Relation::Kind::kWith;
-  VisitExprs(r, [&](const ExprPtr& e) { may = may && CanPushDown(e) && !HasVaryingSubquery(e); });
-  return may && std::ranges::all_of(r.inputs, [](const RelationPtr& input) { return MayRunAgain(*input); });
+// The conditions of plain filters and joins may be tested at each lookup, like those of the join that looks up.
+bool MayRunAgain(const Relation& r, bool is_plain = true) {
+  using Kind = Relation::Kind;
+  const bool has_conditions = r.kind == Kind::kFilter || r.kind == Kind::kJoin;
+  is_plain = is_plain && (has_conditions || r.kind == Kind::kProject);
+  bool may = r.kind != Kind::kLock && r.kind != Kind::kChange && r.kind != Kind::kWith;
+  VisitExprs(r, [&](const ExprPtr& e) {
+    may = may && CanPushDown(e) && ((is_plain && has_conditions) || !HasVaryingSubquery(e));
+  });
+  return may && std::ranges::all_of(r.inputs, [&](const RelationPtr& input) { return MayRunAgain(*input, is_plain); });
 }
 
 bool FindsCatalogRows(const Relation& leaf, const Conjuncts& on) {
