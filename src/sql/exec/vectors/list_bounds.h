@@ -14,6 +14,8 @@
 
 namespace orrery::sql {
 
+class QueryEngine;
+
 struct BoundsTarget {
   VectorMetric metric = VectorMetric::kEuclidean;
   std::string vector = {};  // as AsVector returns it; empty for NULL
