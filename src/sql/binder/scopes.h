@@ -119,8 +119,9 @@ std::vector<ExprPtr> OuterColumns(const Relation& relation);
 // A query of WITH while what may read it is bound.
 struct CteFrame {
   const ParsedCte* cte = nullptr;
-  CteFrame* outer = nullptr;      // those before it, which it sees itself
-  const Scope* parent = nullptr;  // the query around the WITH
+  CteFrame* outer = nullptr;        // those before it, which it sees itself
+  const Scope* parent = nullptr;    // the query around the WITH
+  const CteFrame* owner = nullptr;  // the recursive query in which it stands, and beside which it is computed
   Output output;
   std::vector<ExprPtr> outer_columns;  // that it reads
   uint32_t number = 0;

@@ -83,6 +83,13 @@ bool ReadsWorkingTable(const CteFrame& frame) {
   return false;
 }
 
+// Whether there are scans to which the query has yet to be given.
+bool IsScanned(const CteFrame& frame) {
+  for (const CteFrame* part = &frame; part != nullptr; part = part->owner)
+    if (part->scans.empty() || !part->scans[0]) return false;
+  return true;
+}
+
 // Of the query and those around it.
 size_t CountAggregates(const Scope* scope) {
   size_t count = 0;
@@ -124,10 +131,13 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
   for (const ParsedCte* const next : order.ctes) {
     const ParsedCte& cte = *next;
     CteFrame* const visible = context_.nesting().ctes;
+    const size_t first_own = frames.size();
     // Both terms of a recursive query may read its own WITH queries, so these are computed beside it.
     if (cte.query && !cte.query->ctes.empty() && ReadsItself(cte))
       RETURN_IF_ERROR(EnterWith(cte.query->ctes, parent, frames));
     auto frame = std::make_unique<CteFrame>();
+    for (size_t i = first_own; i < frames.size(); ++i)
+      if (frames[i]->owner == nullptr) frames[i]->owner = frame.get();
     frame->cte = &cte;
     frame->outer = context_.nesting().ctes;
     frame->parent = parent;
@@ -241,7 +251,7 @@ RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
   std::vector<const CteFrame*> inlined;  // afterwards, so that no query is looked at again as a part of the next
   for (const auto& frame : frames) {
     const bool changes = frame->cte->change != nullptr;
-    if (!changes && (frame->scans.empty() || !frame->scans[0])) continue;
+    if (!changes && !IsScanned(*frame)) continue;
     const RelationPtr& query = frame->output.root;
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
         frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
