@@ -600,12 +600,16 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   if (shared) {
     copy->index = *shared;
     common_scans_.append_range(plan_.subplans[*shared].commons);
-    if (!plan_.subplans[*shared].variables.empty()) ++volatile_parts_;
+    if (!plan_.subplans[*shared].variables.empty()) {
+      ++volatile_parts_;
+      ++parts_in_subqueries_;
+    }
     ASSIGN_OR_RETURN(copy->args, TranslateAll(expr->args, slots));
     return ExprPtr(copy);
   }
   scopes_.push_back({.around = slots});
   const uint32_t volatile_parts = volatile_parts_;
+  const uint32_t parts_in_subqueries = parts_in_subqueries_;
   const size_t common_scans = common_scans_.size();
   const PathPtr path = planner_.PlanSubquery(*expr, evaluations_);
   const double runs = std::exchange(runs_, SubqueryReads(expr).empty() ? 1 : evaluations_);
@@ -616,6 +620,7 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
   subplan.root = std::move(built.node);
   subplan.commons = CommonsSince(common_scans);
   subplan.repeatable = volatile_parts_ == volatile_parts;
+  parts_in_subqueries_ = parts_in_subqueries + (volatile_parts_ - volatile_parts);
   std::vector<ExprPtr> outer_columns;
   for (const auto& [column, variable] : scopes_.back().variables)
     outer_columns.push_back(scopes_.back().exprs.at(column));

@@ -55,6 +55,10 @@ class Builder {
     friend bool operator==(const Varying&, const Varying&) = default;
   };
   Varying VaryingSoFar() const { return {scopes_.empty() ? 0 : scopes_.back().variable_reads, volatile_parts_}; }
+  // As in PostgreSQL, a join keeps its right side for the next run although subqueries in it are volatile.
+  Varying VaryingOutsideSubqueries() const {
+    return {VaryingSoFar().variable_reads, volatile_parts_ - parts_in_subqueries_};
+  }
 
   // The distinct entries of common_scans_ from this position on.
   std::vector<uint32_t> CommonsSince(size_t position) const;
@@ -117,6 +121,7 @@ class Builder {
   double evaluations_ = 1;  // of its expressions, in all runs
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
+  uint32_t parts_in_subqueries_ = 0;    // those of them that are in subqueries
   std::vector<uint32_t> common_scans_;  // the common table of each scan so far
   // Subqueries that must have one value however often their expression stands in the plan: those that read no outer
   // columns, and volatile ones that read only columns of queries further out. They are told apart by whether only some

@@ -119,14 +119,14 @@ StatusOr<Built> Builder::BuildLateralJoin(const Path& path, double demand) {
 
 StatusOr<Built> Builder::BuildJoin(const Path& path, double demand) {
   ASSIGN_OR_RETURN(Built left, BuildInput(path, demand));
-  const Varying before = VaryingSoFar();
+  const Varying before = VaryingOutsideSubqueries();
   const size_t common_scans = common_scans_.size();
   ASSIGN_OR_RETURN(Built right, BuildPath(*path.inputs[1], 0));
   auto hash = std::make_unique<PhysicalHashJoin>();
   hash->join = path.join;
   hash->merges = path.step == Path::Step::kMergeJoin;
   hash->keeps_order = path.keeps_order;
-  hash->repeatable_right = VaryingSoFar() == before;
+  hash->repeatable_right = VaryingOutsideSubqueries() == before;
   hash->right_reads_common = common_scans_.size() > common_scans;
   const ColumnSet left_columns(left.slots.begin(), left.slots.end());
   const ColumnSet right_columns(right.slots.begin(), right.slots.end());

@@ -14,7 +14,7 @@ RelationPtr WithoutCorrelatedFilters(const RelationPtr& joins, Conjuncts& late) 
                      joins->join == JoinType::kFull))
     return joins;
   Conjuncts own = ConjunctsOf(joins->condition);
-  if (HasGuard(own) || !IsMovable(joins->condition)) return joins;
+  if (HasGuard(own) || !CanPushDown(joins->condition)) return joins;
   std::vector<RelationPtr> inputs = joins->inputs;
   const auto may_fail_on = [&](const RelationPtr& input) {
     return std::ranges::any_of(

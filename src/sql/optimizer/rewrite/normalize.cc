@@ -77,7 +77,8 @@ RelationPtr Normalizer::PushThroughProject(const Relation& r, Conjuncts conjunct
     is_volatile = is_volatile || !IsMovable(r.exprs[i]);
   }
   const Conjuncts movable = Extract(conjuncts, [&](const ExprPtr& e) {
-    if (is_volatile && !SubqueryReads(e).empty()) return false;  // PostgreSQL computes such outputs for all rows
+    // PostgreSQL computes volatile outputs for all the rows that a subquery tests.
+    if (is_volatile && Intersects(SubqueryReads(e), Outputs(r))) return false;
     return CanPushDown(e) && !Intersects(Reads(e), unmovable) && !WouldOutgrow(*e, with) &&
            !Intersects(SubqueryReads(e), computed);
   });

@@ -352,7 +352,7 @@ std::optional<AccessPaths::Union> AccessPaths::BestUnion(const Conjuncts& conjun
   for (size_t i = 0; i < conjuncts.size() && !context_.is_exhausted(); ++i) {
     const ExprPtr overlap = AsAlternatives(conjuncts[i]);
     const ExprPtr& e = overlap ? overlap : conjuncts[i];
-    if (e->kind != Expr::Kind::kOr || e->args.size() > kUnionArmsMax || !IsMovable(e)) continue;
+    if (e->kind != Expr::Kind::kOr || e->args.size() > kUnionArmsMax || !CanPushDown(e)) continue;
     Conjuncts others = conjuncts;
     others.erase(others.begin() + ptrdiff_t(i));
     std::optional<Union> found = UnionOf(*e, others);

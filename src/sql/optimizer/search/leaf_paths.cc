@@ -106,7 +106,7 @@ const Probes& LeafPaths::ProbesOf(size_t number, const JoinStep& step, double wh
   if (!ReachesIndex(*leaf.relation) || !MayRunAgain(*leaf.relation)) return probes;
   FindLookup(leaf, on, probes);
   const bool has_good_lookup = probes.lookup && probes.lookup->entries <= kFewEntries;
-  if ((has_good_lookup && !context.is_steered()) || context.is_exhausted() || !std::ranges::all_of(on, IsMovable))
+  if ((has_good_lookup && !context.is_steered()) || context.is_exhausted() || !std::ranges::all_of(on, CanPushDown))
     return probes;
   const bool needs_one = ReturnsLeftOnly(step.type);
   const RelationPtr restricted = context.normalizer().Restrict(leaf.relation, on);
