@@ -13,9 +13,11 @@
 
 namespace orrery::sql {
 
+class CatalogTxn;
 class CurrentTransaction;
 class SessionCatalog;
 class SessionRoles;
+struct DdlResult;
 struct SessionState;
 
 // What the statements of a running script change directly, through SessionState.
