@@ -33,10 +33,11 @@ bool IsHashed(const ExprPtr& key) {
 }
 
 // Of a join without keys.
-PhysicalNodePtr LoopInPlaceOf(PhysicalHashJoin& hash) {
+PhysicalNodePtr LoopInPlaceOf(PhysicalHashJoin& hash, bool is_right_volatile) {
   auto loop = std::make_unique<PhysicalNestedLoopJoin>();
   loop->join = hash.join;
   loop->repeatable_right = hash.repeatable_right;
+  loop->rescans_right = hash.repeatable_right && !is_right_volatile;
   loop->condition = std::move(hash.residual);
   return loop;
 }
@@ -111,6 +112,7 @@ StatusOr<Built> Builder::BuildLateralJoin(const Path& path, double demand) {
   runs_ = runs;
   auto node = std::make_unique<PhysicalNestedLoopJoin>();
   node->repeatable_right = volatile_parts_ == volatile_parts && context_.Penalty(PlanMethod::kMemoize) == 0;
+  node->rescans_right = node->repeatable_right;
   node->join = path.join;
   ASSIGN_OR_RETURN(node->variables, CloseScope(left.slots));
   ASSIGN_OR_RETURN(node->condition, Translate(CheapFirst(path.conditions), Joined(left.slots, right.slots)));
@@ -120,8 +122,10 @@ StatusOr<Built> Builder::BuildLateralJoin(const Path& path, double demand) {
 StatusOr<Built> Builder::BuildJoin(const Path& path, double demand) {
   ASSIGN_OR_RETURN(Built left, BuildInput(path, demand));
   const Varying before = VaryingOutsideSubqueries();
+  const uint32_t volatile_parts = volatile_parts_;
   const size_t common_scans = common_scans_.size();
   ASSIGN_OR_RETURN(Built right, BuildPath(*path.inputs[1], 0));
+  const bool is_right_volatile = volatile_parts_ != volatile_parts;
   auto hash = std::make_unique<PhysicalHashJoin>();
   hash->join = path.join;
   hash->merges = path.step == Path::Step::kMergeJoin;
@@ -157,7 +161,7 @@ StatusOr<Built> Builder::BuildJoin(const Path& path, double demand) {
   if (!path.accesses.empty() && (ReturnsLeftOnly(path.join) || IdsOf(NeededColumns(*path.relation)) == right.slots)) {
     ASSIGN_OR_RETURN(hash->lookup, LookupJoinOf(path, left, NeededColumns(*path.relation)));
   }
-  PhysicalNodePtr node = hash->left_keys.empty() ? LoopInPlaceOf(*hash) : std::move(hash);
+  PhysicalNodePtr node = hash->left_keys.empty() ? LoopInPlaceOf(*hash, is_right_volatile) : std::move(hash);
   return JoinOf(std::move(node), path.join, std::move(left), std::move(right));
 }
 

@@ -128,7 +128,7 @@ struct PhysicalHashJoin : PhysicalNode {
   std::vector<ExprPtr> right_keys;  // over the right row
   std::vector<const Function*> equals;
   ExprPtr residual;                 // over left slots then right slots; null: none
-  bool repeatable_right = false;    // run again, the right side gives the same rows
+  bool repeatable_right = false;    // the right side's rows may be kept for the next run
   bool right_reads_common = false;  // except in a recursive step, where a common table may have new rows
   // Merge join: there is one key, by which both inputs ascend with NULLs last. Not for kRight and kFull.
   bool merges = false;
@@ -146,7 +146,8 @@ struct PhysicalNestedLoopJoin : PhysicalNode {
   JoinType join = JoinType::kInner;
   ExprPtr condition;  // over left slots then right slots; null: true
   std::vector<VariableBinding> variables;
-  bool repeatable_right = false;  // run again for the same variables, the right side gives the same rows
+  bool repeatable_right = false;  // the right side's rows may be kept for the next run with the same variables
+  bool rescans_right = false;     // a rescan gives the same rows, so rows that outgrow memory need not be kept
 };
 
 struct PhysicalAggregateCall {

@@ -138,7 +138,7 @@ class NestedLoopJoinOperator final : public RowOperator {
     const uint64_t bytes = BytesOf(kept_.back());
     kept_bytes_ += bytes;
     RETURN_IF_ERROR(state.Charge(bytes));
-    if (kept_bytes_ <= kept_bytes_max_ || !node_.repeatable_right || keeps_unmatched_) {
+    if (kept_bytes_ <= kept_bytes_max_ || !node_.rescans_right || keeps_unmatched_) {
       return std::optional(std::span<const Datum>(kept_.back()));
     }
     kept_.clear();
