@@ -107,7 +107,7 @@ class Requirements {
   void Call(const Function& function);
   void Call(Oid function);
   bool is_called() const { return is_called_; }
-  // The functions that the statement calls so far, with those of the common table that is being bound.
+  // Returns the functions that the statement calls so far, including those of the WITH query that is being bound.
   std::vector<Oid> Calls() const;
   // Whether SELECT is among it.
   bool Reads(uint32_t mention) const;

@@ -121,7 +121,7 @@ struct CteFrame {
   const ParsedCte* cte = nullptr;
   CteFrame* outer = nullptr;        // those before it, which it sees itself
   const Scope* parent = nullptr;    // the query around the WITH
-  const CteFrame* owner = nullptr;  // the recursive query in which it stands, and beside which it is computed
+  const CteFrame* owner = nullptr;  // the recursive query whose WITH clause defines this query, if any
   Output output;
   std::vector<ExprPtr> outer_columns;  // that it reads
   uint32_t number = 0;

@@ -29,7 +29,7 @@ struct ExecState {
   ExecEnv& env;
   const PhysicalPlan& plan;
   std::vector<Datum> variables;
-  // By variable: which outer row its value comes from. Later rows have higher numbers, also if the values are equal.
+  // For each variable, the number of the outer row that set it. Later rows have higher numbers, whatever their values.
   std::vector<uint64_t> variable_rows;
   uint64_t last_variable_row = 0;
   ExprEnv expr;
@@ -67,7 +67,7 @@ struct ExecState {
   }
 
   void SetVariable(const VariableBinding& binding, Datum value) {
-    if (binding.value->kind == Expr::Kind::kVariable) {  // a query further out has set it
+    if (binding.is_inherited()) {
       ORRERY_ASSERT(binding.value->index == binding.variable, "a column has one variable in all inner scopes");
       return;
     }

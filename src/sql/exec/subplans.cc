@@ -36,11 +36,11 @@ bool HasNull(std::span<const Datum> values) {
   return std::any_of(values.begin(), values.end(), [](const Datum& d) { return d.is_null(); });
 }
 
-// Returns the latest row of the queries further out that a subquery uses, or none if it uses the row around it.
+// Returns the number of the latest outer row that a subquery references, or none if it references its parent's row.
 std::optional<uint64_t> OuterRowOf(const ExecState& state, const PhysicalSubplan& plan) {
   uint64_t row = 0;
   for (const VariableBinding& binding : plan.variables) {
-    if (binding.value->kind != Expr::Kind::kVariable) return std::nullopt;
+    if (!binding.is_inherited()) return std::nullopt;
     row = std::max(row, state.variable_rows[binding.value->index]);
   }
   return row;
@@ -98,7 +98,7 @@ Status Subplans::Evaluate(const Expr& e, std::span<const Datum> row, Datum* out)
   return remembers ? Remember(subplan, values, hash, *out) : OkStatus();
 }
 
-// The variables of `x IN (subquery)` may change less often than x, above all once an outer subquery has become a join.
+// The variables of `x IN (subquery)` may change less often than x, especially if an outer subquery has become a join.
 bool Subplans::HasRowsFor(const Subplan& subplan, std::span<const Datum> variables) const {
   if (!subplan.known || !ValueMemo::AreIdentical(subplan.given, variables)) return false;
   const Workspace* const workspace = state_->env.workspace;

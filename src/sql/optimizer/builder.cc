@@ -555,7 +555,7 @@ StatusOr<ExprPtr> Builder::Translate(const ExprPtr& expr, const std::vector<Colu
   return mapped;
 }
 
-// The scope that runs for the column's row sets the variable. Scopes inside it only list it as what they depend on.
+// Returns the variable of an outer column. The scope whose row has the column sets it, and inner scopes inherit it.
 StatusOr<uint32_t> Builder::VariableOf(const ExprPtr& column) {
   const ColumnId id = column->column;
   const auto source = std::find_if(scopes_.rbegin(), scopes_.rend(), [&](const Scope& scope) {
@@ -571,8 +571,6 @@ StatusOr<uint32_t> Builder::VariableOf(const ExprPtr& column) {
 }
 
 namespace {
-
-bool IsPassedOn(const VariableBinding& binding) { return binding.value->kind == Expr::Kind::kVariable; }
 
 bool WantsAllRows(const Expr& subquery) {
   return subquery.subquery_kind != Expr::SubqueryKind::kExists && subquery.subquery_kind != Expr::SubqueryKind::kScalar;
@@ -626,7 +624,8 @@ StatusOr<ExprPtr> Builder::TranslateSubquery(const ExprPtr& expr, const std::vec
     outer_columns.push_back(scopes_.back().exprs.at(column));
   ASSIGN_OR_RETURN(subplan.variables, CloseScope(slots));
   copy->index = uint32_t(plan_.subplans.size());
-  if (subplan.variables.empty() || (!subplan.repeatable && std::ranges::all_of(subplan.variables, IsPassedOn)))
+  if (subplan.variables.empty() ||
+      (!subplan.repeatable && std::ranges::all_of(subplan.variables, &VariableBinding::is_inherited)))
     shared_subplans_.push_back({expr->query, WantsAllRows(*expr), copy->index, std::move(outer_columns)});
   plan_.subplans.push_back(std::move(subplan));
   ASSIGN_OR_RETURN(copy->args, TranslateAll(expr->args, slots));

@@ -43,7 +43,7 @@ class Builder {
  private:
   // The inside of a subquery or of a lateral join's right side.
   struct Scope {
-    std::span<const ColumnId> around;  // the row for which it runs
+    std::span<const ColumnId> around;  // the columns of the outer row
     std::map<ColumnId, uint32_t> variables = {};
     std::unordered_map<ColumnId, ExprPtr> exprs = {};  // the column as it was met, for its type
     uint32_t variable_reads = 0;
@@ -121,11 +121,11 @@ class Builder {
   double evaluations_ = 1;  // of its expressions, in all runs
   std::vector<Scope> scopes_;
   uint32_t volatile_parts_ = 0;
-  uint32_t parts_in_subqueries_ = 0;    // those of them that are in subqueries
+  uint32_t parts_in_subqueries_ = 0;    // the volatile parts that are inside subqueries
   std::vector<uint32_t> common_scans_;  // the common table of each scan so far
-  // Subqueries that must have one value however often their expression stands in the plan: those that read no outer
-  // columns, and volatile ones that read only columns of queries further out. They are told apart by whether only some
-  // of their rows are looked at. The pointers keep the keys from being used again.
+  // All copies of a subquery in a plan share one subplan if it is uncorrelated, or if it is volatile and has only
+  // inherited variables. A copy that needs all rows does not share with one that needs only the first. The pointers
+  // keep the queries alive, so that their addresses are not reused.
   struct SharedSubplan {
     std::shared_ptr<const Relation> query;
     bool all_rows = false;

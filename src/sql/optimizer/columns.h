@@ -22,8 +22,8 @@ ColumnSet Outputs(const Relation& relation);
 // Every column read anywhere below: what has to be produced. Subqueries add their own when they are planned.
 void AddAllReads(const Relation& relation, ColumnSet& out);
 
-// Whether one evaluation of the expression may serve for all rows that it does not read, as in an index key. As in
-// PostgreSQL, that holds for any subquery: it need run only once for each row that it reads, whatever it does.
+// Whether the executor may reuse the expression's value while its input row is unchanged, as for an index key. As in
+// PostgreSQL, that includes volatile subqueries.
 bool IsSteady(const ExprPtr& expr);
 
 // The expressions of an index of the scan's table; null if it has none.

@@ -26,7 +26,7 @@ double CallCount(const Expr& expr, double subquery_calls);
 // Whether the expression may be evaluated elsewhere or more often: it has no volatile function and takes no lock.
 bool IsMovable(const ExprPtr& expr);
 // Whether a condition may move to the joins or scans that it reads, as long as it is not copied. As in PostgreSQL,
-// volatile calls within a subquery do not keep it in place.
+// volatile calls within a subquery do not prevent the move.
 bool CanPushDown(const ExprPtr& condition);
 // Whether it is a call of the binary operator of that name.
 bool IsOperator(const Expr& expr, std::string_view name);

@@ -233,7 +233,7 @@ class Verifier {
   Status Bind(const std::vector<VariableBinding>& bindings, const Row& row);
   void Unbind(const std::vector<VariableBinding>& bindings) {
     for (const VariableBinding& binding : bindings)
-      if (binding.value->kind != Expr::Kind::kVariable) variables_[binding.variable] = oid::kInvalid;
+      if (!binding.is_inherited()) variables_[binding.variable] = oid::kInvalid;
   }
   // An expression whose value is taken for one of `type`.
   Status Value(const ExprPtr& expr, const Row& row, Oid type) {

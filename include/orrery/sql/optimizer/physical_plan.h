@@ -140,6 +140,8 @@ struct PhysicalHashJoin : PhysicalNode {
 struct VariableBinding {
   uint32_t variable = 0;
   ExprPtr value;  // over the left row (joins) or the row the subquery is evaluated for
+  // Whether an outer query sets the variable. The binding then only records the dependency.
+  bool is_inherited() const { return value->kind == Expr::Kind::kVariable; }
 };
 struct PhysicalNestedLoopJoin : PhysicalNode {
   PhysicalNestedLoopJoin() : PhysicalNode(PhysicalKind::kNestedLoopJoin) {}

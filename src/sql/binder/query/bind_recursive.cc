@@ -308,7 +308,7 @@ StatusOr<Output> QueryBinder::RecursiveUnion(CteFrame& frame) {
   auto step = Select(*query.right, frame.parent, Unknowns::kKeep);
   context_.nesting().ctes = saved;
   if (!step.ok()) return step.status();
-  if (itself.scans.empty() && !ReadsItself(cte)) {  // the word alone
+  if (itself.scans.empty() && !ReadsItself(cte)) {  // RECURSIVE is written, but not needed
     if (traversal.columns() > 0) return context_.Error("42601", "WITH query is not recursive", cte.position);
     return Select(query, frame.parent, Unknowns::kToText);
   }

@@ -83,14 +83,14 @@ bool ReadsWorkingTable(const CteFrame& frame) {
   return false;
 }
 
-// Whether there are scans to which the query has yet to be given.
+// Whether the WITH query has a reference that awaits its plan, and so has every recursive query that contains it.
 bool IsScanned(const CteFrame& frame) {
   for (const CteFrame* part = &frame; part != nullptr; part = part->owner)
     if (part->scans.empty() || !part->scans[0]) return false;
   return true;
 }
 
-// Of the query and those around it.
+// Returns the number of aggregate calls in the scope's query and in all outer queries.
 size_t CountAggregates(const Scope* scope) {
   size_t count = 0;
   for (; scope != nullptr; scope = scope->parent) count += scope->query ? scope->query->aggregates.size() : 0;
@@ -132,7 +132,7 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
     const ParsedCte& cte = *next;
     CteFrame* const visible = context_.nesting().ctes;
     const size_t first_own = frames.size();
-    // Both terms of a recursive query may read its own WITH queries, so these are computed beside it.
+    // Both terms of a recursive query may reference its own WITH queries, so these are bound as its siblings.
     if (cte.query && !cte.query->ctes.empty() && ReadsItself(cte))
       RETURN_IF_ERROR(EnterWith(cte.query->ctes, parent, frames));
     auto frame = std::make_unique<CteFrame>();
@@ -144,7 +144,8 @@ Status QueryBinder::EnterWith(const std::vector<ParsedCte>& ctes, const Scope* p
     frame->number = next_common_++;
     const size_t aggregates = CountAggregates(parent);
     RETURN_IF_ERROR(BindCte(*frame));
-    // A data change runs whoever reads it, and so do the aggregates that belong to an outer query.
+    // The executor runs a data-modifying WITH query even if nothing references it. The same holds for an aggregate of
+    // an outer query.
     if (cte.change || CountAggregates(parent) != aggregates) context_.required().ReadCommon(int(frame->number) + 1);
     if (cte.change && &ctes != top_ctes_)
       return context_.Error("0A000", "WITH clause containing a data-modifying statement must be at the top level",
@@ -256,7 +257,7 @@ RelationPtr QueryBinder::LeaveWith(const CteFrames& frames, RelationPtr root) {
     if (changes || frame->scans.size() > 1 || frame->is_recursive ||
         frame->cte->materialized == ParsedCte::Materialized::kAlways || !depth.MayInline(*query) ||
         HasSideEffects(*query) || ReadsWorkingTable(*frame)) {
-      context_.required().ReadCommon(int(frame->number) + 1);  // it may run, although its readers are left out
+      context_.required().ReadCommon(int(frame->number) + 1);  // it can run even if its readers do not
       with->commons.push_back(frame->number);
       with->inputs.push_back(query);
       continue;

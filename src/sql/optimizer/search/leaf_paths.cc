@@ -42,7 +42,7 @@ bool HasVaryingSubquery(const ExprPtr& e) {
   return !outer.empty() || std::ranges::any_of(e->args, HasVaryingSubquery);
 }
 
-// The conditions of plain filters and joins may be tested at each lookup, like those of the join that looks up.
+// A lookup join may evaluate the conditions of top-level filters and joins for each lookup, as it does its own.
 bool MayRunAgain(const Relation& r, bool is_plain = true) {
   using Kind = Relation::Kind;
   const bool has_conditions = r.kind == Kind::kFilter || r.kind == Kind::kJoin;
